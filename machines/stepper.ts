@@ -5,12 +5,11 @@
  * and calls the machine's own `transition` with it, which is what an actor does, at an actor's
  * speed (`stepper.test.ts` holds the two against each other).
  */
-import { changing } from './changing.js';
-import type { ServerContext, ServerEvent, ServerInput } from './context.js';
+import { changedContext, type ServerEvent, type ServerInput } from './context.js';
 import type { Effect } from './effects.js';
-import type { RuleAction } from './rule.js';
+import { type LineListener, type RuleTable, ruleTable } from './ruleTable.js';
 import { type ServerSnapshot, server } from './server.js';
-import { actionsWithin, implementationsOf, inertScope, withContext } from './xstateInternals.js';
+import { inertScope, innermostNode, withContext } from './xstateInternals.js';
 
 export interface Stepper {
   readonly snapshot: ServerSnapshot;
@@ -42,70 +41,53 @@ export function createStepper(
   let snapshot = machine.getInitialSnapshot(scope, input) as ServerSnapshot;
   if (snapshot.status === 'error') throw snapshot.error;
   const first = effects;
+  const { lineTaken } = machine as LineListener;
+  let table = tableOf(snapshot);
   const stepper: Stepper = {
     get snapshot() {
       return snapshot;
     },
     step(event) {
       effects = [];
-      snapshot =
-        stepWithin(machine, snapshot, event, effects) ??
-        (machine.transition(snapshot, event, scope) as ServerSnapshot);
+      const within = table && stepWithin(table, snapshot, event, effects, lineTaken);
+      if (within !== undefined) snapshot = within;
+      else stepper.resume(machine.transition(snapshot, event, scope) as ServerSnapshot);
       return effects;
     },
     resume(from) {
       snapshot = from;
+      table = tableOf(from);
     },
   };
   return { stepper, effects: first };
 }
 
+function tableOf(snapshot: ServerSnapshot): RuleTable | undefined {
+  const state = innermostNode(snapshot);
+  return state && ruleTable(state);
+}
+
 /**
- * A step that stays in its state, and whose action is one rule: most of them. XState chooses the
- * line, by its guards; what it does then, besides the rule, is to find out at length that no state
- * is left or entered. Undefined where there is more to do than that; nothing has happened then.
+ * A step that stays in its state, and whose action is one rule: most of them. What XState does
+ * besides the guards and the rule is to find out at length that no state is left or entered.
+ * Undefined where there is more to do than that; nothing has happened then.
  */
 function stepWithin(
-  machine: typeof server,
+  table: RuleTable,
   snapshot: ServerSnapshot,
   event: ServerEvent,
   effects: Effect[],
+  lineTaken: LineListener['lineTaken'],
 ): ServerSnapshot | undefined {
-  const actions = actionsWithin(machine, snapshot, event);
-  if (actions?.length === 0) return snapshot;
-  if (actions?.length !== 1) return undefined;
-  const action = implementationsOf(machine).actions[actions[0] as string];
-  const rule = (action as Partial<RuleAction> | undefined)?.rule;
-  if (rule === undefined) return undefined;
   const { context } = snapshot;
-  const outcome = rule(context, event);
-  effects.push(...outcome.effects);
-  return withContext(snapshot, changedContext(context, outcome.patch));
+  const about = { context, event };
+  for (const { line, guard, rule } of table.get(event.type) ?? []) {
+    if (guard !== undefined && !guard(about)) continue;
+    if (rule === undefined) return undefined;
+    lineTaken?.(line);
+    const outcome = rule(context, event);
+    for (const effect of outcome.effects) effects.push(effect);
+    return withContext(snapshot, changedContext(context, outcome.patch));
+  }
+  return snapshot;
 }
-
-const changedContext = changing<ServerContext>((context) => ({
-  id: context.id,
-  settings: context.settings,
-  currentTerm: context.currentTerm,
-  votedFor: context.votedFor,
-  log: context.log,
-  commitIndex: context.commitIndex,
-  configuration: context.configuration,
-  leaderId: context.leaderId,
-  leaderContactMs: context.leaderContactMs,
-  leaderContactTerm: context.leaderContactTerm,
-  writeNumber: context.writeNumber,
-  voteNumber: context.voteNumber,
-  savedIndex: context.savedIndex,
-  savedSince: context.savedSince,
-  votesGranted: context.votesGranted,
-  votesRefused: context.votesRefused,
-  campaigns: context.campaigns,
-  askingSinceMs: context.askingSinceMs,
-  hasYielded: context.hasYielded,
-  leadership: context.leadership,
-  snapshot: context.snapshot,
-  installation: context.installation,
-  disk: context.disk,
-  pace: context.pace,
-}));

@@ -65,18 +65,12 @@ describe('of the inside of XState we know', () => {
     });
   });
 
-  it('`getTransitionData`: the line that an event takes, with its actions by their names', () => {
-    const on = { stay: { actions: 'pay' }, again: { target: 'a', reenter: true }, leave: 'b' };
-    const machine = createMachine({
-      initial: 'a',
-      states: { a: { on }, b: { always: 'c' }, c: {} },
-    });
-    const { before } = stepped(machine);
-    const actions = (type: string) => inside.actionsWithin(machine, before, { type });
-    expect(actions('stay')).toEqual(['pay']);
-    expect(actions('unknown')).toEqual([]);
-    expect(actions('again')).toBeUndefined();
-    expect(actions('leave')).toBeUndefined();
+  it('`_nodes` of a snapshot: the innermost state, unless there are several', () => {
+    const states = { a: { initial: 'x', states: { x: {} } }, b: {} };
+    const nested = createMachine({ id: 'm', initial: 'a', states });
+    expect(inside.innermostNode(stepped(nested).before)?.id).toBe('m.a.x');
+    const parallel = createMachine({ type: 'parallel', states });
+    expect(inside.innermostNode(stepped(parallel).before)).toBeUndefined();
   });
 
   it('that a snapshot is a plain object, and goes on from what it holds', () => {
@@ -86,6 +80,7 @@ describe('of the inside of XState we know', () => {
     });
     const { before, scope } = stepped(machine);
     const other = inside.withContext(before, { n: 5 });
+    expect(Object.entries(other)).toEqual(Object.entries({ ...before, context: { n: 5 } }));
     expect(other.can({ type: 'go' })).toBe(true);
     expect(machine.transition(other, { type: 'go' }, scope).context).toEqual({ n: 6 });
   });

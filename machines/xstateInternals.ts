@@ -5,6 +5,7 @@
  */
 import {
   type AnyActorScope,
+  type AnyMachineSnapshot,
   type AnyStateMachine,
   type AnyStateNode,
   type AnyTransitionDefinition,
@@ -57,7 +58,6 @@ export function onLinesTaken(
 export interface ActiveNode {
   readonly after: readonly { readonly eventType: string; readonly delay: number | string }[];
   readonly invoke: readonly { readonly id: string }[];
-  readonly always?: readonly unknown[];
 }
 
 /** The states that a machine is in, each with its timers and what it invokes. */
@@ -65,32 +65,42 @@ export function activeNodes(snapshot: object): readonly ActiveNode[] {
   return (snapshot as { readonly _nodes: readonly ActiveNode[] })._nodes;
 }
 
-/**
- * The actions of a step that stays in its state, as the machine names them; none for an event that
- * is ignored. Undefined where a state is left or entered, or lines without an event may follow.
- */
-export function actionsWithin<S extends object, E>(
-  machine: { getTransitionData(snapshot: S, event: E): readonly Line[] },
-  snapshot: S,
-  event: E,
-): readonly unknown[] | undefined {
-  for (const { always } of activeNodes(snapshot)) {
-    if (always !== undefined && always.length > 0) return undefined;
+/** The innermost state that a machine is in; undefined where it is in several side by side. */
+export function innermostNode(snapshot: object): AnyStateNode | undefined {
+  let innermost: AnyStateNode | undefined;
+  for (const node of activeNodes(snapshot) as readonly unknown[] as readonly AnyStateNode[]) {
+    if (node.type === 'parallel') return undefined;
+    if (node.type === 'atomic') innermost = node;
   }
-  const lines = machine.getTransitionData(snapshot, event);
-  if (lines.length === 0) return nothing;
-  const { target, reenter, actions } = lines[0]!;
-  return lines.length > 1 || target !== undefined || reenter ? undefined : actions;
+  return innermost;
 }
 
-const nothing: readonly unknown[] = [];
-
-/** The same snapshot with another context: what a snapshot can do goes by what it holds. */
+/**
+ * The same snapshot with another context: what a snapshot can do goes by what it holds. Its names
+ * are written out for the reason that `changing.ts` gives.
+ */
 export function withContext<S extends { readonly context: unknown }>(
   snapshot: S,
   context: S['context'],
 ): S {
-  return { ...snapshot, context };
+  const of = snapshot as Readonly<Record<keyof AnyMachineSnapshot, unknown>> & S;
+  return {
+    status: of.status,
+    output: of.output,
+    error: of.error,
+    machine: of.machine,
+    context,
+    _nodes: of._nodes,
+    value: of.value,
+    tags: of.tags,
+    children: of.children,
+    historyValue: of.historyValue,
+    matches: of.matches,
+    hasTag: of.hasTag,
+    can: of.can,
+    getMeta: of.getMeta,
+    toJSON: of.toJSON,
+  } as unknown as S;
 }
 
 /** By history state, the ids of the states that a snapshot remembers. */

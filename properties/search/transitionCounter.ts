@@ -4,6 +4,7 @@
  * `follower: AppendEntriesRequest line 3`. Machines that are not counted know nothing of it.
  */
 import type { AnyActorScope, AnyStateMachine, AnyTransitionDefinition } from 'xstate';
+import type { LineListener } from '../../machines/ruleTable.js';
 import { onLinesTaken } from '../../machines/xstateInternals.js';
 
 type StateNode = AnyStateMachine['root'];
@@ -35,13 +36,8 @@ export class TransitionCounter {
       for (const line of taken) this.take(lines.get(line)!);
     };
     const systems = new WeakSet<object>();
-    const counting: Partial<AnyStateMachine> = {
-      // Whoever steps a machine without an actor asks for the line only.
-      getTransitionData: (snapshot, event) => {
-        const taken = machine.getTransitionData(snapshot, event);
-        took(taken);
-        return taken;
-      },
+    const counting: Partial<AnyStateMachine> & LineListener = {
+      lineTaken: (line) => took([line as AnyTransitionDefinition]),
       // Lines without an event are told by the system alone.
       getInitialSnapshot(this: AnyStateMachine, scope: AnyActorScope, input) {
         if (!systems.has(scope.system)) {

@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest';
+import { createMachine, not } from 'xstate';
+import { rule } from './rule.js';
+import { ruleTable } from './ruleTable.js';
+
+const inner = () => ({ patch: {}, effects: [] });
+const outer = () => ({ patch: {}, effects: [] });
+const holds = () => true;
+
+function tableOf(a: object) {
+  const machine = createMachine(
+    { initial: 'a', states: { a, b: {} }, on: { go: { actions: 'outer' } } },
+    {
+      actions: { inner: rule(inner), outer: rule(outer), plain: () => {} },
+      guards: { holds, fails: not('holds') },
+    },
+  );
+  return ruleTable(machine.states.a!);
+}
+
+it('has the lines of a state before those of the state around it', () => {
+  expect(tableOf({ on: { go: { guard: 'holds', actions: 'inner' } } })!.get('go')).toMatchObject([
+    { guard: holds, rule: inner },
+    { guard: undefined, rule: outer },
+  ]);
+});
+
+it.each([
+  ['a target', { target: 'b', actions: 'inner' }],
+  ['two rules', { actions: ['inner', 'outer'] }],
+  ['an action that is no rule', { actions: 'plain' }],
+  ['a guard made of others', { guard: 'fails', actions: 'inner' }],
+  ['a guard with parameters', { guard: { type: 'holds', params: 1 }, actions: 'inner' }],
+])('leaves a line with %s to XState', (_, go) => {
+  const [first] = tableOf({ on: { go } })!.get('go')!;
+  expect([first!.guard, first!.rule]).toEqual([undefined, undefined]);
+});
+
+it('leaves a state to XState that has lines for no event, or for any', () => {
+  expect(tableOf({ always: { guard: 'holds', target: 'b' } })).toBeUndefined();
+  expect(tableOf({ on: { '*': { actions: 'inner' } } })).toBeUndefined();
+});
