@@ -6,6 +6,7 @@ import { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { computeLongBy } from '../wire/crc32.js';
 import type { Disk, DiskFile, Done, GrowingFile, ReadableFile, Release } from './disk.js';
+import { openDirectWrites } from './nodeDirectWrites.js';
 import { type NodeDiskError, nodeDiskError } from './nodeDiskError.js';
 import { fill, NodeDiskFile, writeAll, writeThroughFlags } from './nodeDiskFile.js';
 import { NodeGrowingFile } from './nodeDiskGrowing.js';
@@ -94,7 +95,7 @@ class NodeDisk implements Disk {
   open(name: string, done: Done<DiskFile>): void {
     // A process that was killed may have left names here that would not survive a power cut.
     this.#syncFolders([this.place], (error) => {
-      if (error === undefined) this.#open(name, done);
+      if (error === undefined) this.#open(name, false, done);
       else done(error, noFile);
     });
   }
@@ -103,7 +104,7 @@ class NodeDisk implements Disk {
     const write = (descriptor: number, answer: fs.NoParamCallback): void =>
       fill(descriptor, size, answer);
     this.#writeNew(name, 'wx', write, (error) => {
-      if (error === undefined) return this.#open(name, done);
+      if (error === undefined) return this.#open(name, true, done);
       // A file that was there before is not ours to remove.
       if (error.code === 'EEXIST') done(error, noFile);
       else fs.unlink(this.#path(name), () => done(error, noFile));
@@ -139,10 +140,12 @@ class NodeDisk implements Disk {
     });
   }
 
-  #open(name: string, done: Done<DiskFile>): void {
+  #open(name: string, isBlank: boolean, done: Done<DiskFile>): void {
     fs.open(this.#path(name), writeThroughFlags, (error, descriptor) => {
-      if (error === null) done(undefined, new NodeDiskFile(this.place, name, descriptor));
-      else done(nodeDiskError(error, `open ${name}`, this.place), noFile);
+      if (error !== null) return done(nodeDiskError(error, `open ${name}`, this.place), noFile);
+      openDirectWrites(this.#path(name), isBlank, (direct) =>
+        done(undefined, new NodeDiskFile(this.place, name, descriptor, direct)),
+      );
     });
   }
 

@@ -16,6 +16,7 @@
  */
 import * as fs from 'node:fs';
 import type { DiskFile, Done } from './disk.js';
+import type { DirectWrites } from './nodeDirectWrites.js';
 import { nodeDiskError } from './nodeDiskError.js';
 
 /**
@@ -31,15 +32,20 @@ export class NodeDiskFile implements DiskFile {
   readonly name: string;
   readonly #place: string;
   readonly #descriptor: number;
+  readonly #direct: DirectWrites | undefined;
 
-  constructor(place: string, name: string, descriptor: number) {
+  constructor(place: string, name: string, descriptor: number, direct?: DirectWrites) {
     this.#place = place;
     this.name = name;
     this.#descriptor = descriptor;
+    this.#direct = direct;
   }
 
   write(offset: number, bytes: Uint8Array, done: Done): void {
-    writeAll(this.#descriptor, offset, bytes, (error) => done(this.#explain(error, 'write')));
+    const answer: fs.NoParamCallback = (error) => done(this.#explain(error, 'write'));
+    const throughCache = () => writeAll(this.#descriptor, offset, bytes, answer);
+    if (this.#direct === undefined) throughCache();
+    else this.#direct.write(offset, bytes, answer, throughCache);
   }
 
   sync(done: Done): void {
@@ -48,7 +54,9 @@ export class NodeDiskFile implements DiskFile {
   }
 
   close(done: Done): void {
-    fs.close(this.#descriptor, (error) => done(this.#explain(error, 'close')));
+    const close = () => fs.close(this.#descriptor, (error) => done(this.#explain(error, 'close')));
+    if (this.#direct === undefined) close();
+    else this.#direct.close(close);
   }
 
   #explain(error: NodeJS.ErrnoException | null, verb: string): Error | undefined {

@@ -102,6 +102,12 @@ export class ByteWriter {
 
   /** Writes the length in bytes as a u32, then UTF-8. */
   text(value: string): void {
+    // The platform's encoder takes new memory for each text, and every batch of the log has two.
+    if (isShortAscii(value)) {
+      this.u32(value.length);
+      for (let at = 0; at < value.length; at++) this.u8(value.charCodeAt(at));
+      return;
+    }
     const bytes = encoder.encode(value);
     this.u32(bytes.length);
     this.bytes(bytes);
@@ -196,6 +202,12 @@ export class ByteReader {
     this.#offset = at + length;
     return at;
   }
+}
+
+function isShortAscii(text: string): boolean {
+  if (text.length > 64) return false;
+  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) >= 0x80) return false;
+  return true;
 }
 
 /** Stores the low 32 bits of `value`. */
