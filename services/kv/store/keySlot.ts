@@ -23,10 +23,13 @@ const table = Uint16Array.from({ length: 256 }, (_, byte) => {
 
 /** The slot, from 0 to 16,383, of the key from `start` to `end`. */
 export function keySlot(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  let crc = 0;
   for (let at = start; at < end; at++) {
-    if (bytes[at] === open) return taggedSlot(bytes, at + 1, start, end);
+    const byte = bytes[at]!;
+    if (byte === open) return taggedSlot(bytes, at + 1, start, end);
+    crc = crcWith(crc, byte);
   }
-  return crc16(bytes, start, end) % slotCount;
+  return crc & (slotCount - 1);
 }
 
 /** The same for a key whose first `{` stands before `tagStart`. */
@@ -40,8 +43,8 @@ function taggedSlot(bytes: Uint8Array, tagStart: number, start: number, end: num
 /** CRC-16/XMODEM of the bytes from `start` to `end`. */
 export function crc16(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let crc = 0;
-  for (let at = start; at < end; at++) {
-    crc = ((crc << 8) & 0xffff) ^ table[(crc >>> 8) ^ bytes[at]!]!;
-  }
+  for (let at = start; at < end; at++) crc = crcWith(crc, bytes[at]!);
   return crc;
 }
+
+const crcWith = (crc: number, byte: number) => ((crc << 8) & 0xffff) ^ table[(crc >>> 8) ^ byte]!;

@@ -79,20 +79,17 @@ export class Keyspace {
     this.#countOrSplit(region, at, leaf);
   }
 
-  /**
-   * Sets the keys of records, changed by the entry at `version`. Those that come in order are put a
-   * leaf at a time.
-   */
-  putRecords(records: PlacedRecords, version: number): void {
+  /** Sets the keys of records. Those that come in order are put a leaf at a time. */
+  putRecords(records: PlacedRecords): void {
     for (let from = 0; from < records.size; ) {
       const place = records.placeAt(from);
       const number = regionOf(place);
       const region = this.#ownRegion(number);
       const at = region.indexOf(place);
-      const to = records.endOfRun(from, region.beginOf(at + 1) ?? regionBegin(number + 1));
+      const end = region.beginOf(at + 1) ?? regionBegin(number + 1);
       const leaf = this.#ownLeaf(region, at);
       this.#uncount(leaf);
-      from = leaf.putRecords(records, from, to, version);
+      from = leaf.putRecords(records, from, end);
       this.#countOrSplit(region, at, leaf);
     }
     // Some may have expired on their way.

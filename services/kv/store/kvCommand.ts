@@ -130,7 +130,7 @@ export const expiryFlag = {
   absolute: 2,
 } as const;
 
-const headBytes = 2;
+export const headBytes = 2;
 
 /** From this length on, an argument is worth a look at where it is. */
 const longBytesMin = 64 * 1024;

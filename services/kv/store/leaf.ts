@@ -52,6 +52,11 @@ export class Leaf implements Expiring {
     return this.size > keysMax || (this.#log.livingBytes > bytesMax && this.size > 1);
   }
 
+  /** About the bytes of its records in snapshots. */
+  get contentBytes(): number {
+    return this.#log.contentBytes;
+  }
+
   /** Bytes of memory that it holds. */
   get heldBytes(): number {
     return this.#log.heldBytes + this.#keys.heldBytes;
@@ -111,6 +116,10 @@ export class Leaf implements Expiring {
     } else {
       this.#keys.insert(~found, place, offset);
     }
+    this.#noteExpiry(expiresAt);
+  }
+
+  #noteExpiry(expiresAt: number): void {
     if (expiresAt === never) return;
     this.expiringSize++;
     if (expiresAt > this.earliest) return;
@@ -118,17 +127,27 @@ export class Leaf implements Expiring {
     this.isExact = true;
   }
 
-  /** Sets the keys of records from `from` on, until it is full; answers where the rest begins. */
-  putRecords(records: PlacedRecords, from: number, to: number, version: number): number {
-    // It need not grow with each.
-    this.#log.makeRoom(this.#keys, Math.min(records.bytesOf(from, to), bytesMax));
-    this.#keys.makeRoom(Math.min(to - from, keysMax));
-    let at = from;
-    for (; at < to && !this.isFull; at++) {
-      const record = records.read(at);
-      this.put(records.placeAt(at), records.key, record, version, record.expiresAt);
+  /**
+   * Sets the keys of records from `from` on that have places before `end`, as many as go in at a
+   * stretch; answers where the rest begins.
+   */
+  putRecords(records: PlacedRecords, from: number, end: number): number {
+    const keys = this.#keys;
+    const room = { end, keys: keysMax - keys.size, bytes: bytesMax - this.#log.livingBytes };
+    const to = keys.isBehindAll(records.placeAt(from)) ? records.endOfRun(from, room) : from;
+    if (to === from) {
+      const { key, value } = records.read(from);
+      this.put(records.placeAt(from), key, value, records.version, value.expiresAt);
+      return from + 1;
     }
-    return at;
+    const offset = this.#log.appendAll(keys, records.bytesOf(from, to), records.version);
+    const shift = offset - records.offsetAt(from);
+    keys.makeRoom(to - from);
+    for (let at = from; at < to; at++) {
+      keys.insert(keys.size, records.placeAt(at), records.offsetAt(at) + shift);
+      if (records.isExpiring) this.#noteExpiry(this.#log.expiresAt(records.offsetAt(at) + shift));
+    }
+    return to;
   }
 
   /** Removes the keys from `index` on, and before `end`. */

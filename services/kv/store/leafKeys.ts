@@ -8,14 +8,14 @@
 /** There is room for so many keys at least. */
 const roomMin = 16;
 
-export class LeafKeys {
-  #pairs: Uint32Array;
-  #size = 0;
+const none: Uint32Array = new Uint32Array(0);
 
-  /** Has room for half as many keys again as `size`. */
-  constructor(size = 0) {
-    this.#pairs = new Uint32Array(2 * Math.max(roomMin, size + (size >>> 1)));
-  }
+/** Room for half as many keys again as `size`. */
+const pairsFor = (size: number) => new Uint32Array(2 * Math.max(roomMin, size + (size >>> 1)));
+
+export class LeafKeys {
+  #pairs = none;
+  #size = 0;
 
   /** How many keys there are. */
   get size(): number {
@@ -24,7 +24,7 @@ export class LeafKeys {
 
   /** Bytes of memory that it holds. */
   get heldBytes(): number {
-    return this.#pairs.byteLength;
+    return this.#pairs.length * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   placeAt(index: number): number {
@@ -95,15 +95,16 @@ export class LeafKeys {
 
   #part(from: number, to: number): LeafKeys {
     const size = to - from;
-    const part = new LeafKeys(size);
+    const part = new LeafKeys();
+    part.#pairs = pairsFor(size);
     part.#pairs.set(this.#pairs.subarray(2 * from, 2 * to));
     part.#size = size;
     return part;
   }
 
   #grow(count: number): void {
-    const keys = new LeafKeys(this.#size + count);
-    keys.#pairs.set(this.#pairs.subarray(0, 2 * this.#size));
-    this.#pairs = keys.#pairs;
+    const pairs = pairsFor(this.#size + count);
+    pairs.set(this.#pairs);
+    this.#pairs = pairs;
   }
 }

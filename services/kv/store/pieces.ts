@@ -12,7 +12,7 @@ const shortCopyBytes = 32;
 /** Bytes that {@link putNumber} takes for `value`. */
 export function numberSize(value: number): number {
   let size = 1;
-  for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) size++;
+  for (let bound = 0x80; value >= bound; bound *= 0x80) size++;
   return size;
 }
 
@@ -20,9 +20,28 @@ export function numberSize(value: number): number {
 export function putNumber(target: Uint8Array, at: number, value: number): number {
   let rest = value;
   let position = at;
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) target[position++] = (rest % 0x80) | 0x80;
+  // The lowest bits of any whole number survive `&`; `%` takes long for those above 2^31.
+  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) target[position++] = (rest & 0x7f) | 0x80;
   target[position++] = rest;
   return position;
+}
+
+/** The position behind the number at `at`; behind all bytes where it is cut off. */
+export function numberEnd(bytes: Uint8Array, at: number): number {
+  let last = at;
+  while (bytes[last]! >= 0x80) last++;
+  return last + 1;
+}
+
+/** The position behind the piece at `at`. Throws {@link MalformedPieces} for a long one in part. */
+export function pieceEnd(bytes: Uint8Array, at: number): number {
+  const first = bytes[at]!;
+  if (first < 0x80) return at + 1 + first;
+  const second = bytes[at + 1]!;
+  if (second < 0x80) return at + 2 + (first & 0x7f) + (second << 7);
+  const reader = new PieceReader(bytes, at);
+  reader.next();
+  return reader.end;
 }
 
 /** Copies `source` from `start` to `end` to `at`, and answers the position behind it. */
@@ -102,7 +121,8 @@ export class PieceReader {
     const length = this.number();
     if (length > this.bytes.length - this.at) throw new MalformedPieces('a piece is cut off');
     this.start = this.at;
-    this.at += length;
+    // As an integer: what was once a float makes each position an object of its own.
+    this.at += length >>> 0;
     this.end = this.at;
   }
 

@@ -4,8 +4,9 @@ import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { writeSnapshot } from './kvSnapshot.js';
 import { latin1Bytes } from './latin1.js';
+import { MalformedPieces } from './pieces.js';
 import { never } from './record.js';
-import { dropSlots, giveSlots, takeSlots } from './slots.js';
+import { dropSlots, fitSlots, giveSlots, takeSlots } from './slots.js';
 
 const span = (text: string) => ({ bytes: latin1Bytes(text), start: 0, end: text.length });
 const bytesOf = (keyspace: Keyspace) => Buffer.concat([...writeSnapshot(keyspace.freeze())]);
@@ -42,8 +43,9 @@ it('are put as each of them would be, among what is there', () => {
     fc.array(some, { maxLength: 4 }),
     fc.array(some, { maxLength: 4 }),
     range,
-    fc.constantFrom(1, 3_000, 200_000),
-    (given, others, [one, other], bytesMax) => {
+    fc.constantFrom(1, 3_000, 200_000, 2_000_000),
+    fc.constantFrom(9, 2 ** 45 + 9),
+    (given, others, [one, other], bytesMax, version) => {
       const [giver, taker, expected] = [new Keyspace(), new Keyspace(), new Keyspace()];
       const slots = { first: Math.min(one, other), last: Math.max(one, other) };
       put([giver], given);
@@ -55,7 +57,7 @@ it('are put as each of them would be, among what is there', () => {
       }
       for (let from: Uint8Array | undefined; ; ) {
         const { piece, next } = giveSlots(giver, slots, from, bytesMax);
-        takeSlots(taker, piece, 9);
+        takeSlots(taker, piece, version);
         if (next === undefined) break;
         from = next;
       }
@@ -63,7 +65,7 @@ it('are put as each of them would be, among what is there', () => {
       giver.visit(begin, (key, place) => {
         if (place >= end) return false;
         const item = giver.get(key)!;
-        expected.put(key, item, 9, item.expiresAt);
+        expected.put(key, item, version, item.expiresAt);
         return true;
       });
       expect(bytesOf(taker).equals(bytesOf(expected))).toBe(true);
@@ -71,4 +73,26 @@ it('are put as each of them would be, among what is there', () => {
     },
   );
   fc.assert(run, { seed: 1, numRuns: 60 });
+});
+
+const all = { first: 0, last: slotCount - 1 };
+
+it('are refused if they are cut off anywhere, and change nothing then', () => {
+  const [giver, taker] = [new Keyspace(), new Keyspace()];
+  giver.put(span('key'), span('x'.repeat(200)), 7, 1_000);
+  const { piece } = giveSlots(giver, all, undefined, 1_000);
+  for (let length = 1; length < piece.length; length++) {
+    const cut = Uint8Array.of(...piece, ...piece.subarray(0, length));
+    expect(() => takeSlots(taker, cut, 9)).toThrow(MalformedPieces);
+  }
+  expect(taker.size).toBe(0);
+});
+
+it.each([100, 5_000])('of %i bytes are fitted to about as much as was asked for', (size) => {
+  const giver = new Keyspace();
+  put([giver], [{ first: 0, tag: '', count: 5_000, size, expiresAt: never }]);
+  const last = fitSlots(giver, { ...all, first: 5 }, 200_000);
+  const { piece } = giveSlots(giver, { first: 5, last }, undefined, 1e9);
+  expect(piece.length / 200_000).toBeCloseTo(1, 1);
+  expect(fitSlots(giver, { first: 5, last: 70 }, 1e9)).toBe(70);
 });

@@ -1,31 +1,65 @@
 /**
- * Records that have come from another group, each a piece, with the places of their keys: found out
- * once, so that keys which come in order are put a leaf at a time.
+ * Records that have come from another group, each a piece. One pass finds the places of their keys
+ * and lays them out as leaves have them, with the version that they get here: so those that come in
+ * order are put a leaf at a time, by one copy.
  */
+import { replyType } from '../redis/reply.js';
 import { keyPlace } from './keyPlace.js';
-import { PieceReader } from './pieces.js';
-import { RecordReader, readValue } from './record.js';
+import { MalformedPieces, numberEnd, numberSize, pieceEnd, putBytes, putNumber } from './pieces.js';
+import { apartBytesMin, RecordReader, readValue, type Span } from './record.js';
 
+/** What a leaf can take: places before `end`, and so many keys and bytes. */
+interface Room {
+  readonly end: number;
+  readonly keys: number;
+  readonly bytes: number;
+}
+
+/** Where records are laid out, one piece after another: new memory for each would be slow. */
+let workspace = new Uint8Array(0);
+/** A larger one is not kept, bytes. */
+const workspaceBytesMax = 1024 * 1024;
+
+/** To be used at once: the next ones may take their memory. */
 export class PlacedRecords {
-  readonly #record: RecordReader;
-  /** The key of the record that was read last. */
-  readonly key: { readonly bytes: Uint8Array; start: number; end: number };
+  readonly version: number;
+  /** Whether any of them expires. */
+  isExpiring = false;
+  readonly #bytes: Uint8Array;
   readonly #places: number[] = [];
-  readonly #starts: number[] = [];
+  /** Where each begins, and where the last one ends. */
+  readonly #offsets = [0];
 
   /** Throws `MalformedPieces`. */
-  constructor(piece: Uint8Array) {
-    this.#record = new RecordReader(piece);
-    this.key = { bytes: piece, start: 0, end: 0 };
-    const [pieces, key] = [new PieceReader(piece), new PieceReader(piece)];
-    while (pieces.hasMore) {
-      pieces.next();
-      key.at = pieces.start;
-      key.next();
-      this.#places.push(keyPlace(piece, key.start, key.end));
-      this.#starts.push(pieces.start);
-    }
-    this.#starts.push(piece.length);
+  constructor(piece: Uint8Array, version: number) {
+    this.version = version;
+    const stamp = new Uint8Array(numberSize(version));
+    putNumber(stamp, 0, version);
+    const growth = countPieces(piece) * stamp.length;
+    this.#bytes = roomFor(growth + piece.length);
+    this.#bytes.set(piece, growth);
+    for (let at = 0; at < piece.length; ) at = this.#layOut(piece, at, growth, stamp);
+  }
+
+  /**
+   * Lays out the record at `at` of the piece, and answers where the next one is. It is taken from
+   * a copy that lies so much `ahead`, since `set` would need a new view for each part.
+   */
+  #layOut(piece: Uint8Array, at: number, ahead: number, stamp: Uint8Array): number {
+    const bytes = this.#bytes;
+    const start = numberEnd(piece, at);
+    const keyEnd = pieceEnd(piece, start);
+    const expiryAt = numberEnd(piece, keyEnd);
+    const end = pieceEnd(piece, at);
+    assertValue(piece, numberEnd(piece, expiryAt), end);
+    if (piece[expiryAt] !== 0) this.isExpiring = true;
+    let to = this.offsetAt(this.size);
+    bytes.copyWithin(to, ahead + start, ahead + keyEnd);
+    to = putBytes(bytes, to + keyEnd - start, stamp, 0, stamp.length);
+    bytes.copyWithin(to, ahead + expiryAt, ahead + end);
+    this.#places.push(keyPlace(piece, numberEnd(piece, start), keyEnd));
+    this.#offsets.push(to + end - expiryAt);
+    return end;
   }
 
   get size(): number {
@@ -36,26 +70,55 @@ export class PlacedRecords {
     return this.#places[index]!;
   }
 
-  /** About how many bytes the records from `from` on, and before `to`, take. */
-  bytesOf(from: number, to: number): number {
-    return this.#starts[to]! - this.#starts[from]!;
+  offsetAt(index: number): number {
+    return this.#offsets[index]!;
   }
 
-  /** The first record from `from` on that is not in order, or is at `end` or behind it. */
-  endOfRun(from: number, end: number): number {
+  /** The records from `from` on, and before `to`. */
+  bytesOf(from: number, to: number): Uint8Array {
+    return this.#bytes.subarray(this.offsetAt(from), this.offsetAt(to));
+  }
+
+  /**
+   * The first record from `from` on that finds no room, has no later place than the one before it,
+   * or is so long that its value may be held apart.
+   */
+  endOfRun(from: number, { end, keys, bytes }: Room): number {
     const places = this.#places;
-    let to = from + 1;
-    while (to < places.length && places[to]! < end && places[to]! >= places[to - 1]!) to++;
+    const offsets = this.#offsets;
+    const toMax = Math.min(places.length, from + keys);
+    let to = from;
+    for (let before = -1; to < toMax; before = places[to++]!) {
+      if (places[to]! <= before || places[to]! >= end) break;
+      const behind = offsets[to + 1]!;
+      if (behind - offsets[from]! > bytes || behind - offsets[to]! >= apartBytesMin) break;
+    }
     return to;
   }
 
-  /** Reads a record: its span is that of the value. Throws `MalformedPieces`. */
-  read(index: number): RecordReader {
-    const record = this.#record;
-    record.at = this.#starts[index]!;
-    readValue(record);
-    this.key.start = record.keyStart;
-    this.key.end = record.keyEnd;
-    return record;
+  /** One record by itself. */
+  read(index: number): { readonly key: Span; readonly value: RecordReader } {
+    const value = new RecordReader(this.#bytes, this.offsetAt(index));
+    readValue(value);
+    return { key: { bytes: this.#bytes, start: value.keyStart, end: value.keyEnd }, value };
   }
+}
+
+function roomFor(length: number): Uint8Array {
+  if (length > workspaceBytesMax) return new Uint8Array(length);
+  if (length > workspace.length) workspace = new Uint8Array(workspaceBytesMax);
+  return workspace;
+}
+
+function countPieces(bytes: Uint8Array): number {
+  let count = 0;
+  for (let at = 0; at !== bytes.length; at = pieceEnd(bytes, at)) count++;
+  return count;
+}
+
+/** The rest of a record, from `at` to `end`, is a value. */
+function assertValue(bytes: Uint8Array, at: number, end: number): void {
+  const typeAt = numberEnd(bytes, at);
+  if (pieceEnd(bytes, at) === end && typeAt < end && bytes[typeAt] === replyType.bulk) return;
+  throw new MalformedPieces('a record is none that this release knows; use a newer release');
 }

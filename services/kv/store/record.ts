@@ -9,8 +9,10 @@
 import { type Reply, replyType } from '../redis/reply.js';
 import {
   MalformedPieces,
+  numberEnd,
   numberSize,
   PieceReader,
+  pieceEnd,
   pieceSize,
   putBytes,
   putNumber,
@@ -141,6 +143,12 @@ export function recordKeyOrder(bytes: Uint8Array, offset: number, key: Span): nu
     if (difference !== 0) return difference;
   }
   return length - keyLength;
+}
+
+/** The position behind the record at `offset`, which must be whole. */
+export function recordEnd(bytes: Uint8Array, offset: number): number {
+  const expiryAt = numberEnd(bytes, pieceEnd(bytes, offset));
+  return pieceEnd(bytes, numberEnd(bytes, expiryAt));
 }
 
 /** Reads records from memory. */

@@ -18,6 +18,7 @@ import {
   putValue,
   putValueHead,
   RecordReader,
+  recordEnd,
   recordKeyOrder,
   type Span,
   type Value,
@@ -30,8 +31,10 @@ import {
  */
 const spareBytesMin = 512;
 
+const none = new Uint8Array(0);
+
 export class RecordLog {
-  #bytes = new Uint8Array(0);
+  #bytes = none;
   #used = 0;
   #dead = 0;
   /** Values held apart, by the offset of their record. */
@@ -47,6 +50,11 @@ export class RecordLog {
   /** How many bytes are not dead. */
   get livingBytes(): number {
     return this.#used - this.#dead;
+  }
+
+  /** The same with the values that are held apart. */
+  get contentBytes(): number {
+    return this.livingBytes + this.#apartBytes;
   }
 
   /** Bytes of memory that it holds: with the dead, and with room to spare. */
@@ -65,7 +73,7 @@ export class RecordLog {
   append(keys: LeafKeys, key: Span, value: Value, version: number, expiresAt: number): number {
     const apart = heldApart(value);
     const size = headSize(key, version, expiresAt) + (apart === undefined ? valueSize(value) : 1);
-    this.makeRoom(keys, size);
+    this.#makeRoom(keys, size);
     const offset = this.#used;
     const at = putHead(this.#bytes, offset, key, version, expiresAt);
     if (apart === undefined) putValue(this.#bytes, at, value);
@@ -75,19 +83,29 @@ export class RecordLog {
     return offset;
   }
 
+  /** The same for whole records of one version, with no value that is to be held apart. */
+  appendAll(keys: LeafKeys, records: Uint8Array, version: number): number {
+    this.#makeRoom(keys, records.length);
+    const offset = this.#used;
+    this.#bytes.set(records, offset);
+    this.#used += records.length;
+    if (version > this.#version) this.#version = version;
+    return offset;
+  }
+
   /** Has room for so many bytes more. The offsets of `keys` may change. */
-  makeRoom(keys: LeafKeys, size: number): void {
+  #makeRoom(keys: LeafKeys, size: number): void {
     if (this.#used + size > this.#bytes.length) this.#move(keys, size);
   }
 
   /** Counts the record at `offset` as dead. */
   bury(offset: number): void {
-    const { at, version } = this.#read(offset);
-    this.#dead += at - offset;
+    this.#dead += this.#end(offset) - offset;
     const apart = this.#apart?.get(offset);
     if (apart === undefined) return;
     this.#apart!.delete(offset);
     this.#apartBytes -= apart.bytes.length;
+    const { version } = this.#read(offset);
     if (version <= this.#sharedVersion) this.#leftBytes += apart.bytes.length;
   }
 
@@ -201,7 +219,7 @@ export class RecordLog {
   }
 
   #end(offset: number): number {
-    return this.#read(offset).at;
+    return recordEnd(this.#bytes, offset);
   }
 
   /** Moves to a buffer with room for `size` bytes, and some to spare. */
@@ -221,22 +239,21 @@ export class RecordLog {
     const before = this.#apart;
     this.#apart = undefined;
     this.#apartBytes = 0;
-    const reader = new RecordReader(this.#bytes);
     let start = 0;
+    let end = 0;
     let at = 0;
     for (let index = 0; index < keys.size; index++) {
       const offset = keys.offsetAt(index);
-      if (offset !== reader.at) {
-        at = copyBytes(this.#bytes, start, reader.at, bytes, at);
+      if (offset !== end) {
+        at = copyBytes(this.#bytes, start, end, bytes, at);
         start = offset;
       }
       keys.setOffset(index, at + offset - start);
       const value = before?.get(offset);
       if (value !== undefined) this.#keepApart(at + offset - start, value);
-      reader.at = offset;
-      reader.record();
+      end = this.#end(offset);
     }
-    this.#used = copyBytes(this.#bytes, start, reader.at, bytes, at);
+    this.#used = copyBytes(this.#bytes, start, end, bytes, at);
     this.#dead = 0;
   }
 }

@@ -13,9 +13,17 @@ import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
 import { failure, type Reply, replyType } from '../redis/reply.js';
 import { keySlot, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
-import { CommandReader, operation, scanFlag } from './kvCommand.js';
+import { CommandReader, headBytes, operation, scanFlag } from './kvCommand.js';
 import type { Leaf } from './leaf.js';
-import { MalformedPieces, numberSize, PieceReader, pieceSize, putNumber } from './pieces.js';
+import {
+  MalformedPieces,
+  numberEnd,
+  numberSize,
+  PieceReader,
+  pieceEnd,
+  pieceSize,
+  putNumber,
+} from './pieces.js';
 import { PlacedRecords } from './placedRecords.js';
 import { placesOf, rangesLeft, slotOfPlace } from './slotRanges.js';
 
@@ -61,10 +69,15 @@ const ofSeveralKeys = new Set<number>([
  * that empties the store.
  */
 export function slotsOf(command: Uint8Array): readonly number[] | 'all' {
-  const code = command[0]!;
+  return slotsBetween(command, 0, command.length);
+}
+
+function slotsBetween(bytes: Uint8Array, start: number, end: number): readonly number[] | 'all' {
+  const code = bytes[start]!;
   if (code === operation.clear) return 'all';
   try {
-    return ofSeveralKeys.has(code) ? [...new Set(slotsIn(command))] : [slotOfKey(command)];
+    if (!ofSeveralKeys.has(code)) return [slotOfKey(bytes, start, end)];
+    return [...new Set(slotsIn(bytes.subarray(start, end)))];
   } catch (error) {
     // Whoever carries it out answers that it is none.
     if (error instanceof MalformedPieces) return [];
@@ -92,10 +105,11 @@ function commandsIn(transaction: Uint8Array): readonly Uint8Array[] {
   return commands;
 }
 
-function slotOfKey(command: Uint8Array): number {
-  const reader = new CommandReader(command);
-  reader.next();
-  return keySlot(reader.bytes, reader.start, reader.end);
+/** Of the command from `start` to `end`, whose first argument is a key. */
+function slotOfKey(bytes: Uint8Array, start: number, end: number): number {
+  const keyEnd = pieceEnd(bytes, start + headBytes);
+  if (keyEnd > end) throw new MalformedPieces('a key is cut off');
+  return keySlot(bytes, numberEnd(bytes, start + headBytes), keyEnd);
 }
 
 function slotsIn(command: Uint8Array): Iterable<number> {
@@ -151,11 +165,15 @@ function* inTransaction(command: Uint8Array): Generator<number> {
   yield* inCommands(reader);
 }
 
-function* inCommands(reader: CommandReader): Generator<number> {
+function inCommands(reader: CommandReader): readonly number[] {
+  const slots: number[] = [];
   while (reader.hasMore) {
-    const slots = slotsOf(reader.piece());
-    if (slots !== 'all') yield* slots;
+    reader.next();
+    const { bytes, start, end } = reader;
+    const own = slotsBetween(bytes, start, end);
+    if (own !== 'all') for (const slot of own) slots.push(slot);
   }
+  return slots;
 }
 
 /**
@@ -195,20 +213,23 @@ export function giveSlots(
 /** The last of these slots up to which the keys take about so many bytes: the first at least. */
 export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): number {
   const { begin, end } = placesOf(slots);
-  let [bytes, fits] = [0, slots.last];
-  keyspace.visitRecords(begin, (leaf, index, place) => {
-    if (place >= end) return false;
-    bytes += leaf.recordSize(index);
-    if (bytes <= bytesMax) return true;
-    fits = Math.max(slots.first, slotOfPlace(place) - 1);
-    return false;
+  let bytes = 0;
+  const behind = keyspace.visitLeaves(begin, (leaf, first) => {
+    if (leaf.begin >= end) return end;
+    const isWhole = first === 0 && bytes + leaf.contentBytes <= bytesMax;
+    if (isWhole) bytes += leaf.contentBytes;
+    for (let index = first; !isWhole && index < leaf.size; index++) {
+      bytes += leaf.recordSize(index);
+      if (bytes > bytesMax) return leaf.placeAt(index);
+    }
+    return undefined;
   });
-  return fits;
+  return Math.max(slots.first, slotOfPlace(Math.min(behind ?? end, end)) - 1);
 }
 
 /** Puts the keys of a piece in place; the entry at `version` has changed them. */
 export function takeSlots(keyspace: Keyspace, piece: Uint8Array, version: number): void {
-  keyspace.putRecords(new PlacedRecords(piece), version);
+  keyspace.putRecords(new PlacedRecords(piece, version));
 }
 
 /** Forgets all keys of these slots. */

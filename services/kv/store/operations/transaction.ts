@@ -56,7 +56,7 @@ export const row =
 const within =
   (run: RunOperation, keyspace: Keyspace, version: number) =>
   (command: Uint8Array, room: number): Reply | undefined => {
-    const [code = 0] = command;
+    const code = command[0] ?? 0;
     if (code === operation.transaction || code === operation.row) return nested;
     // What changes something is refused before, what only reads may be refused after.
     if (valueBytes(keyspace, command) > room) return undefined;
@@ -97,8 +97,8 @@ function piecesLeft(command: CommandReader): Uint8Array[] {
 
 /** How long the value is that a command answers, if it also changes something. */
 function valueBytes(keyspace: Keyspace, command: Uint8Array): number {
-  const [code = 0, flags = 0] = command;
-  const answersOld = code === operation.set && (flags & setFlag.returnOld) !== 0;
+  const code = command[0];
+  const answersOld = code === operation.set && (command[1]! & setFlag.returnOld) !== 0;
   if (!answersOld && code !== operation.take && code !== operation.getAndExpire) return 0;
   const item = keyspace.get(argument(new CommandReader(command)));
   return item === undefined ? 0 : item.end - item.start;
