@@ -188,6 +188,25 @@ const telling: Cases = {
     ]);
   },
 
+  'and heartbeats go back to their time then, which no load puts off': (start) => {
+    const s1 = start().asServing();
+    s1.nowMs = 100;
+    s1.beats().isAsked(1).isReplicated();
+    s1.nowMs = 115;
+    expect(s1.isAsked(1).timers).toMatchObject([{ timer: 'heartbeat', minMs: 35 }]);
+    expect(s1.isReplicated(['S2']).timers).toMatchObject([{ minMs: 10 }]);
+    s1.nowMs = 141;
+    expect(s1.isAsked(1).timers).toEqual([]);
+    expect(s1.isReplicated(['S2']).timers).toEqual([]);
+  },
+
+  'but not while a follower gets no entries': (start) => {
+    const s1 = start({ settings: { messagesInFlightMax: 1 } }).asServing();
+    s1.beats().isAsked(1).isReplicated(['S2']).isAsked(1);
+    expect(s1.sends).toMatchObject([{ to: 'S2' }]);
+    expect(s1.timers).toEqual([]);
+  },
+
   'in the end everybody has committed the same (§5.3)': (start) => {
     const s1 = start().asLeader();
     const s2 = start({ id: 'S2' });

@@ -25,8 +25,12 @@ export interface Leadership {
   /** Number of the latest round of confirming leadership. */
   readonly round: number;
   readonly reads: readonly PendingReads[];
+  /** When heartbeats were sent last, ms on the monotonic clock. */
+  readonly beatMs: number;
   /** Whether the next heartbeat was pulled forward to tell of a new commit index. */
   readonly isNoticeDue: boolean;
+  /** The followers that get entries only many at a time, where it is `thrifty`. */
+  readonly spared: readonly ServerId[];
   /** Whom it hands over to, while it does (thesis §3.10). */
   readonly transfer: Transfer | undefined;
   /** Somebody was told to stand for election at once: leases hold no more in this term. */
@@ -49,7 +53,9 @@ export const changedLeadership = changing<Leadership>((leadership) => ({
   progress: leadership.progress,
   round: leadership.round,
   reads: leadership.reads,
+  beatMs: leadership.beatMs,
   isNoticeDue: leadership.isNoticeDue,
+  spared: leadership.spared,
   transfer: leadership.transfer,
   hasToldTimeoutNow: leadership.hasToldTimeoutNow,
 }));

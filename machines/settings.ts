@@ -27,6 +27,12 @@ export interface Settings {
   readonly messagesInFlightMax: number;
   /** and so many bytes of entries. */
   readonly bytesInFlightMax: number;
+  /**
+   * Whether a leader sends entries at once only to as many followers as a quorum needs, and to the
+   * others many at a time. It saves processor time; these others apply up to a heartbeat later, and
+   * a needed one that falls silent holds commits up for `commitNoticeMs`.
+   */
+  readonly thrifty?: boolean;
   /** A command is refused while so many bytes of entries are not committed, unless none are. */
   readonly uncommittedBytesMax: number;
   /**
@@ -63,6 +69,7 @@ export const defaultSettings: Settings = {
   bytesPerMessageMax: 256 * 1_024,
   messagesInFlightMax: 64,
   bytesInFlightMax: 4 * 1_024 * 1_024,
+  thrifty: false,
   uncommittedBytesMax: 64 * 1_024 * 1_024,
   snapshotAfterBytes: 64 * 1_024 * 1_024,
   snapshotAfterEntries: 500_000,

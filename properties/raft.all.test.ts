@@ -35,6 +35,18 @@ describe('the laws of Raft', () => {
     assertLaws({ runs: triesAll ? 60 : 12, seed: 2, servers: [1, 2, 7] });
   });
 
+  it('hold where leaders are thrifty, which makes other runs', () => {
+    const numRuns = triesAll ? 300 : 30;
+    const some = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
+    const others = fc.sample(some, { seed: 3, numRuns }).filter(({ schedule, seed }) => {
+      const settings = { ...schedule.settings, thrifty: true };
+      const { violations, digest } = play({ schedule: { ...schedule, settings }, seed });
+      expect(violations, `seed ${seed}`).toEqual([]);
+      return digest !== play({ schedule, seed }, { laws: [] }).digest;
+    });
+    expect(others.length).toBeGreaterThan(numRuns / 3);
+  });
+
   for (const file of readdirSync(counterexamples).filter((name) => name.endsWith('.json'))) {
     it(`hold in the saved run ${file}`, () => {
       const text = readFileSync(new URL(file, counterexamples), 'utf8');

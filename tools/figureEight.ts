@@ -13,6 +13,7 @@ import { allLaws } from '../properties/laws/allLaws.js';
 import { allMutants } from '../properties/mutants/allMutants.js';
 import { type Found, search } from '../properties/search/assertLaws.js';
 import { filmCase } from '../properties/search/filmCase.js';
+import { deeds } from '../sim/faults/deed.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
 import type { Law } from '../sim/law.js';
 import { type LogMark, toSvg } from '../sim/page/toSvg.js';
@@ -20,7 +21,7 @@ import { type LogMark, toSvg } from '../sim/page/toSvg.js';
 /** Where it is, from the project folder. */
 export const figureEightPath = path.join('docs', 'pictures', 'figure-eight.svg');
 
-const drawn = { servers: [3, 3], faults: ['isolate', 'partition', 'crash'], seed: 4 } as const;
+const drawn = { servers: [3, 3], faults: ['isolate', 'partition', 'crash'], seed: 2 } as const;
 
 const { machine } = allMutants.find(({ id }) => id === 'B16')!;
 
@@ -94,7 +95,14 @@ const targets: Readonly<Record<string, string>> = {
   committer: 'whoever commits next',
 };
 
-function windowText({ dur, fault }: FaultWindow): string {
+function windowText({ when, ...window }: FaultWindow): string {
+  const text = faultText(window);
+  return when === undefined
+    ? text
+    : `${text}, as soon as ${deeds[when].replace(/^it\b/u, 'a server')}`;
+}
+
+function faultText({ dur, fault }: FaultWindow): string {
   if (fault.kind === 'partition') {
     const side = fault.side
       .filter((number) => number < drawn.servers[0])

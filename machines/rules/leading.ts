@@ -1,7 +1,13 @@
 /** What a leader does: replication and commitment (§5.3, §5.4.2). Reads are in `reading.ts`. */
 import { serversOf } from '../configuration.js';
-import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
-import type { Effect, SetTimer } from '../effects.js';
+import {
+  changedContext,
+  type EventOf,
+  latestConfiguration,
+  type Outcome,
+  type ServerContext,
+} from '../context.js';
+import type { Effect } from '../effects.js';
 import { type Entry, type Proposal, proposal, type ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
 import { changedLeadership, type Leadership, progressWith } from '../leadership.js';
@@ -16,9 +22,11 @@ import {
 } from '../progress.js';
 import { quorumValue } from '../quorum.js';
 import { hasForgotten } from './forgetting.js';
+import { heartbeatTimer, withNotice, withoutNotice } from './heartbeatTimer.js';
 import { persistEntries, savedBy } from './persistence.js';
 import { confirmedReads } from './reading.js';
-import { heartbeat, resendChunk, sendEntries } from './sending.js';
+import { heartbeat, resendChunk } from './sending.js';
+import { sendThriftily, spareNobody, spareUnneeded } from './thrift.js';
 import { tellTimeoutNow, toldSuccessor } from './transfer.js';
 
 /**
@@ -34,7 +42,9 @@ export function becomeLeader(context: ServerContext, event: { readonly atMs: num
     progress: progressOf(context, {}, log.lastIndex + 1, atMs),
     round: 0,
     reads: [],
+    beatMs: atMs,
     isNoticeDue: false,
+    spared: [],
     transfer: undefined,
     hasToldTimeoutNow: false,
   };
@@ -77,10 +87,11 @@ export function sendHeartbeats(
     effects.push(heartbeat(context, to, atMs));
     leadership = resendChunk(context, leadership, to, atMs, effects);
   }
+  leadership = spareNobody(context, leadership, effects, atMs);
   if (leadership.transfer?.isTold) effects.push(tellTimeoutNow(context, leadership.transfer.to));
   effects.push(heartbeatTimer(context));
-  if (leadership.isNoticeDue) leadership = changedLeadership(leadership, { isNoticeDue: false });
-  return { patch: leadership === context.leadership ? {} : { leadership }, effects };
+  leadership = changedLeadership(leadership, { beatMs: atMs, isNoticeDue: false });
+  return { patch: { leadership }, effects };
 }
 
 /**
@@ -137,7 +148,7 @@ export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted
   const waiting: Effect[] = [];
   if (before.reads.length > 0) leadership = confirmedReads(context, leadership, waiting);
   const { patch, effects } = advanceCommitIndex(context, leadership, waiting);
-  return { patch: { ...patch, ...savedBy(context, event) }, effects };
+  return { patch: Object.assign(patch, savedBy(context, event)), effects };
 }
 
 /**
@@ -159,16 +170,8 @@ function advanceCommitIndex(
   }
   invariant(agreed <= log.lastIndex, 'Leader Append-Only', 'more is agreed on than the leader has');
   effects.push({ type: 'apply', commitIndex: agreed });
-  if (leadership.isNoticeDue) return { patch: { leadership, commitIndex: agreed }, effects };
-  const { commitNoticeMs } = context.settings;
-  effects.push({ ...heartbeatTimer(context), minMs: commitNoticeMs, maxMs: commitNoticeMs });
-  return {
-    patch: {
-      leadership: changedLeadership(leadership, { isNoticeDue: true }),
-      commitIndex: agreed,
-    },
-    effects,
-  };
+  const noticed = withNotice(context, spareUnneeded(context, leadership, agreed), effects);
+  return { patch: { leadership: noticed, commitIndex: agreed }, effects };
 }
 
 /** An answer of a follower, in this term, to what was sent at `sentMs`. */
@@ -205,7 +208,7 @@ export function afterAnswer(
     answeredSentMs: Math.max(progress.answeredSentMs, sentMs),
     round: Math.max(progress.round, round),
   });
-  const next = sendEntries(context, from, heard, effects, atMs);
+  const next = sendThriftily(context, from, heard, effects, atMs);
   let leadership = changedLeadership(office, {
     progress: progressWith(office.progress, from, next),
   });
@@ -252,18 +255,18 @@ export function append(context: ServerContext, entries: readonly Entry[], atMs: 
   const configuration = isChange
     ? latestConfiguration(log, context.snapshot)
     : context.configuration;
-  const after = { ...context, log, configuration };
+  const after = changedContext(context, { log, configuration });
   const before = isChange
     ? progressOf(after, office.progress, log.lastIndex, atMs)
     : office.progress;
   const effects: Effect[] = [];
   const progress: Record<ServerId, Progress> = {};
-  for (const [id, known] of Object.entries(before)) {
-    progress[id] = sendEntries(after, id, known, effects, atMs);
-  }
+  for (const id in before) progress[id] = sendThriftily(after, id, before[id]!, effects, atMs);
   const write = persistEntries(context, entries);
   effects.push(write);
-  const leadership = changedLeadership(office, { progress });
+  const sending = changedLeadership(office, { progress });
+  // A change goes on with heartbeats: the sooner they come, the better.
+  const leadership = isChange ? sending : withoutNotice(after, sending, atMs, effects);
   return { patch: { log, configuration, writeNumber: write.number, leadership }, effects };
 }
 
@@ -281,9 +284,4 @@ function progressOf(
   return Object.fromEntries(
     others.map((other) => [other, known[other] ?? unknownProgress(nextIndex, nowMs)]),
   );
-}
-
-function heartbeatTimer({ settings }: ServerContext): SetTimer {
-  const { heartbeatMs } = settings;
-  return { type: 'setTimer', timer: 'heartbeat', minMs: heartbeatMs, maxMs: heartbeatMs };
 }

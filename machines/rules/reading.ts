@@ -1,9 +1,10 @@
 /** Linearizable reads without a log entry: ReadIndex (§8, thesis §6.4). */
-import type { EventOf, Outcome, ServerContext } from '../context.js';
+import { changedContext, type EventOf, type Outcome, type ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { changedLeadership, type Leadership } from '../leadership.js';
 import { quorumValue } from '../quorum.js';
 import { heartbeat } from './sending.js';
+import { spareNobody } from './thrift.js';
 
 /**
  * Notes the commit index, and asks everybody whether this is still the leader, in a round with a
@@ -16,9 +17,11 @@ export function startReadRound(context: ServerContext, event: EventOf<'ReadReque
   const round = before.round + 1;
   const reads = [...before.reads, { batch: event.batch, round, readIndex }];
   const leadership = changedLeadership(before, { round, reads });
-  const asking = { ...context, leadership };
+  const asking = changedContext(context, { leadership });
   const effects = Object.keys(leadership.progress).map((to) => heartbeat(asking, to, event.atMs));
-  return { patch: { leadership: confirmedReads(context, leadership, effects) }, effects };
+  // A follower may be waiting to answer from its own state.
+  const told = spareNobody(asking, leadership, effects, event.atMs);
+  return { patch: { leadership: confirmedReads(context, told, effects) }, effects };
 }
 
 /**

@@ -5,6 +5,7 @@ import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
 import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
+import { spareNobody } from './thrift.js';
 
 /** Whether there is somebody to hand over to: the voter that is named, or any that answers. */
 export function mayTransfer(context: ServerContext, event: EventOf<'TransferLeadership'>): boolean {
@@ -28,7 +29,8 @@ export function startTransfer(
   const to = successor(context, event)!;
   const transfer = { to, sinceMs: event.atMs, isTold: false };
   const effects: Effect[] = [];
-  const leadership = toldSuccessor(context, { ...context.leadership!, transfer }, effects);
+  const office = spareNobody(context, context.leadership!, effects, event.atMs);
+  const leadership = toldSuccessor(context, { ...office, transfer }, effects);
   return { patch: { leadership }, effects };
 }
 

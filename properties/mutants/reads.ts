@@ -172,7 +172,7 @@ export const readMutants: readonly Mutant[] = [
     breaks: ['Confirmed Reads'],
     text: [
       {
-        file: 'machines/rules/leading.ts',
+        file: 'machines/rules/heartbeatTimer.ts',
         find: 'changedLeadership(leadership, { isNoticeDue: true })',
         replace: 'changedLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })',
       },

@@ -83,6 +83,7 @@ function drawn() {
     cutOffs: fc.array(cutOff(), { maxLength: 2 }),
     snapshotAfterEntries: fc.constantFrom(500_000, 1, 5, 20),
     trailingEntriesMax: fc.constantFrom(4_096, 0, 3),
+    thrifty: fc.boolean(),
   } as const;
 }
 
