@@ -36,7 +36,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: table,
-        find: 'const move = this.#open.find(has);',
+        find: 'const move = rangeWith(this.#open, shard);',
         replace: 'const move = undefined;',
       },
     ],

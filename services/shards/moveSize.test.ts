@@ -1,24 +1,42 @@
 import { expect, it } from 'vitest';
 import { MoveSize } from './moveSize.js';
 
-/** How many bytes move at once when each takes its time, besides two commits. */
-function settledBytes(bytesPerMs: number, commitMs: number): number {
+/**
+ * How many moves of how many KiB come to be under way, when their bytes take their time besides two
+ * commits. `drag`: the share of that time by which they delay the commit of the giver.
+ */
+function settled(bytesPerMs: number, commitMs: number, drag = 0): [number, number] {
   let asked = 0;
   const size = new MoveSize(({ last }, bytesMax) => {
     asked = bytesMax;
     return last;
   });
-  for (let move = 0; move < 30; move++) {
+  size.answered(commitMs);
+  for (let move = 0; move < 100; move++) {
     size.firstOf({ first: 0, last: 9 });
-    size.took(2 * commitMs + asked / bytesPerMs, commitMs);
+    const bytesMs = (size.atOnce * asked) / bytesPerMs;
+    size.took(commitMs + bytesMs, commitMs + (move === 0 ? 0 : drag * bytesMs));
   }
-  return asked;
+  return [size.atOnce, Math.round(asked / 1024)];
 }
 
-it('takes along what arrives in 25 ms, and no less where commits alone take longer', () => {
-  expect(settledBytes(20_000, 2)).toBeCloseTo(20_000 * 21, -4);
-  expect(settledBytes(20_000, 40)).toBeCloseTo(20_000 * 40, -4);
-  expect(settledBytes(1, 2)).toBe(64 * 1024);
+it('takes along what arrives in 25 ms, and half a piece at least', () => {
+  expect(settled(8 * 1024, 2)).toEqual([1, 8 * 21]);
+  expect(settled(1, 2)).toEqual([1, 128]);
+});
+
+it('begins more moves where there is time for them, and none of two pieces', () => {
+  expect(settled(20 * 1024, 2)).toEqual([1, 224]);
+  expect(settled(40 * 1024, 2)).toEqual([3, 224]);
+  expect(settled(1e9, 2)).toEqual([8, 224]);
+});
+
+it('takes no less where commits alone take longer', () => {
+  expect(settled(20 * 1024, 40)).toEqual([3, 224]);
+});
+
+it('takes less where it is the moves that make commits slow', () => {
+  expect(settled(40 * 1024, 2, 1)).toEqual([1, 224]);
 });
 
 it('takes one shard at least, and none that is not due', () => {

@@ -1,6 +1,7 @@
 /**
- * How much one move takes along: as much as arrives while nobody notices. Part of the time passes
- * however little it is, until entries are committed; the rest grows with what is in the shards.
+ * How much is on its way to a group at a time: as much as arrives while nobody notices. Part of the
+ * time passes however little it is, until entries are committed; the rest grows with what is in the
+ * shards. First a move grows until it fills an entry, and then more moves go at once.
  */
 import type { Shards } from './shardRanges.js';
 
@@ -9,18 +10,28 @@ const goalMs = 25;
 /** Where commits alone take longer, what is in the shards may take half as long again. */
 const shareOfWait = 0.5;
 
+/** About so much of what shards hold is one entry in the taker's log, bytes. */
+export const pieceBytesMax = 256 * 1024;
+
+/** Of one move: bytes, or shards where nobody knows what is in them. */
 interface Bounds {
   readonly first: number;
   readonly least: number;
   readonly most: number;
 }
 
-/** What is tried next, bytes, or shards where nobody knows what is in them. */
-const byteBounds: Bounds = { first: 256 * 1024, least: 64 * 1024, most: 2 * 1024 * 1024 };
-const countBounds: Bounds = { first: 16, least: 1, most: 16_384 };
+/** A second piece would take another round trip; and less than half a one costs as much. */
+const byteBounds: Bounds = {
+  first: pieceBytesMax / 2,
+  least: pieceBytesMax / 2,
+  most: pieceBytesMax * (7 / 8),
+};
+const countBounds: Bounds = { first: 16, least: 1, most: 1_024 };
+const movesMax = 8;
 
-/** Nothing changes faster than so many times from one move to the next. */
-const changeMax = 2;
+/** It grows and shrinks by no more than so many times while what is on its way arrives. */
+const growthMax = 1.25;
+const shrinkageMax = 2;
 
 /** Where the next move of some shards ends: the last one that goes along. */
 export type FitShards = (shards: Shards, bytesMax: number) => number;
@@ -28,28 +39,52 @@ export type FitShards = (shards: Shards, bytesMax: number) => number;
 export class MoveSize {
   readonly #fit: FitShards | undefined;
   readonly #bounds: Bounds;
-  #most: number;
+  /** Of all moves together. */
+  #window: number;
+  /**
+   * The least that a commit has taken here, and an answer of the taker, ms. The latest would count
+   * the delay that moves cause as a reason for larger ones.
+   */
+  #commitMs = Number.POSITIVE_INFINITY;
+  #answerMs = Number.POSITIVE_INFINITY;
 
   /** Without `fit`, shards are counted. */
   constructor(fit: FitShards | undefined) {
     this.#fit = fit;
     this.#bounds = fit === undefined ? countBounds : byteBounds;
-    this.#most = this.#bounds.first;
+    this.#window = this.#bounds.first;
   }
 
-  /** The first of these shards, as many as may move at once: one at least. */
+  /** So many moves may be under way. */
+  get atOnce(): number {
+    return Math.max(1, Math.floor(this.#window / this.#bounds.most));
+  }
+
+  /** The first of these shards, as many as one move takes along: one at least. */
   firstOf({ first, last }: Shards): Shards {
-    const end = this.#fit?.({ first, last }, this.#most) ?? first + Math.floor(this.#most) - 1;
+    const most = Math.floor(Math.min(this.#window, this.#bounds.most));
+    const end = this.#fit?.({ first, last }, most) ?? first + most - 1;
     return { first, last: Math.min(last, Math.max(first, end)) };
   }
 
-  /** The shards were on their way for `ms`; an entry without anything in it takes `commitMs`. */
-  took(ms: number, commitMs: number): void {
-    // The taker has decided, and the giver has ended it.
-    const waited = 2 * commitMs;
+  /** The taker has committed an entry, and said so after `ms`. */
+  answered(ms: number): void {
+    this.#answerMs = Math.min(this.#answerMs, ms);
+  }
+
+  /** The taker has decided a move after `decisionMs`; the entry that ends it takes `commitMs`. */
+  took(decisionMs: number, commitMs: number): void {
+    this.answered(decisionMs);
+    this.#commitMs = Math.min(this.#commitMs, commitMs);
+    const waited = this.#answerMs + this.#commitMs;
     const goal = Math.max(goalMs - waited, shareOfWait * waited);
-    const change = goal / Math.max(0.1, ms - waited);
-    const next = this.#most * Math.min(changeMax, Math.max(1 / changeMax, change));
-    this.#most = Math.min(this.#bounds.most, Math.max(this.#bounds.least, next));
+    const room = goal / Math.max(0.1, decisionMs + commitMs - waited);
+    const { least, most } = this.#bounds;
+    const { atOnce } = this;
+    // From here on it grows by whole moves, so there has to be time for one more.
+    if (this.#window >= most && room >= 1 && room < (atOnce + 1) / atOnce) return;
+    const change = Math.min(growthMax, Math.max(1 / shrinkageMax, room));
+    const next = this.#window * (1 + (change - 1) / atOnce);
+    this.#window = Math.min(movesMax * most, Math.max(least, next));
   }
 }

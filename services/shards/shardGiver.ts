@@ -27,9 +27,6 @@ export interface ShardGiverOptions<C> {
   readonly mayBegin: () => boolean;
 }
 
-/** So many moves to one group are under way at a time: while one is committed, others arrive. */
-const movesAtOnce = 3;
-
 /**
  * After a silence, or a move that came to nothing, it asks again in so long, ms; twice as long each
  * time, up to a bound.
@@ -40,6 +37,8 @@ const restMaxMs = 3_000;
 export class ShardGiver<C> {
   readonly #options: ShardGiverOptions<C>;
   readonly #givings = new Map<string, Giving<C>>();
+  /** By the group that takes. */
+  readonly #sizes = new Map<string, MoveSize>();
   /** What is about to begin. */
   readonly #begun = new Set<Shards>();
 
@@ -52,15 +51,24 @@ export class ShardGiver<C> {
   look(): void {
     for (const giving of this.#givings.values()) giving.look();
     const takers = new Set(this.#due().map(({ group }) => group));
-    for (const taker of takers) {
-      for (let place = 0; place < movesAtOnce; place++) {
-        const name = `${place} ${taker}`;
-        if (this.#givings.has(name)) continue;
-        const ended = () => this.#givings.delete(name);
-        const next = () => this.#due().find(({ group }) => group === taker);
-        const options = { ...this.#options, taker, next, begun: this.#begun, ended };
-        this.#givings.set(name, new Giving(options));
-      }
+    for (const taker of takers) this.#giveTo(taker);
+    // What was measured says little of the time when something is due again.
+    if (this.#givings.size === 0) this.#sizes.clear();
+  }
+
+  /** Has as many moves to a group under way as may be. */
+  #giveTo(taker: string): void {
+    const { machine } = this.#options;
+    const size = this.#sizes.get(taker) ?? new MoveSize(machine.fit?.bind(machine));
+    this.#sizes.set(taker, size);
+    for (let place = 0; place < size.atOnce; place++) {
+      const name = `${place} ${taker}`;
+      if (this.#givings.has(name)) continue;
+      const ended = () => this.#givings.delete(name);
+      const next = () =>
+        place < size.atOnce ? this.#due().find(({ group }) => group === taker) : undefined;
+      const options = { ...this.#options, taker, size, next, begun: this.#begun, ended };
+      this.#givings.set(name, new Giving(options));
     }
   }
 
@@ -90,7 +98,8 @@ export class ShardGiver<C> {
 
 interface GivingOptions<C> extends ShardGiverOptions<C> {
   readonly taker: string;
-  /** The next shards that are due there. */
+  readonly size: MoveSize;
+  /** The next shards that are due there, unless fewer moves are to go at once. */
   readonly next: () => ShardRange | undefined;
   readonly begun: Set<Shards>;
   readonly ended: () => void;
@@ -106,7 +115,6 @@ interface Moving {
 class Giving<C> {
   readonly #options: GivingOptions<C>;
   readonly #actor: Actor<typeof givingMachine>;
-  readonly #size: MoveSize;
   /** What is on its way, since when, and how long it took until that was committed, ms. */
   #moving: Moving | undefined;
   #restMs = restMinMs;
@@ -115,8 +123,6 @@ class Giving<C> {
 
   constructor(options: GivingOptions<C>) {
     this.#options = options;
-    const { machine, ended } = options;
-    this.#size = new MoveSize(machine.fit?.bind(machine));
     const { clock } = options.office;
     // Nothing is sent while an entry is applied, or the chart takes a step.
     const soon = (run: () => void) => () => clock.defer(() => this.#isStopped || run());
@@ -132,7 +138,7 @@ class Giving<C> {
         },
       }),
     );
-    this.#actor.subscribe({ complete: ended });
+    this.#actor.subscribe({ complete: options.ended });
     this.#actor.start();
   }
 
@@ -142,21 +148,21 @@ class Giving<C> {
     if (moving === undefined) return;
     const { owned, open } = this.#options.status();
     if (open.some((move) => overlap(move, moving.shards))) return;
-    this.#ended(moving, !owned.some((own) => overlap(own, moving.shards)), 0);
+    this.#ended(moving, !owned.some((own) => overlap(own, moving.shards)));
   }
 
   /** The next move begins while the entry is committed that ends this one. */
   decided(shards: Shards, isTaken: boolean): void {
     const moving = this.#moving;
     if (moving === undefined || !overlap(moving.shards, shards)) return;
-    this.#ended(moving, isTaken, moving.commitMs);
+    this.#ended(moving, isTaken);
   }
 
-  #ended({ sinceMs, commitMs }: Moving, isTaken: boolean, restMs: number): void {
+  #ended({ sinceMs, commitMs }: Moving, isTaken: boolean): void {
     this.#moving = undefined;
-    const tookMs = this.#options.office.clock.monotonicMs() - sinceMs + restMs;
-    this.#size.took(tookMs, commitMs);
     if (!isTaken) return this.#send('refused');
+    const { size, office } = this.#options;
+    size.took(office.clock.monotonicMs() - sinceMs, commitMs);
     this.#restMs = restMinMs;
     this.#send('taken');
   }
@@ -168,15 +174,20 @@ class Giving<C> {
   }
 
   #ask(): void {
-    const { talk, taker } = this.#options;
-    talk.tell(taker, (status) => this.#send(status === undefined ? 'silent' : 'alive'));
+    const { talk, taker, size, office } = this.#options;
+    const askedMs = office.clock.monotonicMs();
+    talk.tell(taker, (status) => {
+      if (status === undefined) return this.#send('silent');
+      size.answered(office.clock.monotonicMs() - askedMs);
+      this.#send('alive');
+    });
   }
 
   #begin(): void {
-    const { next, taker: to, office, codec, begun, status } = this.#options;
+    const { next, taker: to, office, codec, begun, status, size } = this.#options;
     const due = next();
     if (due === undefined) return this.#send('nothingDue');
-    const shards = this.#size.firstOf(due);
+    const shards = size.firstOf(due);
     begun.add(shards);
     const askedMs = office.clock.monotonicMs();
     office.propose(codec.order({ order: 'begin', ...shards, to }), () => {

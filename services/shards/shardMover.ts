@@ -7,6 +7,7 @@ import type { Office } from '../../actors/applying/office.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import { own, ownerOf } from './actorOwner.js';
 import { isOfMove, type MoveEvent, moveMachine } from './move.js';
+import { pieceBytesMax } from './moveSize.js';
 import type { ShardNeighbours } from './planTalk.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
@@ -30,9 +31,6 @@ export interface ShardMoverOptions<C> {
   /** The taker has decided, and the entry that ends the move here is on its way. */
   readonly decided: (shards: Shards, isTaken: boolean) => void;
 }
-
-/** About so much of what shards hold is one entry in the taker's log, bytes. */
-const pieceBytesMax = 256 * 1024;
 
 /** After an answer that did not come, the move is driven again in so long, ms. */
 const restMs = 100;

@@ -16,7 +16,13 @@ export interface ShardRange extends Shards {
 
 /** Whose a shard is; undefined where there is no group at all. */
 export function ownerOf(ranges: readonly ShardRange[], shard: number): string | undefined {
-  return ranges.find(({ first, last }) => first <= shard && shard <= last)?.group;
+  return rangeWith(ranges, shard)?.group;
+}
+
+/** The one of them that a shard is in. */
+export function rangeWith<T extends Shards>(ranges: readonly T[], shard: number): T | undefined {
+  for (const range of ranges) if (range.first <= shard && shard <= range.last) return range;
+  return undefined;
 }
 
 /** Whether a group has all of these. */
@@ -38,12 +44,15 @@ export function without<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
 ): readonly T[] {
-  return ranges.flatMap((range) =>
-    [
-      { ...range, last: Math.min(range.last, first - 1) },
-      { ...range, first: Math.max(range.first, last + 1) },
-    ].filter((rest) => rest.first <= rest.last),
-  );
+  const left: T[] = [];
+  for (const range of ranges) {
+    if (range.last < first || last < range.first) left.push(range);
+    else {
+      if (range.first < first) left.push({ ...range, last: first - 1 });
+      if (last < range.last) left.push({ ...range, first: last + 1 });
+    }
+  }
+  return left;
 }
 
 /** What of them is among some shards. */

@@ -17,7 +17,17 @@ import {
   unplanned,
 } from './shardConfiguration.js';
 import type { OrderOf, ShardVerdict, TableOrder } from './shardOrder.js';
-import { isWithin, joined, overlap, type ShardRange, type Shards, without } from './shardRanges.js';
+import {
+  isWithin,
+  joined,
+  overlap,
+  ownerOf,
+  rangeWith,
+  reassigned,
+  type ShardRange,
+  type Shards,
+  without,
+} from './shardRanges.js';
 import type { OpenMove } from './shardStatus.js';
 
 /** What the table has done with what shards hold; the state machine does it. */
@@ -58,6 +68,7 @@ export class ShardTable {
   /** Moves before this one are ended. */
   #nextMove: number;
   #plan: ShardConfiguration;
+  #isOut: boolean;
   /** What lost groups had has begun here, as far as this configuration says. */
   #anew: number;
 
@@ -70,6 +81,7 @@ export class ShardTable {
     this.#nextMove = packed.nextMove;
     this.#arrivals = new ShardArrivals(packed.sources);
     this.#plan = packed.plan ?? unplanned;
+    this.#isOut = isOutOf(this.#plan, group);
     this.#anew = packed.anew ?? 0;
   }
 
@@ -102,22 +114,17 @@ export class ShardTable {
 
   /** Whether others have its shards by now: it was lost, or the planner has never heard of it. */
   get isOut(): boolean {
-    const plan = this.#plan;
-    return (
-      isLost(plan, this.#group) || (plan.planner !== undefined && !isMember(plan, this.#group))
-    );
+    return this.#isOut;
   }
 
   /** Why a shard cannot be served now: it is on its way, or elsewhere; undefined if it can. */
   objectionTo(shard: number): { readonly why: 'busy' | 'moved'; readonly to: string } | undefined {
-    const one = { first: shard, last: shard };
-    const has = (shards: Shards) => isWithin(one, shards);
-    if (!this.isOut && this.#owned.some(has)) {
-      const move = this.#open.find(has);
+    if (!this.isOut && rangeWith(this.#owned, shard) !== undefined) {
+      const move = rangeWith(this.#open, shard);
       return move === undefined ? undefined : { why: 'busy', to: move.to };
     }
     const ranges = this.isOut ? this.#plan.ranges : this.#gone;
-    return { why: 'moved', to: ranges.find(has)?.group ?? '' };
+    return { why: 'moved', to: ownerOf(ranges, shard) ?? '' };
   }
 
   /** Carries out an order, which stands at `index` in the log, `at` log time. */
@@ -139,6 +146,7 @@ export class ShardTable {
     if (!replaces(plan, this.#plan)) return;
     const before = this.#plan;
     this.#plan = plan;
+    this.#isOut = isOutOf(plan, this.#group);
     if (plan.anew !== undefined && plan.anew.number > this.#anew) this.#beginAnew(plan.anew);
     for (const group of Object.keys(plan.lost ?? {})) this.#arrivals.forget(group);
     if (plan.ranges.length === 0) return;
@@ -210,7 +218,11 @@ export class ShardTable {
     if (!isTaken) return { verdict: 'ended' };
     const { first, last, to } = open;
     this.#forget({ first, last });
-    this.#gone = [...without(this.#gone, open), { first, last, group: to }];
+    this.#gone = reassigned(this.#gone, { first, last, group: to });
     return { verdict: 'ended' };
   }
+}
+
+function isOutOf(plan: ShardConfiguration, group: string): boolean {
+  return isLost(plan, group) || (plan.planner !== undefined && !isMember(plan, group));
 }
