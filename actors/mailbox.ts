@@ -77,6 +77,12 @@ export class Mailbox {
     clock.defer(flush);
   }
 
+  /** Takes it in at once, unless heartbeats are overdue and have to leave before it. */
+  flushNow(): void {
+    const { clock, timers } = this.#options.time;
+    if (this.#proposed.length > 0 && !timers.look(clock.monotonicMs())) this.drain();
+  }
+
   /** Steps through what has come; what comes in meanwhile goes to the end. */
   drain(): void {
     if (this.#isDraining || this.#stepper === undefined) return;

@@ -259,6 +259,11 @@ export class ServerActor {
     return { index, term };
   }
 
+  /** For whoever has gathered the proposals of a turn already: they need not wait for another. */
+  flush(): void {
+    this.#mailbox.flushNow();
+  }
+
   /** Asks for a point at which the state here is linearizable. Only a leader can give one. */
   read(done: ReadDone): void {
     if (!this.isLeader) return done(`server ${this.id} does not lead`);

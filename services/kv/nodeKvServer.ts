@@ -205,6 +205,7 @@ class NodeKvServer implements KvServer {
     const isAlone = this.#options.groups === undefined || this.#options.groups.length === 0;
     return new GroupServer(options, {
       clock: this.#clock,
+      isShared: !isAlone,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
       neighbours: this.#ways,

@@ -22,9 +22,9 @@ const pauseMaxMs = 50;
 
 /**
  * A slot that is known to be on its way is asked for all the same after this time, ms: the server
- * here may have lost touch with its group.
+ * here may be behind its leader.
  */
-const trustMs = 500;
+const trustMs = 20;
 
 /** After so many groups have sent it to another, a request pauses before it goes on. */
 const hopsMax = 4;

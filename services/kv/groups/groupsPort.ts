@@ -55,9 +55,12 @@ export class GroupsPort implements CommandPort {
     this.#options = options;
     this.#sole = new SoleGroup(hosted, (command, done) => this.#execute(command, done));
     this.#asker = asker;
-    const send = (bytes: Uint8Array, slots: readonly number[], done: Done) =>
-      asker.ask({ kind: 'execute', bytes, slots, done });
-    this.#order = new SlotOrder(send, clock);
+    this.#order = new SlotOrder({
+      ask: (request) => asker.ask(request),
+      flush: () => hosted.forEach(({ port }) => port.flush?.()),
+      groupOf: (slot) => (whereabouts.isMoving(slot) ? undefined : whereabouts.groupOf(slot)),
+      clock,
+    });
     this.#every = new EverySlot(asker, whereabouts);
     this.#scan = new SlotScan(asker, whereabouts);
     this.slots = new GroupsSlotMap({ hosted, whereabouts, access, clock });
@@ -115,7 +118,7 @@ export class GroupsPort implements CommandPort {
   /** What carries out a command that is about all keys; undefined for every other one. */
   #ofAllKeys(command: Uint8Array): ((done: Done) => void) | undefined {
     if (EverySlot.takes(command)) return (done) => this.#every.run(command, done);
-    const [code] = command;
+    const code = command[0];
     const mayBe = code === operation.scan || code === operation.transaction;
     if (!mayBe || !isAboutAllKeys(command)) return undefined;
     if (code === operation.scan) return (done) => this.#scan.begin(command, done);

@@ -7,6 +7,8 @@ import type { CommandPort, PortAnswer } from '../redis/commandPort.js';
 export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
   /** Answers at once, from the state here as it is, which may be an old one. */
   peek?(query: Uint8Array): PortAnswer;
+  /** Nothing more is given in this turn: what was need not wait for it. */
+  flush?(): void;
 }
 
 /** A group of which this process hosts a server. */

@@ -1,40 +1,111 @@
 import { expect, it } from 'vitest';
-import { encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1Bytes } from '../store/latin1.js';
+import { array, bulkText } from '../redis/reply.js';
+import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
+import { latin1, latin1Bytes } from '../store/latin1.js';
+import type { SlotRequest } from './groupAsker.js';
 import { SlotOrder } from './slotOrder.js';
 
-it('sends what is about one slot together, and nothing more until that is answered', () => {
+function keysOf(command: Uint8Array): string[] {
+  const reader = new CommandReader(command);
+  if (reader.code !== operation.row) return [latin1(reader.piece())];
+  const keys: string[] = [];
+  while (reader.hasMore) keys.push(...keysOf(reader.piece()));
+  return keys;
+}
+
+/** A key is a letter and its slot. Slots from 5,000 on are another group's, and slot 0 moves. */
+function stage() {
   const deferred: (() => void)[] = [];
-  const sent: { code: number; slot: number; answer: () => void }[] = [];
-  const order = new SlotOrder(
-    (command, [slot], done) => {
-      const answer = () => done({ type: 'notDone', reason: 'nobody leads' });
-      sent.push({ code: command[0]!, slot: slot!, answer });
-    },
-    { defer: (run) => deferred.push(run) },
-  );
-  const endTurn = () => deferred.splice(0).forEach((run) => run());
-
+  const asked: SlotRequest[] = [];
   const answered: string[] = [];
-  const give = (name: string, slot: number) =>
-    order.give(encodeCommand(operation.remove, 0, latin1Bytes(name)), [slot], () =>
-      answered.push(name),
-    );
+  let seen = 0;
+  const order = new SlotOrder({
+    ask: (request) => asked.push(request),
+    flush: () => {},
+    groupOf: (slot) => (slot === 0 ? undefined : `${slot < 5_000}`),
+    clock: { defer: (run) => deferred.push(run) },
+  });
+  const give = (keys: string, code: number = operation.set, bytes = 1) => {
+    for (const key of keys.split(' ')) {
+      const command = encodeCommand(code, 0, latin1Bytes(key), new Uint8Array(bytes));
+      order.give(command, [Number(key.slice(1))], (outcome) =>
+        answered.push(key + (outcome.type === 'done' ? latin1(outcome.value) : ` ${outcome.type}`)),
+      );
+    }
+  };
+  /** Ends the turn, and answers the keys of each new entry. */
+  const sent = () => {
+    for (const run of deferred.splice(0)) run();
+    const news = asked.slice(seen);
+    seen = asked.length;
+    return news.map(({ bytes }) => keysOf(bytes).join(' '));
+  };
+  const answerRow = (place: number, ...replies: string[]) =>
+    asked[place]!.done({ type: 'done', index: 1, value: array(replies.map(bulkText)) });
+  return { give, sent, asked, answerRow, answered };
+}
 
-  give('a', 1);
-  give('b', 2);
-  give('c', 1);
-  expect(sent).toEqual([]);
-  endTurn();
-  const [first, second, ...more] = sent.splice(0);
-  expect([first!.code, first!.slot]).toEqual([operation.row, 1]);
-  expect([second!.code, second!.slot]).toEqual([operation.remove, 2]);
-  expect(more).toEqual([]);
+it('sends what is about one slot together, and nothing more until that is answered', () => {
+  const { give, sent, asked, answered } = stage();
+  give('a1 b5000 c1');
+  expect(asked).toEqual([]);
+  expect(sent()).toEqual(['a1 c1', 'b5000']);
+  give('d1');
+  expect(sent()).toEqual([]);
+  asked[0]!.done({ type: 'notDone', reason: 'nobody leads' });
+  expect(answered).toEqual(['a1 notDone', 'c1 notDone']);
+  expect(sent()).toEqual(['d1']);
+});
 
-  give('d', 1);
-  endTurn();
-  expect(sent).toEqual([]);
-  first!.answer();
-  expect(answered).toEqual(['a', 'c']);
-  expect(sent.map(({ code, slot }) => [code, slot])).toEqual([[operation.remove, 1]]);
+it('makes one entry of the short writes for a group, and gives each its answer', () => {
+  const { give, sent, asked, answerRow, answered } = stage();
+  give('a1 b5000 c2 d1 e5001');
+  expect(sent()).toEqual(['a1 d1 c2', 'b5000 e5001']);
+  expect(asked[0]!.slots).toEqual([1, 2]);
+  give('f2 g1');
+  answerRow(0, 'x', 'y', 'z');
+  expect(answered).toEqual(['a1$x', 'd1$y', 'c2$z']);
+  expect(sent()).toEqual(['g1 f2']);
+});
+
+it.each([
+  ['a read', operation.get, 1],
+  ['a write that answers a value', operation.take, 1],
+  ['a long write', operation.set, 5_000],
+])('sends %s by itself, in its place', (_, code, bytes) => {
+  const { give, sent } = stage();
+  give('a1 b2');
+  give('c3', code, bytes);
+  give('d4 e5');
+  expect(sent()).toEqual(['a1 b2', 'c3', 'd4 e5']);
+});
+
+it('keeps a slot that moves from holding up others', () => {
+  const { give, sent, asked, answered } = stage();
+  give('a1 b0 c2 d1');
+  expect(sent()).toEqual(['b0', 'a1 d1 c2']);
+  give('e2');
+  asked[1]!.refused!();
+  expect(sent()).toEqual(['a1 d1', 'c2 e2']);
+  expect(asked.slice(2).map(({ refused }) => refused)).toEqual([undefined, undefined]);
+  expect(answered).toEqual([]);
+});
+
+it('sends again what a row has not come to', () => {
+  const { give, sent, answerRow, answered } = stage();
+  give('a1 b1 c2');
+  sent();
+  answerRow(0, 'x');
+  expect(sent()).toEqual(['b1 c2']);
+  answerRow(1, 'y', 'z');
+  expect(answered).toEqual(['a1$x', 'b1$y', 'c2$z']);
+});
+
+it.each([
+  [1_001, 1, [1_000, 1]],
+  [70, 4_000, [65, 5]],
+])('divides %i writes of %i bytes into rows of %j', (length, bytes, lengths) => {
+  const { give, sent } = stage();
+  give(Array.from({ length }, (_, at) => `a${at + 1}`).join(' '), operation.set, bytes);
+  expect(sent().map((keys) => keys.split(' ').length)).toEqual(lengths);
 });

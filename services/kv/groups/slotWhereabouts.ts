@@ -9,7 +9,7 @@ import {
   type ShardConfiguration,
   unplanned,
 } from '../../shards/shardConfiguration.js';
-import { ownerOf, type Shards, without } from '../../shards/shardRanges.js';
+import { ownerOf, rangeWith, type Shards, without } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { slotCount } from '../store/keySlot.js';
 import type { HostedGroup } from './hostedGroup.js';
@@ -49,7 +49,8 @@ export class SlotWhereabouts {
   /** Whether a slot is known to be on its way from a group that this process hosts. */
   isMoving(slot: number): boolean {
     this.#look();
-    return this.#statuses.some(({ open }) => open.some(has(slot)));
+    for (const { open } of this.#statuses) if (rangeWith(open, slot) !== undefined) return true;
+    return false;
   }
 
   /** A group has said that another has this slot. */
@@ -96,26 +97,34 @@ export class SlotWhereabouts {
   }
 
   #find(slot: number): string {
-    const owners = this.#hosted.filter((_, index) => this.#statuses[index]!.owned.some(has(slot)));
-    const [owner] = owners.length > 1 ? owners.filter(this.#isStaying(slot)) : owners;
-    if (owner !== undefined) return owner.name;
+    const owner = this.#ownerHere(slot);
+    if (owner !== undefined) return owner;
     const plan = this.#plan;
     const told = this.#told.get(slot);
     const isThere = told !== undefined && (plan.number === 0 || isMember(plan, told));
     return (isThere ? told : ownerOf(plan.ranges, slot)) ?? this.#hosted[0]!.name;
   }
 
-  /** Two have it where one has taken what the other has not heard of yet. */
-  readonly #isStaying = (slot: number) => (group: HostedGroup) =>
-    !group.shardStatus().open.some(has(slot));
+  /**
+   * Two have a slot where one has taken what the other has not heard of yet. A leader knows best;
+   * and a group that gives it away has it only if no other does.
+   */
+  #ownerHere(slot: number): string | undefined {
+    let keeper: string | undefined;
+    let giver: string | undefined;
+    for (let index = 0; index < this.#hosted.length; index++) {
+      const { owned, open } = this.#statuses[index]!;
+      if (rangeWith(owned, slot) === undefined) continue;
+      const group = this.#hosted[index]!;
+      if (rangeWith(open, slot) !== undefined) giver ??= group.name;
+      else if (group.leaderId() === group.serverId) return group.name;
+      else keeper ??= group.name;
+    }
+    return keeper ?? giver;
+  }
 
   #keep(slot: number, group: string): void {
     this.#groups[slot] = group;
     this.#generations[slot] = this.#generation;
   }
 }
-
-const has =
-  (slot: number) =>
-  ({ first, last }: Shards) =>
-    first <= slot && slot <= last;

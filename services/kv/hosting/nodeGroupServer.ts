@@ -44,6 +44,8 @@ export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>
 /** What a group's server has of the process that it is in. */
 export interface GroupHost {
   readonly clock: Clock;
+  /** Whether it has several groups: their batches are small, and they share a processor. */
+  readonly isShared: boolean;
   /** What the data of all its groups may take in memory, and takes. */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
@@ -86,7 +88,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
       store: walStore({ disk: nodeDisk(folder, (line) => tell(id, line)) }),
       clock,
       random: systemRandom(),
-      settings,
+      settings: { thrifty: host.isShared, ...settings },
     });
     const { actor } = this;
     const encodeValue = (value: unknown) => bytesCodec.encode(value);
@@ -163,6 +165,10 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
 
   query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: WhenRoom): void {
     this.#ask('query', bytes, done, whenRoom);
+  }
+
+  flush(): void {
+    this.actor.flush();
   }
 
   peek(query: Uint8Array): PortAnswer {

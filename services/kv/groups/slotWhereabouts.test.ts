@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { unplanned } from '../../shards/shardConfiguration.js';
+import type { HostedGroup } from './hostedGroup.js';
+import { SlotWhereabouts } from './slotWhereabouts.js';
+
+/** A group whose server here, s1, believes that it has slot 7. */
+function owner(name: string, leader: string, givesTo?: string): HostedGroup {
+  const slots = { first: 7, last: 7 };
+  const open = givesTo === undefined ? [] : [{ ...slots, to: givesTo, move: 1, at: 0 }];
+  const status = { owned: [slots], open, plan: unplanned, fronts: {} };
+  const port = { execute() {}, query() {} };
+  return { name, serverId: 's1', port, shardStatus: () => status, leaderId: () => leader };
+}
+
+const groupOf = (...hosted: HostedGroup[]) => new SlotWhereabouts(hosted).groupOf(7);
+
+it('asks the giver of a slot until the taker is known to have it', () => {
+  expect(groupOf(owner('west', 's1', 'east'))).toBe('west');
+  expect(groupOf(owner('west', 's1', 'east'), owner('east', 's2'))).toBe('east');
+});
+
+it('believes a leader before a follower, which may not have heard of a move', () => {
+  expect(groupOf(owner('west', 's2'), owner('east', 's1'))).toBe('east');
+});
