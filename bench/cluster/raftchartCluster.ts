@@ -1,6 +1,7 @@
 /** Three raftchart servers, each started as `raftchart start` starts its own. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { nodeOptions } from '../../services/kv/nodeOptions.js';
 import { BenchProcess } from '../benchProcess.js';
 import { freePorts } from '../freePorts.js';
 import { until } from '../until.js';
@@ -16,8 +17,6 @@ export async function raftchartCluster(folder: string): Promise<Contender> {
 
 /** What is compiled beside the bench: the command in the checkout would build first, each time. */
 const commandPath = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
-/** As in cli/cluster/serverProcess.ts, which has the reason. */
-const nodeOptions = ['--max-semi-space-size=32', '--initial-old-space-size=256'];
 const environment = { NODE_ENV: 'production' };
 
 class RaftchartCluster implements Contender {

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { nodeOptions } from '../../services/kv/nodeOptions.js';
 import { BenchProcess } from '../benchProcess.js';
 import { RespClient } from '../cluster/respClient.js';
 import { freePorts } from '../freePorts.js';
@@ -14,8 +15,6 @@ const groupPortStep = 10;
 
 /** What is compiled beside this: the command in the checkout would build first, each time. */
 const commandPath = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
-/** As in cli/cluster/serverProcess.ts, which has the reason. */
-const nodeOptions = ['--max-semi-space-size=32', '--initial-old-space-size=256'];
 const environment = { NODE_ENV: 'production' };
 
 export class KillCluster extends KillableServers {

@@ -7,6 +7,7 @@ import { snapshotBase } from '../../actors/store/wal/walSnapshotName.js';
 import type { Settings } from '../../machines/settings.js';
 import type { KvServerOptions } from '../../services/kv/kvServerOptions.js';
 import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
+import { nodeOptions } from '../../services/kv/nodeOptions.js';
 import { BenchProcess } from '../benchProcess.js';
 import { RespClient } from '../cluster/respClient.js';
 import { freePorts } from '../freePorts.js';
@@ -14,8 +15,6 @@ import { until } from '../until.js';
 import { firstTime, parseReports, type ServerReport } from './serverReports.js';
 
 const serverPath = fileURLToPath(new URL('sizedServer.js', import.meta.url));
-/** As in cli/cluster/serverProcess.ts, which has the reason. */
-const nodeOptions = ['--max-semi-space-size=32', '--initial-old-space-size=256'];
 const environment = { NODE_ENV: 'production' };
 /** What comes to pass at all comes to pass within so long, ms. */
 const patienceMs = 120_000;

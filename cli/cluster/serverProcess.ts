@@ -4,23 +4,13 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
+import { nodeOptions } from '../../services/kv/nodeOptions.js';
 import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
 import type { Order, Report, Statuses } from './report.js';
 
 /** A server that has not stopped so long after it was told to is killed, ms. */
 export const stopMsMax = 5_000;
 
-/**
- * Most of what a server allocates lives no longer than a command takes. With what V8 usually has
- * for the young, much of that is taken for old under load, and costs far more to collect; with 32
- * MiB the protocol was measured to run about twice as fast.
- *
- * V8 collects the old, too, as soon as they have grown by a part of what they are, and counts bytes
- * that arrive as growth. In a server whose keys are elsewhere in memory they are few: while shards
- * moved, it marked all of them for every 10 MB. With room from the start, moving takes two thirds
- * of the processor time.
- */
-const nodeOptions = ['--max-semi-space-size=32', '--initial-old-space-size=256'];
 /** Beside this file, when both are compiled. */
 const commandPath = fileURLToPath(new URL('../main.js', import.meta.url));
 /** So much of what a server last wrote to its stderr is kept, in characters. */
