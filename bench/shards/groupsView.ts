@@ -5,15 +5,10 @@ import type { ShardConfiguration } from '../../services/shards/shardConfiguratio
 import { RespClient } from '../cluster/respClient.js';
 import { numberOf } from '../kill/killableServers.js';
 import type { KillCluster } from '../kill/killCluster.js';
-import { pause, until } from '../until.js';
+import { until } from '../until.js';
+import { keysIn } from './keysIn.js';
 
 const settledMsMax = 60_000;
-
-/**
- * While slots move, it looks so often whether they are there, ms: each look asks all groups, and
- * takes processor time from what is measured.
- */
-const lookMs = 50;
 
 /**
  * Answers the groups once each has its slots, nothing is on its way, and the processes share the
@@ -43,22 +38,54 @@ export function leaderPort({ clientPorts }: KillCluster, { leaderId }: ShardGrou
   return clientPorts[numberOf(leaderId!)]!;
 }
 
-/** Has slots moved; answers when all of them are there, with how long that took, ms. */
-export async function moveSlots(
+/**
+ * Answers what has slots moved, with all done beforehand that is no part of it; and that answers
+ * when all of them are there, with how long it took, ms.
+ */
+export async function preparedMove(
   cluster: KillCluster,
   move: Omit<Extract<ShardsEvent, { type: 'move' }>, 'type'>,
-): Promise<number> {
+): Promise<() => Promise<number>> {
+  const taker = (await settledGroups(cluster)).find(({ name }) => name === move.group)!;
+  const [key] = keysIn({ first: move.last, last: move.last }, 1);
+  const lastArrived = () => served(leaderPort(cluster, taker), key!);
+  return async () => {
+    const begunMs = performance.now();
+    await changePlan(cluster, { type: 'move', ...move }, lastArrived);
+    return performance.now() - begunMs;
+  };
+}
+
+/**
+ * Changes the plan, and answers the groups when they are as it says. Each look asks all of them,
+ * and takes processor time from what is measured: so it looks only after `nearlyThere`.
+ */
+export async function changePlan(
+  cluster: KillCluster,
+  event: ShardsEvent,
+  nearlyThere?: () => Promise<void>,
+): Promise<readonly ShardGroupReport[]> {
   const port = cluster.clientPorts[0]!;
-  const begunMs = performance.now();
-  const event = JSON.stringify({ type: 'move', ...move });
-  const { number } = await ask<ShardConfiguration>(port, 'PLAN', event);
-  await until('slots at rest', settledMsMax, async () => {
-    await pause(lookMs);
+  const { number } = await ask<ShardConfiguration>(port, 'PLAN', JSON.stringify(event));
+  await nearlyThere?.();
+  return until('slots at rest', settledMsMax, async () => {
     const { plan, groups } = await reportAt(port);
     // The process may not have heard of the new plan yet.
-    return (plan >= number && groups.every(isSettled)) || undefined;
+    return plan >= number && groups.every(isSettled) ? groups : undefined;
   });
-  return performance.now() - begunMs;
+}
+
+/** Answers when a process leads the slot of a key: until then it says `MOVED`, and asks nobody. */
+async function served(port: number, key: string): Promise<void> {
+  const client = new RespClient(port);
+  try {
+    await client.command('READONLY');
+    await until(`${key} at port ${port}`, settledMsMax, () =>
+      client.command('EXISTS', key).catch(() => undefined),
+    );
+  } finally {
+    client.close();
+  }
 }
 
 function isSettled({ ranges, rangesPlanned, leaderId, leaving }: ShardGroupReport): boolean {

@@ -1,13 +1,14 @@
 /** What moving 100,000 keys costs while clients write: how fast, and what they notice. */
-import { keySlot, slotCount } from '../../services/kv/store/keySlot.js';
+import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { Load } from '../cluster/load.js';
 import { respGenerator } from '../cluster/respLoad.js';
-import { keyName, valueBytes } from '../cluster/workload.js';
+import { valueBytes } from '../cluster/workload.js';
 import type { KillCluster } from '../kill/killCluster.js';
 import { median } from '../percentile.js';
 import { figure, tableLines } from '../table.js';
 import { pause } from '../until.js';
-import { leaderPort, moveSlots, settledGroups } from './groupsView.js';
+import { changePlan, leaderPort, preparedMove, settledGroups } from './groupsView.js';
+import { keysIn } from './keysIn.js';
 import { LongestWait } from './longestWait.js';
 
 const movingKeys = 100_000;
@@ -21,6 +22,9 @@ const targets = { megabytesMin: 20, refusedMsMax: 50, p99RatioMax: 1.5 };
 
 /** So many moves are timed, after the first, and as many are watched for refusals. */
 const repeats = 4;
+
+/** Has the keys moved, and answers how long that took, ms. */
+type Move = () => Promise<number>;
 
 interface Measured {
   readonly megabytes: number;
@@ -36,7 +40,7 @@ export async function measureMove(
   print: (line: string) => void,
 ): Promise<readonly string[]> {
   const [from, to] = (await settledGroups(cluster)).map(({ name }) => name) as [string, string];
-  await moveSlots(cluster, { first: 0, last: slotCount - 1, group: from }).catch(() => {});
+  await changePlan(cluster, { type: 'move', first: 0, last: slotCount - 1, group: from });
   const [group] = await settledGroups(cluster);
   const port = leaderPort(cluster, group!);
   const keys = keysIn(moving, movingKeys);
@@ -45,22 +49,22 @@ export async function measureMove(
   const load = await respGenerator(1, keysIn(staying, 1_000)).open(port, 'set', outstanding);
   const bytes = keys.length * (valueBytes + keys[0]!.length);
   let taker = from;
-  const move = () => {
+  const nextMove = () => {
     taker = taker === from ? to : from;
-    return moveSlots(cluster, { ...moving, group: taker });
+    return preparedMove(cluster, { ...moving, group: taker });
   };
   try {
     const moves: Measured[] = [];
-    while (moves.length <= repeats) moves.push(await measured(load, bytes, move));
+    while (moves.length <= repeats) moves.push(await measured(load, bytes, await nextMove()));
     // Whoever watches is a load as well, and not the one that is meant.
-    const refusedMs = await longestRefusal(port, keys.slice(0, 32), load, move);
+    const refusedMs = await longestRefusal(port, keys.slice(0, 32), load, nextMove);
     return report(moves, refusedMs, print);
   } finally {
     load.close();
   }
 }
 
-async function measured(load: Load, bytes: number, move: () => Promise<number>): Promise<Measured> {
+async function measured(load: Load, bytes: number, move: Move): Promise<Measured> {
   await load.drive({ ms: calmMs });
   const before = await load.drive({ ms: calmMs });
   const moved = move();
@@ -76,12 +80,14 @@ async function longestRefusal(
   port: number,
   keys: readonly string[],
   load: Load,
-  move: () => Promise<number>,
+  nextMove: () => Promise<Move>,
 ): Promise<number> {
   const waits = new LongestWait(port, keys);
   let longestMs = 0;
   try {
     for (let left = repeats; left > 0; left--) {
+      const move = await nextMove();
+      waits.takeMs();
       await load.drive({ ms: calmMs });
       const calmWaitMs = waits.takeMs();
       const moved = move();
@@ -121,16 +127,6 @@ function report(
     ...(refusedMs < targets.refusedMsMax ? [] : [`missed: refused for ${figure(refusedMs)} ms`]),
     ...(p99Ratio <= targets.p99RatioMax ? [] : [`missed: p99 is ${figure(p99Ratio)} times`]),
   ];
-}
-
-function keysIn({ first, last }: { first: number; last: number }, count: number): string[] {
-  const keys: string[] = [];
-  for (let number = 0; keys.length < count; number++) {
-    const key = keyName(number);
-    const slot = keySlot(new TextEncoder().encode(key));
-    if (first <= slot && slot <= last) keys.push(key);
-  }
-  return keys;
 }
 
 async function fill(port: number, keys: readonly string[]): Promise<void> {

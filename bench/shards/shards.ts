@@ -2,6 +2,7 @@
 import { makeBenchFolder } from '../benchProcess.js';
 import { whileFounded } from '../kill/killableServers.js';
 import { KillCluster } from '../kill/killCluster.js';
+import { measureJoin } from './measureJoin.js';
 import { measureMove } from './measureMove.js';
 import { compareThroughput } from './throughput.js';
 
@@ -14,7 +15,9 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   const missed = await whileFounded(three, async () => {
     const slow = await whileFounded(one, () => compareThroughput(one, three, print));
     print('');
-    return [...slow, ...(await measureMove(three, print))];
+    const moving = await measureMove(three, print);
+    print('');
+    return [...slow, ...moving, ...(await measureJoin(three, print))];
   });
   for (const line of missed) print(line);
   return missed.length === 0;

@@ -1,7 +1,6 @@
 /** What three groups write together, against one group: both have three processes. */
-import type { Drive } from '../cluster/load.js';
+import type { Load } from '../cluster/load.js';
 import type { KillCluster } from '../kill/killCluster.js';
-import { median } from '../percentile.js';
 import { figure, tableLines } from '../table.js';
 import { openGroupLoad } from './groupLoad.js';
 import { settledGroups } from './groupsView.js';
@@ -9,8 +8,11 @@ import { settledGroups } from './groupsView.js';
 /** Three groups write at least so many times what one does. */
 const ratioMin = 0.8;
 const outstandings = [64, 256];
-const rounds = 5;
-const [warmUpMs, measureMs] = [500, 2_000];
+/** Many short ones: what disturbs a machine for seconds then disturbs both alike. */
+const rounds = 40;
+const roundMs = 400;
+/** Until the code of leaders and followers is compiled in every process, ms. */
+const warmUpMs = 10_000;
 
 /** Prints a table, and answers a line for each target that is missed. */
 export async function compareThroughput(
@@ -21,12 +23,7 @@ export async function compareThroughput(
   const missed: string[] = [];
   const rows: string[][] = [];
   for (const outstanding of outstandings) {
-    const [ones, threes]: [Drive[], Drive[]] = [[], []];
-    for (let round = 0; round < rounds; round++) {
-      ones.push(await drive(one, outstanding));
-      threes.push(await drive(three, outstanding));
-    }
-    const [rate, rival] = [threes, ones].map((drives) => median(drives.map(perSecond)));
+    const [rival, rate] = await ratesInTurn([one, three], outstanding);
     const ratio = rate! / rival!;
     rows.push([`${outstanding}`, figure(rival!), figure(rate!), ratio.toFixed(2)]);
     if (ratio < ratioMin) {
@@ -34,20 +31,33 @@ export async function compareThroughput(
       missed.push(`missed: ${what}: three groups write ${ratio.toFixed(2)} of what one does`);
     }
   }
-  print('SETs a second, medians of rounds in turn; both have three processes');
+  print('SETs a second, over all rounds in turn; both have three processes');
   const header = ['outstanding', 'one group', 'three groups', `ratio (≥ ${ratioMin})`];
   for (const line of tableLines(header, rows)) print(line);
   return missed;
 }
 
-const perSecond = ({ operations, seconds }: Drive): number => operations / seconds;
-
-async function drive(cluster: KillCluster, outstanding: number): Promise<Drive> {
-  const load = await openGroupLoad(cluster, await settledGroups(cluster), 'set', outstanding);
+/** SETs a second of each cluster. */
+async function ratesInTurn(
+  clusters: readonly KillCluster[],
+  outstanding: number,
+): Promise<number[]> {
+  const totals: { readonly load: Load; operations: number; seconds: number }[] = [];
   try {
-    await load.drive({ ms: warmUpMs });
-    return await load.drive({ ms: measureMs });
+    for (const cluster of clusters) {
+      const load = await openGroupLoad(cluster, await settledGroups(cluster), 'set', outstanding);
+      totals.push({ load, operations: 0, seconds: 0 });
+      await load.drive({ ms: warmUpMs });
+    }
+    for (let round = 0; round < rounds; round++) {
+      for (const total of totals) {
+        const { operations, seconds } = await total.load.drive({ ms: roundMs });
+        total.operations += operations;
+        total.seconds += seconds;
+      }
+    }
+    return totals.map(({ operations, seconds }) => operations / seconds);
   } finally {
-    load.close();
+    for (const { load } of totals) load.close();
   }
 }

@@ -1,0 +1,16 @@
+/** Keys of the bench that are in certain slots. */
+import { keySlot } from '../../services/kv/store/keySlot.js';
+import { latin1Bytes } from '../../services/kv/store/latin1.js';
+import type { Shards } from '../../services/shards/shardRanges.js';
+import { keyName } from '../cluster/workload.js';
+
+/** The first so many. */
+export function keysIn({ first, last }: Shards, count: number): string[] {
+  const keys: string[] = [];
+  for (let number = 0; keys.length < count; number++) {
+    const key = keyName(number);
+    const slot = keySlot(latin1Bytes(key));
+    if (first <= slot && slot <= last) keys.push(key);
+  }
+  return keys;
+}
