@@ -77,7 +77,8 @@ function slotsBetween(bytes: Uint8Array, start: number, end: number): readonly n
   if (code === operation.clear) return 'all';
   try {
     if (!ofSeveralKeys.has(code)) return [slotOfKey(bytes, start, end)];
-    return [...new Set(slotsIn(bytes.subarray(start, end)))];
+    const slots = slotsIn(end - start === bytes.length ? bytes : bytes.subarray(start, end));
+    return slots.length > 1 ? [...new Set(slots)] : slots;
   } catch (error) {
     // Whoever carries it out answers that it is none.
     if (error instanceof MalformedPieces) return [];
@@ -112,13 +113,13 @@ function slotOfKey(bytes: Uint8Array, start: number, end: number): number {
   return keySlot(bytes, numberEnd(bytes, start + headBytes), keyEnd);
 }
 
-function slotsIn(command: Uint8Array): Iterable<number> {
+function slotsIn(command: Uint8Array): readonly number[] {
   const code = command[0]!;
   if (code === operation.transaction) return inTransaction(command);
   if (code === operation.row) return inCommands(new CommandReader(command));
-  if (code === operation.scan) return scanned(command);
+  if (code === operation.scan) return [...scanned(command)];
   if (code === operation.count) return [];
-  return beforeRanges.has(code) ? inRanges(command) : named(command);
+  return beforeRanges.has(code) ? [...inRanges(command)] : named(command);
 }
 
 function* scanned(command: Uint8Array): Generator<number> {
@@ -141,7 +142,7 @@ function* numbersIn({ first, last }: Shards): Generator<number> {
   for (let slot = first; slot <= Math.min(last, slotCount - 1); slot++) yield slot;
 }
 
-function named(command: Uint8Array): Iterable<number> {
+function named(command: Uint8Array): readonly number[] {
   const slots: number[] = [];
   const reader = new CommandReader(command);
   const { code } = reader;
@@ -155,18 +156,19 @@ function named(command: Uint8Array): Iterable<number> {
 }
 
 /** Those that are watched, and those of its commands. */
-function* inTransaction(command: Uint8Array): Generator<number> {
+function inTransaction(command: Uint8Array): readonly number[] {
+  const watched: number[] = [];
   const reader = new CommandReader(command);
   for (let left = reader.number(); left > 0; left--) {
     reader.next();
-    yield keySlot(reader.bytes, reader.start, reader.end);
+    watched.push(keySlot(reader.bytes, reader.start, reader.end));
     reader.number();
   }
-  yield* inCommands(reader);
+  return inCommands(reader, watched);
 }
 
-function inCommands(reader: CommandReader): readonly number[] {
-  const slots: number[] = [];
+/** Adds those of the commands that are left to `slots`. */
+function inCommands(reader: CommandReader, slots: number[] = []): readonly number[] {
   while (reader.hasMore) {
     reader.next();
     const { bytes, start, end } = reader;
