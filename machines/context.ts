@@ -1,7 +1,6 @@
 /**
  * What a server knows: Figure 2's state, and the little that a real server needs beside it.
  */
-import { changing } from './changing.js';
 import {
   type Configuration,
   decodeConfiguration,
@@ -241,30 +240,3 @@ export function latestConfiguration(log: Log, snapshot: Snapshot): Configuration
   }
   return snapshot.configuration;
 }
-
-export const changedContext = changing<ServerContext>((context) => ({
-  id: context.id,
-  settings: context.settings,
-  currentTerm: context.currentTerm,
-  votedFor: context.votedFor,
-  log: context.log,
-  commitIndex: context.commitIndex,
-  configuration: context.configuration,
-  leaderId: context.leaderId,
-  leaderContactMs: context.leaderContactMs,
-  leaderContactTerm: context.leaderContactTerm,
-  writeNumber: context.writeNumber,
-  voteNumber: context.voteNumber,
-  savedIndex: context.savedIndex,
-  savedSince: context.savedSince,
-  votesGranted: context.votesGranted,
-  votesRefused: context.votesRefused,
-  campaigns: context.campaigns,
-  askingSinceMs: context.askingSinceMs,
-  hasYielded: context.hasYielded,
-  leadership: context.leadership,
-  snapshot: context.snapshot,
-  installation: context.installation,
-  disk: context.disk,
-  pace: context.pace,
-}));

@@ -5,8 +5,10 @@
  * and calls the machine's own `transition` with it, which is what an actor does, at an actor's
  * speed (`stepper.test.ts` holds the two against each other).
  */
-import { changedContext, type ServerEvent, type ServerInput } from './context.js';
+
+import { type ServerEvent, type ServerInput } from './context.js';
 import type { Effect } from './effects.js';
+import { changedContext } from './rules/changedContext.js';
 import { type LineListener, type RuleTable, ruleTable } from './ruleTable.js';
 import { type ServerSnapshot, server } from './server.js';
 import { inertScope, innermostNode, withContext } from './xstateInternals.js';

@@ -1,12 +1,7 @@
 /** What a leader does: replication and commitment (§5.3, §5.4.2). Reads are in `reading.ts`. */
+
 import { serversOf } from '../configuration.js';
-import {
-  changedContext,
-  type EventOf,
-  latestConfiguration,
-  type Outcome,
-  type ServerContext,
-} from '../context.js';
+import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { type Entry, type Proposal, proposal, type ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
@@ -21,6 +16,7 @@ import {
   unknownProgress,
 } from '../progress.js';
 import { quorumValue } from '../quorum.js';
+import { changedContext } from './changedContext.js';
 import { hasForgotten } from './forgetting.js';
 import { heartbeatTimer, withNotice, withoutNotice } from './heartbeatTimer.js';
 import { persistEntries, savedBy } from './persistence.js';

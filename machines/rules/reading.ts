@@ -1,8 +1,10 @@
 /** Linearizable reads without a log entry: ReadIndex (§8, thesis §6.4). */
-import { changedContext, type EventOf, type Outcome, type ServerContext } from '../context.js';
+
+import { type EventOf, type Outcome, type ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { changedLeadership, type Leadership } from '../leadership.js';
 import { quorumValue } from '../quorum.js';
+import { changedContext } from './changedContext.js';
 import { heartbeat } from './sending.js';
 import { spareNobody } from './thrift.js';
 
