@@ -55,6 +55,7 @@ export {
   type DiskFile,
   type Done,
   type GrowingFile,
+  type HasTime,
   type ReadableFile,
   type Release,
   StoreLocked,

@@ -58,6 +58,9 @@ export interface ReadableFile {
   close(done: () => void): void;
 }
 
+/** Whether a file of which so many bytes are allocated will be there before it is needed. */
+export type HasTime = (allocatedBytes: number) => boolean;
+
 /**
  * A flat folder of files, on which `walStore` keeps a log. Their names are of letters, digits, `-`
  * and `.`, and at most 100 characters long.
@@ -89,9 +92,10 @@ export interface Disk {
   open(name: string, done: Done<DiskFile>): void;
   /**
    * Creates a file of `size` bytes under a name that is free, all zero and all allocated, syncs it
-   * and its folder, and opens it for writing.
+   * and its folder, and opens it for writing. While it `hasTime`, it may pause for the sake of
+   * other writes.
    */
-  create(name: string, size: number, done: Done<DiskFile>): void;
+  create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void;
   /** Creates an empty file that grows, under a name that is free. A crash may leave it there. */
   grow(name: string, done: Done<GrowingFile>): void;
   /**

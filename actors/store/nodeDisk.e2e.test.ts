@@ -35,6 +35,17 @@ describe('the disk of this machine', () => {
     return { disk, release, reopen };
   }, runner);
 
+  it('allocates in small pieces while it has time, and else in large ones', async () => {
+    const path = newFolder();
+    const { disk } = await prepared(path);
+    const askedKiB: number[] = [];
+    const hasTime = (bytes: number) => askedKiB.push(bytes / 1024) !== 3;
+    const file = await ask<DiskFile>((done) => disk.create('a', 2_000_000, done, hasTime));
+    await ask((done) => file.close(done));
+    expect(askedKiB).toEqual([0, 256, 512, 1_536, 1_792]);
+    expect(statSync(join(path, 'a')).size).toBe(2_000_000);
+  });
+
   it('allocates what it creates', async () => {
     const path = newFolder();
     const { disk } = await prepared(path);

@@ -5,13 +5,14 @@ import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { computeLongBy } from '../wire/crc32.js';
-import type { Disk, DiskFile, Done, GrowingFile, ReadableFile, Release } from './disk.js';
+import type { Disk, DiskFile, Done, GrowingFile, HasTime, ReadableFile, Release } from './disk.js';
 import { openDirectWrites } from './nodeDirectWrites.js';
 import { type NodeDiskError, nodeDiskError } from './nodeDiskError.js';
-import { fill, NodeDiskFile, writeAll, writeThroughFlags } from './nodeDiskFile.js';
+import { NodeDiskFile, writeAll, writeThroughFlags } from './nodeDiskFile.js';
 import { NodeGrowingFile } from './nodeDiskGrowing.js';
 import { lockFolder, lockName } from './nodeDiskLock.js';
 import { openToRead } from './nodeDiskReading.js';
+import { fillWithZeros } from './nodeDiskZeros.js';
 import { folderCaveat } from './nodeFolderCaveat.js';
 import { makeFolder } from './nodeMakeFolder.js';
 
@@ -100,9 +101,9 @@ class NodeDisk implements Disk {
     });
   }
 
-  create(name: string, size: number, done: Done<DiskFile>): void {
+  create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void {
     const write = (descriptor: number, answer: fs.NoParamCallback): void =>
-      fill(descriptor, size, answer);
+      fillWithZeros(descriptor, size, hasTime, answer);
     this.#writeNew(name, 'wx', write, (error) => {
       if (error === undefined) return this.#open(name, true, done);
       // A file that was there before is not ours to remove.

@@ -26,7 +26,6 @@ import { nodeDiskError } from './nodeDiskError.js';
 const writesThrough = process.platform === 'linux';
 /** How a file is opened whose descriptor a {@link NodeDiskFile} gets. */
 export const writeThroughFlags = fs.constants.O_RDWR | (writesThrough ? fs.constants.O_DSYNC : 0);
-const zeros = new Uint8Array(1024 * 1024);
 
 export class NodeDiskFile implements DiskFile {
   readonly name: string;
@@ -74,22 +73,5 @@ export function writeAll(
   fs.write(descriptor, bytes, 0, bytes.length, offset, (error, written) => {
     if (error !== null || written === bytes.length) done(error);
     else writeAll(descriptor, offset + written, bytes.subarray(written), done);
-  });
-}
-
-/**
- * Writes zeros, since space that is only reserved would cost a change of the file's metadata at its
- * first sync. Each piece is synced at once: a write to another file that comes meanwhile waits for
- * 5 ms at worst, and for 9 ms behind a sync of 16 MiB.
- */
-export function fill(descriptor: number, size: number, done: fs.NoParamCallback, from = 0): void {
-  if (from >= size) return done(null);
-  const piece = zeros.subarray(0, Math.min(zeros.length, size - from));
-  writeAll(descriptor, from, piece, (unwritten) => {
-    if (unwritten !== null) return done(unwritten);
-    fs.fdatasync(descriptor, (unsynced) => {
-      if (unsynced === null) fill(descriptor, size, done, from + piece.length);
-      else done(unsynced);
-    });
   });
 }

@@ -6,7 +6,7 @@
  * fill it with zeros; and when a disk has no room for a spare, that is known while there is still
  * a segment for term and vote.
  */
-import { type Disk, type DiskFile, isLackOfRoom } from '../disk.js';
+import { type Disk, type DiskFile, type Done, type HasTime, isLackOfRoom } from '../disk.js';
 import type { Batch } from './walBatches.js';
 import { segmentHeaderBytes, segmentName } from './walFormat.js';
 import type { WalLimits } from './walLimits.js';
@@ -48,6 +48,9 @@ export interface WalSegmentsOptions {
 
 type SegmentDone = (error: Error | undefined, segment: Segment | undefined) => void;
 
+/** A spare is allocated so many times as fast as the current segment fills, at least. */
+const spareLead = 1.5;
+
 export class WalSegments {
   readonly #options: WalSegmentsOptions;
   /** Segments before the current one, the oldest first. */
@@ -57,6 +60,8 @@ export class WalSegments {
   /** Whether the current segment holds a durable batch, as all but the spare must. */
   #isBegun = true;
   #isCreating = false;
+  /** Whether somebody waits for the spare. */
+  #isAwaited = false;
   /** Whether the last attempt to create a spare found no room: the next one waits to be asked. */
   #lacksRoom = false;
   #isAsked = false;
@@ -113,13 +118,25 @@ export class WalSegments {
     const { disk, limits, header } = this.#options;
     this.#isCreating = true;
     const number = this.#current.number + 1;
-    createSegment(disk, number, limits.segmentBytes, header, (error, segment) => {
+    const created: SegmentDone = (error, segment) => {
       this.#isCreating = false;
+      this.#isAwaited = false;
       this.#spare = segment;
       this.#answerRoom(error);
       this.#whenCreated?.();
-    });
+    };
+    createSegment(disk, number, limits.segmentBytes, header, created, this.#hasTime);
   }
+
+  /** The same, for a batch that has no other place. */
+  awaitSpare(): void {
+    this.#isAwaited = true;
+    this.prepareSpare();
+  }
+
+  /** The spare stays ahead of the current segment, and nobody waits for it. */
+  readonly #hasTime: HasTime = (allocatedBytes) =>
+    !this.#isAwaited && allocatedBytes > spareLead * this.#current.offset;
 
   /** Tries to create the spare even if there was no room for it; the listener is told of it. */
   findRoom(): void {
@@ -130,6 +147,7 @@ export class WalSegments {
 
   /** Something was removed: there may be room now. */
   retry(): void {
+    this.#isAwaited ||= this.#lacksRoom || this.#isAsked;
     this.#lacksRoom = false;
     this.prepareSpare();
   }
@@ -149,6 +167,7 @@ export class WalSegments {
   /** Answers when no file is open any more. */
   close(done: () => void): void {
     if (this.#isCreating) {
+      this.#isAwaited = true;
       this.#whenCreated = () => this.close(done);
       return;
     }
@@ -185,9 +204,10 @@ export function createSegment(
   segmentBytes: number,
   header: (number: number) => Uint8Array,
   done: SegmentDone,
+  hasTime?: HasTime,
 ): void {
   const name = segmentName(number);
-  disk.create(name, segmentBytes, (error, file) => {
+  const created: Done<DiskFile> = (error, file) => {
     if (error !== undefined) return done(error, undefined);
     const offset = segmentHeaderBytes;
     const segment = { number, file, offset, capacity: segmentBytes, records: 0, indexMax: 0 };
@@ -195,7 +215,8 @@ export function createSegment(
       if (failure === undefined) done(undefined, segment);
       else file.close(() => disk.remove(name, () => done(failure, undefined)));
     });
-  });
+  };
+  disk.create(name, segmentBytes, created, hasTime);
 }
 
 /** Writes, then syncs. */

@@ -224,7 +224,7 @@ class WalStore implements LogStore {
     const log = this.#log;
     const next = this.#batches.next;
     if (this.#isBusy || log === undefined || next === undefined) return;
-    if (!log.segments.hasPlaceFor(next)) return log.segments.prepareSpare();
+    if (!log.segments.hasPlaceFor(next)) return log.segments.awaitSpare();
     this.#isBusy = true;
     const batch = this.#batches.take();
     log.write(batch, (error) => this.#wrote(batch, error));

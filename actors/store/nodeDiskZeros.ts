@@ -1,0 +1,37 @@
+/**
+ * Fills a new file with zeros, since space that is only reserved would cost a change of the file's
+ * metadata at its first sync.
+ *
+ * Each piece is synced at once, because a write to the log waits for what the disk was given before
+ * it. All servers of a cluster fill a segment at the same entry, so no majority is spared that
+ * wait: where there is time, pieces are small and have pauses between them.
+ */
+import * as fs from 'node:fs';
+import type { HasTime } from './disk.js';
+import { writeAll } from './nodeDiskFile.js';
+
+const zeros = new Uint8Array(1024 * 1024);
+const fewZeros = zeros.subarray(0, 256 * 1024);
+const pauseMs = 10;
+
+export function fillWithZeros(
+  descriptor: number,
+  size: number,
+  hasTime: HasTime | undefined,
+  done: fs.NoParamCallback,
+): void {
+  const write = (from: number, piece: Uint8Array): void =>
+    writeAll(descriptor, from, piece.subarray(0, size - from), (unwritten) => {
+      if (unwritten !== null) return done(unwritten);
+      fs.fdatasync(descriptor, (unsynced) => {
+        if (unsynced === null) goOn(from + piece.length);
+        else done(unsynced);
+      });
+    });
+  const goOn = (from: number): void => {
+    if (from >= size) done(null);
+    else if (hasTime?.(from) === true) setTimeout(write, pauseMs, from, fewZeros);
+    else write(from, zeros);
+  };
+  goOn(0);
+}
