@@ -20,14 +20,21 @@ function settled(bytesPerMs: number, commitMs: number, drag = 0): [number, numbe
   return [size.atOnce, Math.round(asked / 1024)];
 }
 
-it('takes along what arrives in 25 ms, and half a piece at least', () => {
-  expect(settled(8 * 1024, 2)).toEqual([1, 8 * 21]);
-  expect(settled(1, 2)).toEqual([1, 128]);
+it('fills one entry, however long that takes', () => {
+  expect(settled(1, 2)).toEqual([1, 224]);
+});
+
+it('takes along as many shards as arrive in 12 ms, where only they can be counted', () => {
+  const size = new MoveSize(undefined);
+  const count = () => size.firstOf({ first: 1, last: 9_999 }).last;
+  size.answered(2);
+  for (let move = 0; move < 100; move++) size.took(2 + count() / 10, 2);
+  expect(count()).toBe(80);
 });
 
 it('begins more moves where there is time for them, and none of two pieces', () => {
-  expect(settled(20 * 1024, 2)).toEqual([1, 224]);
-  expect(settled(40 * 1024, 2)).toEqual([3, 224]);
+  expect(settled(50 * 1024, 2)).toEqual([1, 224]);
+  expect(settled(100 * 1024, 2)).toEqual([3, 224]);
   expect(settled(1e9, 2)).toEqual([8, 224]);
 });
 
@@ -36,7 +43,7 @@ it('takes no less where commits alone take longer', () => {
 });
 
 it('takes less where it is the moves that make commits slow', () => {
-  expect(settled(40 * 1024, 2, 1)).toEqual([1, 224]);
+  expect(settled(100 * 1024, 2, 1)).toEqual([1, 224]);
 });
 
 it('takes one shard at least, and none that is not due', () => {

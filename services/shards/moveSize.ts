@@ -1,12 +1,15 @@
 /**
  * How much is on its way to a group at a time: as much as arrives while nobody notices. Part of the
  * time passes however little it is, until entries are committed; the rest grows with what is in the
- * shards. First a move grows until it fills an entry, and then more moves go at once.
+ * shards. A move fills an entry, or grows where only shards can be counted; then more go at once.
  */
 import type { Shards } from './shardRanges.js';
 
-/** A shard is to be on its way for about so long, ms: half of what is promised. */
-const goalMs = 25;
+/**
+ * A shard is to be on its way for about so long, ms: a quarter of what is promised, since a full
+ * garbage collection in either leader may take the rest.
+ */
+const goalMs = 12;
 /** Where commits alone take longer, what is in the shards may take half as long again. */
 const shareOfWait = 0.5;
 
@@ -20,12 +23,9 @@ interface Bounds {
   readonly most: number;
 }
 
-/** A second piece would take another round trip; and less than half a one costs as much. */
-const byteBounds: Bounds = {
-  first: pieceBytesMax / 2,
-  least: pieceBytesMax / 2,
-  most: pieceBytesMax * (7 / 8),
-};
+/** A second piece would take another round trip; and less than one costs nearly as much. */
+const moveBytes = pieceBytesMax * (7 / 8);
+const byteBounds: Bounds = { first: moveBytes, least: moveBytes, most: moveBytes };
 const countBounds: Bounds = { first: 16, least: 1, most: 1_024 };
 const movesMax = 8;
 
