@@ -2,6 +2,9 @@
  * Asks the group that has the slots of a command, and again where that group refuses: a refusal
  * says that nothing was done. Slots that are on their way are there within moments; those of a
  * group that is down are waited for no longer than `timeoutMs`.
+ *
+ * What is for slots that have just set out follows them to the taker. It mostly comes to stand
+ * behind the entry that brings them, and so does not wait for the giver to end the move.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shards/shardable.js';
@@ -26,6 +29,12 @@ const pauseMaxMs = 50;
  */
 const trustMs = 20;
 
+/**
+ * For so long after a move has begun, requests follow it, ms. Later the taker may be down, and of a
+ * command that it is sent nobody could say that nothing was done.
+ */
+const followMs = 100;
+
 /** After so many groups have sent it to another, a request pauses before it goes on. */
 const hopsMax = 4;
 
@@ -49,7 +58,7 @@ export interface SlotRequest {
 
 interface Asked {
   readonly request: SlotRequest;
-  /** When it was first refused; undefined: it never was. */
+  /** When it was first refused, or sent after its slots; undefined: it never was. */
   sinceMs: number | undefined;
   /** How often it was sent to another group. */
   hops: number;
@@ -88,13 +97,39 @@ export class GroupAsker {
   }
 
   #attempt(asked: Asked): void {
-    const { kind, bytes, slots, whenRoom } = asked.request;
-    const { whereabouts, access } = this.#options;
+    if (this.#follow(asked)) return;
+    const { slots } = asked.request;
+    const { whereabouts } = this.#options;
     const group = whereabouts.groupOf(slots[0]!);
     for (let at = 1; at < slots.length; at++) {
       if (whereabouts.groupOf(slots[at]!) !== group) return this.#inSeveralGroups(asked.request);
     }
-    const done = (outcome: PortOutcome) => this.#answered(asked, group, outcome);
+    this.#send(asked.request, group, (outcome) => this.#answered(asked, group, outcome));
+  }
+
+  /** Asks the group to which the slots have just set out; answers whether there is one. */
+  #follow(asked: Asked): boolean {
+    const taker = this.#takerOf(asked.request);
+    if (taker === undefined) return false;
+    asked.sinceMs ??= this.#options.clock.monotonicMs();
+    this.#send(asked.request, taker, (outcome) => {
+      const refusal = outcome.type === 'done' ? readSlotRefusal(outcome.value) : undefined;
+      if (refusal === undefined) this.#answered(asked, taker, outcome);
+      else this.#wait(asked, onItsWay(refusal.shard));
+    });
+    return true;
+  }
+
+  #takerOf({ slots, refused }: SlotRequest): string | undefined {
+    const { whereabouts, clock } = this.#options;
+    const move = refused === undefined ? whereabouts.moveOf(slots[0]!) : undefined;
+    // The time of a move is by the clock of its leader, which may be ahead.
+    if (move === undefined || Math.abs(clock.wallMs() - move.at) >= followMs) return undefined;
+    return slots.every((slot) => move.first <= slot && slot <= move.last) ? move.to : undefined;
+  }
+
+  #send({ kind, bytes, whenRoom }: SlotRequest, group: string, done: SlotRequest['done']): void {
+    const { access } = this.#options;
     if (kind === 'execute') access(group).execute(bytes, done);
     else access(group).query(bytes, done, whenRoom);
   }
@@ -118,8 +153,9 @@ export class GroupAsker {
     const { why, shard, to } = refusal;
     if (why === 'moved' && to !== '') this.#options.whereabouts.learn(shard, to);
     if (asked.request.refused !== undefined) return asked.request.refused();
-    if (why === 'busy') return this.#wait(asked, `TRYAGAIN slot ${shard} is on its way`);
-    if (to !== '' && ++asked.hops % hopsMax !== 0) this.#attempt(asked);
+    if (why === 'busy') {
+      if (!this.#follow(asked)) this.#wait(asked, onItsWay(shard));
+    } else if (to !== '' && ++asked.hops % hopsMax !== 0) this.#attempt(asked);
     else this.#wait(asked, `CLUSTERDOWN no group was found that has slot ${shard}`);
   }
 
@@ -140,10 +176,11 @@ export class GroupAsker {
     const nowMs = clock.monotonicMs();
     const [due, early]: [Asked[], Asked[]] = [[], []];
     for (const asked of this.#waiting) {
-      const isMoving =
+      const isInVain =
         nowMs - asked.refusedMs < trustMs &&
+        this.#takerOf(asked.request) === undefined &&
         asked.request.slots.some((s) => whereabouts.isMoving(s));
-      (isMoving || nowMs < asked.againMs ? early : due).push(asked);
+      (isInVain || nowMs < asked.againMs ? early : due).push(asked);
     }
     this.#waiting = early;
     if (early.length > 0) clock.schedule(lookMs, () => this.#look());
@@ -151,5 +188,6 @@ export class GroupAsker {
   }
 }
 
+const onItsWay = (slot: number) => `TRYAGAIN slot ${slot} is on its way`;
 const answered = (value: Uint8Array): PortOutcome => ({ type: 'done', index: 0, value });
 const atOnce = (run: () => void) => run();

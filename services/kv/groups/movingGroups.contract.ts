@@ -130,7 +130,8 @@ class MovingGroup {
   }
 
   begin(slots: Shards, to: string): () => Uint8Array {
-    this.#open = [...this.#open, { ...slots, to, move: ++this.#index, at: 0 }];
+    const at = this.#all.clock.wallMs();
+    this.#open = [...this.#open, { ...slots, to, move: ++this.#index, at }];
     this.#status = undefined;
     return () => this.#store.give(slots, undefined, 2 ** 30).piece;
   }

@@ -10,7 +10,7 @@ import {
   unplanned,
 } from '../../shards/shardConfiguration.js';
 import { ownerOf, rangeWith, type Shards, without } from '../../shards/shardRanges.js';
-import type { ShardStatus } from '../../shards/shardStatus.js';
+import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { slotCount } from '../store/keySlot.js';
 import type { HostedGroup } from './hostedGroup.js';
 
@@ -48,9 +48,17 @@ export class SlotWhereabouts {
 
   /** Whether a slot is known to be on its way from a group that this process hosts. */
   isMoving(slot: number): boolean {
+    return this.moveOf(slot) !== undefined;
+  }
+
+  /** The move that takes it along then. */
+  moveOf(slot: number): OpenMove | undefined {
     this.#look();
-    for (const { open } of this.#statuses) if (rangeWith(open, slot) !== undefined) return true;
-    return false;
+    for (const { open } of this.#statuses) {
+      const move = rangeWith(open, slot);
+      if (move !== undefined) return move;
+    }
+    return undefined;
   }
 
   /** A group has said that another has this slot. */
