@@ -99,9 +99,10 @@ it.each(['EIO', 'ENOSPC'])(
   },
 );
 
-const isExt4 = process.platform === 'linux' && fs.statfsSync(folder).type === 0xef53;
+const ext4AndXfs = [0xef53, 0x58465342];
+const isFit = process.platform === 'linux' && ext4AndXfs.includes(fs.statfsSync(folder).type);
 
-it.runIf(isExt4)('is not refused by ext4: its memory and its blocks are aligned', async () => {
+it.runIf(isFit)('is not refused by ext4 or XFS: its memory and blocks are aligned', async () => {
   fs.writeFileSync(path, Buffer.alloc(16_384));
   const direct = (await openDirect(false))!;
   const outcome = await new Promise((resolve) => {
