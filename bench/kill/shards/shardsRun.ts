@@ -50,6 +50,8 @@ export async function shardsRun(
     const { done, notDone, unknown } = counters.counts;
     print(`${done} acknowledged, ${notDone} not done, ${unknown} unknown`);
     print(accounts.summary);
+    // The process that was killed last may not listen yet.
+    await cluster.caughtUp();
     const broken = [...accounts.broken];
     for (const port of ports) broken.push(...counters.verify(await counterValues(port)));
     return [...new Set(broken)];
