@@ -10,13 +10,15 @@ const againMs = 200;
 
 /**
  * Answers when the command has succeeded, with the reasons for which it was refused before that.
- * Throws where it does not. What it writes goes to a file of this name in `folder`.
+ * Throws where it does not. What it writes goes to a file of this name in `folder`. `doneBefore`
+ * is the refusal which says that it has happened, though the command did not live to see it.
  */
 export async function giveUntilDone(
   words: readonly string[],
   ports: readonly number[],
   folder: string,
   name: string,
+  doneBefore?: RegExp,
 ): Promise<readonly string[]> {
   const servers = ports.map((port) => `127.0.0.1:${port}`).join(',');
   const refusals: string[] = [];
@@ -26,7 +28,7 @@ export async function giveUntilDone(
     const late = pause(deadlineMs - performance.now()).then(() => undefined);
     const exitCode = await Promise.race([command.ended, late]);
     const last = command.log().trimEnd().split('\n').at(-1)!;
-    if (exitCode === 0) return refusals;
+    if (exitCode === 0 || doneBefore?.test(last) === true) return refusals;
     refusals.push(last);
     if (exitCode === undefined) await command.end('SIGKILL');
     else await pause(againMs);

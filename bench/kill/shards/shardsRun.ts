@@ -23,6 +23,8 @@ const clients = 64;
 const slotsMax = 4_096;
 /** So long every client may wait for an acknowledgement at first, ms. */
 const answeredMsMax = 30_000;
+/** What a move is refused with whose slots are there, and not only planned to be. */
+const arrived = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
 
 /** Answers the lines of the promises that were broken; data and logs are under `folder`. */
 export async function shardsRun(
@@ -66,6 +68,7 @@ async function moveAll(
   acknowledgedMs: readonly number[],
   print: Print,
 ): Promise<void> {
+  const { clientPorts } = cluster;
   const killer = new Killer(cluster, seed);
   const endMs = performance.now() + changeSeconds * 1_000;
   let slots = 0;
@@ -74,7 +77,7 @@ async function moveAll(
       const move = await moveAt(cluster, seed, number);
       const fromMs = performance.now();
       const words = ['shards', 'move', `${move.first}-${move.last}`, move.group];
-      const refusals = await giveUntilDone(words, cluster.clientPorts, folder, `move${number}`);
+      const refusals = await giveUntilDone(words, clientPorts, folder, `move${number}`, arrived);
       slots += move.last - move.first + 1;
       const nowMs = performance.now();
       const gap = gapMs(longestGap(acknowledgedMs, fromMs, nowMs));
