@@ -5,8 +5,7 @@
  * and calls the machine's own `transition` with it, which is what an actor does, at an actor's
  * speed (`stepper.test.ts` holds the two against each other).
  */
-
-import { type ServerEvent, type ServerInput } from './context.js';
+import type { ServerEvent, ServerInput } from './context.js';
 import type { Effect } from './effects.js';
 import { changedContext } from './rules/changedContext.js';
 import { type LineListener, type RuleTable, ruleTable } from './ruleTable.js';

@@ -1,5 +1,4 @@
 /** What a leader does: replication and commitment (§5.3, §5.4.2). Reads are in `reading.ts`. */
-
 import { serversOf } from '../configuration.js';
 import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';

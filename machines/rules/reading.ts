@@ -1,6 +1,5 @@
 /** Linearizable reads without a log entry: ReadIndex (§8, thesis §6.4). */
-
-import { type EventOf, type Outcome, type ServerContext } from '../context.js';
+import type { EventOf, Outcome, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { changedLeadership, type Leadership } from '../leadership.js';
 import { quorumValue } from '../quorum.js';
