@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { chartOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
-import { everyItem, everything } from './everything.contract.js';
+import { everyItem, everything } from './everything.fixture.js';
 import { toDot } from './formats/toDot.js';
 import { toJson } from './formats/toJson.js';
 import { toMermaid } from './formats/toMermaid.js';

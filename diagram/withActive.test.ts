@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { server } from '../machines/server.js';
 import { chartOf, statesOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
-import { everything } from './everything.contract.js';
+import { everything } from './everything.fixture.js';
 import { toDot } from './formats/toDot.js';
 import { toMermaid } from './formats/toMermaid.js';
 import { toPlantUml } from './formats/toPlantUml.js';

@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../properties/support/eventually.js';
 import { triesAll } from '../properties/support/extent.js';
-import { type Block, documentBlocks, linesOf } from './documentBlocks.contract.js';
-import { ShellPage } from './shellPage.contract.js';
+import { type Block, documentBlocks, linesOf } from './documentBlocks.fixture.js';
+import { ShellPage } from './shellPage.fixture.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const ports = [7001, 7101, 7301, 7401];

@@ -7,12 +7,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../actors/transport/nodeFreePorts.contract.js';
+import { freePorts } from '../actors/transport/nodeFreePorts.fixture.js';
 import { sampleOf } from '../properties/support/extent.js';
 import { parseHistory } from '../sim/format/historyFormat.js';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
-import { type Block, documentBlocks, promisedWords } from './documentBlocks.contract.js';
-import { machine } from './documentMachines.contract.js';
+import { type Block, documentBlocks, promisedWords } from './documentBlocks.fixture.js';
+import { machine } from './documentMachines.fixture.js';
 
 const run = promisify(execFile);
 /** In place of the port 8080, on which anybody may listen. */

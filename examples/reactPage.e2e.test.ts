@@ -9,7 +9,7 @@ import {
   isWithoutBrowser,
   type OpenPage,
   openPage,
-} from '../services/replicated/reactPage.contract.js';
+} from '../services/replicated/reactPage.fixture.js';
 
 const folder = fileURLToPath(new URL('react', import.meta.url));
 

@@ -4,14 +4,14 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type BadRecord, inputPlaces } from '../services/mapReduce/simulatedFiles.contract.js';
+import { type BadRecord, inputPlaces } from '../services/mapReduce/simulatedFiles.fixture.js';
 import {
   type JobSchedule,
   jobFlaw,
   type Mishap,
   type SimulatedEnd,
   simulateJob,
-} from '../services/mapReduce/simulatedJob.contract.js';
+} from '../services/mapReduce/simulatedJob.fixture.js';
 import type { Fault, FaultWindow } from '../sim/faults/fault.js';
 
 const mapTasks = 6;

@@ -1,12 +1,12 @@
 /** What the law of a job finds, were the job otherwise. */
 import { describe, expect, it } from 'vitest';
 import type { Job } from '../services/mapReduce/job/job.js';
-import { mapReduceMutants } from '../services/mapReduce/mapReduceMutants.contract.js';
+import { mapReduceMutants } from '../services/mapReduce/mapReduceMutants.fixture.js';
 import {
   type JobSchedule,
   jobFlaw,
   simulateJob,
-} from '../services/mapReduce/simulatedJob.contract.js';
+} from '../services/mapReduce/simulatedJob.fixture.js';
 
 /** Workers that die, come back late and repeat themselves, all in one short job. */
 const troubled: readonly JobSchedule[] = [1, 2].map((seed) => ({

@@ -37,7 +37,8 @@ const notCode = new RegExp(
 
 const files = filesBelow(root).map((path): File => {
   const text = readFileSync(join(root, path), 'utf8');
-  const isTest = /\.(test|contract)\.[jt]s$/u.test(path) || path.startsWith('properties/support/');
+  const isTest =
+    /\.(test|contract|fixture)\.[jt]s$/u.test(path) || path.startsWith('properties/support/');
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
 const sources = files.filter(({ path }) => /\.(ts|js)$/u.test(path) && !path.endsWith('.d.ts'));
@@ -157,7 +158,9 @@ describe('imports', () => {
   });
 
   it('of what ships are never of tests', () => {
-    expect(places(shipped, /from '.*(\.(test|contract)\.js|properties\/support\/)/u)).toEqual([]);
+    expect(
+      places(shipped, /from '.*(\.(test|contract|fixture)\.js|properties\/support\/)/u),
+    ).toEqual([]);
   });
 
   it('never lead back to where they began', () => {
@@ -344,8 +347,9 @@ describe('a file', () => {
     const wrong = sources.filter(({ path }) => {
       const name = basename(path);
       return (
-        !/^[a-z][A-Za-z0-9]*(\.(all|e2e|test|contract|config|slowest))*\.(ts|js)$/u.test(name) ||
-        vague.test(name)
+        !/^[a-z][A-Za-z0-9]*(\.(all|e2e|test|contract|fixture|config|slowest))*\.(ts|js)$/u.test(
+          name,
+        ) || vague.test(name)
       );
     });
     expect(wrong.map(({ path }) => path)).toEqual([]);

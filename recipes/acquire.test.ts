@@ -4,9 +4,9 @@ import { replicatedLogic } from '../services/replicated/replicatedLogic.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
 import { type AcquireOptions, acquire, type Grant, tryAcquire } from './acquire.js';
 import { LeaseLost } from './lease.js';
-import { ScriptedClock } from './scriptedClock.contract.js';
+import { ScriptedClock } from './scriptedClock.fixture.js';
 import { lock, type Semaphore, semaphore, waitersMax } from './semaphore.js';
-import { type Program, SimulatedFronts } from './simulatedFronts.contract.js';
+import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
 
 const times = { leaseMs: 600, marginMs: 150 };
 

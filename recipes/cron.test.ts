@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InstancesLog } from '../services/replicated/instancesLog.contract.js';
+import { InstancesLog } from '../services/replicated/instancesLog.fixture.js';
 import { unpack } from '../services/replicated/packing/unpack.js';
 import { type CronContext, cron } from './cron.js';
 

@@ -4,7 +4,7 @@ import { type Cluster, createCluster } from '../actors/cluster.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { shardsAt } from '../services/shards/moveShards.js';
 import { sharded } from '../services/shards/sharded.js';
-import { counterShards, shardedCounters } from '../services/shards/shardedCounters.contract.js';
+import { counterShards, shardedCounters } from '../services/shards/shardedCounters.fixture.js';
 import { shards } from '../services/shards/shards.js';
 import { followShards } from './followShards.js';
 import { shardsOf } from './shardsOf.js';

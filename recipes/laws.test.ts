@@ -6,7 +6,7 @@ import { shards } from '../services/shards/shards.js';
 import type { Law } from '../sim/law.js';
 import { counter } from './counter.js';
 import { cron } from './cron.js';
-import { cronLaw } from './cronLaw.contract.js';
+import { cronLaw } from './cronLaw.fixture.js';
 import {
   counterEvent,
   cronEvent,
@@ -14,15 +14,15 @@ import {
   queueEvent,
   semaphoreEvent,
   shardsEvent,
-} from './events.contract.js';
-import { brokenOn } from './happenings.contract.js';
+} from './events.fixture.js';
+import { brokenOn } from './happenings.fixture.js';
 import { map } from './map.js';
-import { counterLaw, mapLaw } from './mapLaw.contract.js';
+import { counterLaw, mapLaw } from './mapLaw.fixture.js';
 import { queue } from './queue.js';
-import { queueLaw } from './queueLaw.contract.js';
+import { queueLaw } from './queueLaw.fixture.js';
 import { lock, semaphore } from './semaphore.js';
-import { semaphoreLaw } from './semaphoreLaw.contract.js';
-import { shardsLaw } from './shardsLaw.contract.js';
+import { semaphoreLaw } from './semaphoreLaw.fixture.js';
+import { shardsLaw } from './shardsLaw.fixture.js';
 
 describe.each<[string, AnyStateMachine, Law, fc.Arbitrary<object>]>([
   ['lock', lock, semaphoreLaw('lock', 1), semaphoreEvent],

@@ -3,7 +3,7 @@ import { createActor } from 'xstate';
 import type { AcquireOptions } from './acquire.js';
 import { election, lead, leaderOf, type Office } from './lead.js';
 import type { Semaphore } from './semaphore.js';
-import { type Program, SimulatedFronts } from './simulatedFronts.contract.js';
+import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
 
 type Work = (office: Office) => Promise<unknown>;
 

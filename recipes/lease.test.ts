@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkedTimes, Lease, LeaseLost } from './lease.js';
-import { ScriptedClock } from './scriptedClock.contract.js';
+import { ScriptedClock } from './scriptedClock.fixture.js';
 
 /** A lease of 600 ms, of which its owner relies on 480. */
 function leaseWith(renew: (clock: ScriptedClock, timeoutMs: number) => Promise<boolean>) {

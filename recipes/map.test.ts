@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { counter, counterOf } from './counter.js';
 import { map, mapOf } from './map.js';
-import { SimulatedFronts } from './simulatedFronts.contract.js';
+import { SimulatedFronts } from './simulatedFronts.fixture.js';
 
 const world = new SimulatedFronts({ map, counter });
 const [one, other] = [world.program(), world.program()];

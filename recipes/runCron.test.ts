@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type Cron, cron } from './cron.js';
-import { beginningMs } from './events.contract.js';
+import { beginningMs } from './events.fixture.js';
 import { every, type Run, type RunCronOptions, runCron, type Work } from './runCron.js';
-import { type Program, SimulatedFronts } from './simulatedFronts.contract.js';
+import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
 
 function start(program: Program, work: Work, options: Partial<RunCronOptions> = {}) {
   const { clock } = program;

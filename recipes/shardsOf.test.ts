@@ -7,7 +7,7 @@ import type { ShardConfiguration } from '../services/shards/shardConfiguration.j
 import { ownerOf, shardsOfEach } from '../services/shards/shardRanges.js';
 import { shards } from '../services/shards/shards.js';
 import { shardsOf } from './shardsOf.js';
-import { SimulatedFronts } from './simulatedFronts.contract.js';
+import { SimulatedFronts } from './simulatedFronts.fixture.js';
 
 const machine = shards(10);
 

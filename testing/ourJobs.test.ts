@@ -1,10 +1,10 @@
 /** The machines of MapReduce, over every line of their charts, as servers host them. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { board } from '../services/mapReduce/job/board.js';
-import { examplePlan } from '../services/mapReduce/job/examplePlan.contract.js';
+import { examplePlan } from '../services/mapReduce/job/examplePlan.fixture.js';
 import { job } from '../services/mapReduce/job/job.js';
 import type { JobEvent } from '../services/mapReduce/job/jobContext.js';
-import { at, hostedSut } from './hostedSut.contract.js';
+import { at, hostedSut } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';
 
 beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(at));

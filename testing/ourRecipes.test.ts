@@ -12,7 +12,7 @@ import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
 import { isOwnedBy } from '../services/shards/shardRanges.js';
 import { shards } from '../services/shards/shards.js';
-import { at, hostedSut } from './hostedSut.contract.js';
+import { at, hostedSut } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';
 
 beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(at));

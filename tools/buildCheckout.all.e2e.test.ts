@@ -11,7 +11,7 @@ import {
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Workplace } from '../cli/commandRun.contract.js';
+import { Workplace } from '../cli/commandRun.fixture.js';
 import { triesAll } from '../properties/support/extent.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));

@@ -74,7 +74,7 @@ function isTouched() {
 }
 
 function isSource(name) {
-  return /\.(ts|js|css|json)$/u.test(name) && !/\.(test|contract)\.ts$/u.test(name);
+  return /\.(ts|js|css|json)$/u.test(name) && !/\.(test|contract|fixture)\.ts$/u.test(name);
 }
 
 /**

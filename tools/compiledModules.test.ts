@@ -14,7 +14,7 @@ it('puts what was compiled in the place of a source, and leaves everything else'
   const resolved = (name: string) => compiledModulesPlugin(project).resolveId(name, test);
   expect(resolved('./entry.js')).toBe(compiled);
   expect(resolved('../log/entry.js')).toBe(compiled);
-  for (const other of ['./history.contract.js', 'vitest', 'node:fs']) {
+  for (const other of ['./history.fixture.js', 'vitest', 'node:fs']) {
     expect(resolved(other), other).toBeUndefined();
   }
   expect(compiled).toMatch(compiledModules(project));

@@ -4,7 +4,7 @@ import { fromReducer } from '../applying/fromReducer.js';
 import { createServer, foundServer, joinServer, type Server } from '../server.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { systemClock } from '../time/clock.js';
-import { freePorts } from '../transport/nodeFreePorts.contract.js';
+import { freePorts } from '../transport/nodeFreePorts.fixture.js';
 import { tcpClientPort } from '../transport/tcp/nodeTcpClient.js';
 import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 import { type ClientOf, createClient } from './createClient.js';

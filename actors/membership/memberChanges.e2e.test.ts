@@ -3,7 +3,7 @@ import { describe, it } from 'vitest';
 import { eventually } from '../../testing/contracts/transportPair.js';
 import { systemRandom } from '../random.js';
 import { systemClock } from '../time/clock.js';
-import { freePorts } from '../transport/nodeFreePorts.contract.js';
+import { freePorts } from '../transport/nodeFreePorts.fixture.js';
 import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 import {
   findsByLog,
@@ -12,7 +12,7 @@ import {
   type Ground,
   removesLeader,
   replacesOne,
-} from './memberChanges.contract.js';
+} from './memberChanges.fixture.js';
 
 async function tcpGround(): Promise<Ground> {
   const ports = await freePorts(5);

@@ -9,7 +9,7 @@ import {
   type Ground,
   removesLeader,
   replacesOne,
-} from './memberChanges.contract.js';
+} from './memberChanges.fixture.js';
 
 function memoryGround(seed: number): Ground {
   const clock = new ManualClock();

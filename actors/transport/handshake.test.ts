@@ -3,7 +3,7 @@ import { Handshake } from './handshake.js';
 import { HandshakeClient } from './handshakeClient.js';
 import type { Hello, Reply } from './handshakeFormat.js';
 import { certificateName, nothingProven, objectionToServer, type Proof } from './handshakeProof.js';
-import { certified, reasonOf, side } from './handshakeSide.contract.js';
+import { certified, reasonOf, side } from './handshakeSide.fixture.js';
 
 const client: Partial<Hello> = { kind: 'client', serverId: '', storeId: '', receiverId: '' };
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Hello, Reply } from './handshakeFormat.js';
 import { certificateName, nothingProven } from './handshakeProof.js';
-import { certified, reasonOf, side } from './handshakeSide.contract.js';
+import { certified, reasonOf, side } from './handshakeSide.fixture.js';
 import type { Newcomer, Reach, TransportOptions } from './transport.js';
 
 /** Of a server whose members have never changed. */

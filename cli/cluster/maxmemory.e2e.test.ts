@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
-import { Workplace } from '../commandRun.contract.js';
-import { ServedCluster } from './serveRun.contract.js';
+import { Workplace } from '../commandRun.fixture.js';
+import { ServedCluster } from './serveRun.fixture.js';
 
 let place: Workplace;
 let cluster: ServedCluster;

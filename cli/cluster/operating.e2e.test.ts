@@ -2,9 +2,9 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
-import { type CommandRun, mainPath, Workplace } from '../commandRun.contract.js';
-import { asked } from './printed.contract.js';
-import { ServedCluster, type ServedServer } from './serveRun.contract.js';
+import { type CommandRun, mainPath, Workplace } from '../commandRun.fixture.js';
+import { asked } from './printed.fixture.js';
+import { ServedCluster, type ServedServer } from './serveRun.fixture.js';
 
 // One cluster for all of them, in this order: processes take their time.
 let place: Workplace;

@@ -2,9 +2,9 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../actors/transport/nodeFreePorts.contract.js';
-import { type CommandRun, Workplace } from '../commandRun.contract.js';
-import { asked } from './printed.contract.js';
+import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
+import { type CommandRun, Workplace } from '../commandRun.fixture.js';
+import { asked } from './printed.fixture.js';
 
 let place: Workplace;
 let ports: { redis: number; raft: number };

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
-import { Workplace } from '../commandRun.contract.js';
-import { ServedCluster, type ServedServer } from './serveRun.contract.js';
+import { Workplace } from '../commandRun.fixture.js';
+import { ServedCluster, type ServedServer } from './serveRun.fixture.js';
 
 let place: Workplace;
 let cluster: ServedCluster;

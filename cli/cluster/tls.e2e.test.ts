@@ -3,12 +3,12 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
-import { authority } from '../../actors/transport/tcp/nodeTlsCertificates.contract.js';
+import { authority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { Clerk } from '../../services/kv/clerk.js';
 import { bytesCodec } from '../../services/kv/store/kvStore.js';
-import { Workplace } from '../commandRun.contract.js';
-import { ServedCluster } from './serveRun.contract.js';
+import { Workplace } from '../commandRun.fixture.js';
+import { ServedCluster } from './serveRun.fixture.js';
 
 const servers = authority('servers');
 let place: Workplace;

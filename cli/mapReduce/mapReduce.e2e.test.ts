@@ -7,13 +7,13 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
-import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.contract.js';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { sequential } from '../../services/mapReduce/sequential.contract.js';
-import { mainPath, Workplace } from '../commandRun.contract.js';
+import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { mainPath, Workplace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/slow.contract.js', import.meta.url),
+  new URL('../../services/mapReduce/awkward/slow.fixture.js', import.meta.url),
 );
 const place = new Workplace();
 const { folder } = place;

@@ -3,16 +3,16 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../actors/transport/nodeFreePorts.contract.js';
+import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
-import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.contract.js';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { sequential } from '../../services/mapReduce/sequential.contract.js';
-import { type CommandRun, Workplace } from '../commandRun.contract.js';
+import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { type CommandRun, Workplace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/slow.contract.js', import.meta.url),
+  new URL('../../services/mapReduce/awkward/slow.fixture.js', import.meta.url),
 );
 const place = new Workplace();
 const { folder } = place;

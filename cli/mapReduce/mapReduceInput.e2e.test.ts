@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { mainPath, Workplace } from '../commandRun.contract.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { mainPath, Workplace } from '../commandRun.fixture.js';
 
 const place = new Workplace();
 const inFolder = (name: string) => path.join(place.folder, name);

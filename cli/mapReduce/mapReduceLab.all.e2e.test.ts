@@ -11,13 +11,13 @@ import {
   exampleNames,
   labBytesEach,
   writeExampleTexts,
-} from '../../services/mapReduce/exampleText.contract.js';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { sequential } from '../../services/mapReduce/sequential.contract.js';
-import { Workplace } from '../commandRun.contract.js';
+} from '../../services/mapReduce/exampleText.fixture.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { Workplace } from '../commandRun.fixture.js';
 
 const awkward = fileURLToPath(new URL('../../services/mapReduce/awkward/', import.meta.url));
-const awkwardApp = (name: string) => path.join(awkward, `${name}.contract.js`);
+const awkwardApp = (name: string) => path.join(awkward, `${name}.fixture.js`);
 const texts = new Workplace();
 const workplaces = [texts];
 const bytesEach = triesAll ? labBytesEach : 20_000;

@@ -3,11 +3,11 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { Workplace } from '../commandRun.contract.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { Workplace } from '../commandRun.fixture.js';
 
 const app = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/manyPairs.contract.js', import.meta.url),
+  new URL('../../services/mapReduce/awkward/manyPairs.fixture.js', import.meta.url),
 );
 const place = new Workplace();
 afterAll(() => place.remove());

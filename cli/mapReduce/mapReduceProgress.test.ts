@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { examplePlan } from '../../services/mapReduce/job/examplePlan.contract.js';
+import { examplePlan } from '../../services/mapReduce/job/examplePlan.fixture.js';
 import type { JobProgress } from '../../services/mapReduce/job/jobProgress.js';
 import { noWorkerLine, progressDisplay, progressLines, summaryLines } from './mapReduceProgress.js';
 

@@ -3,11 +3,11 @@ import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { Workplace } from '../commandRun.contract.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { Workplace } from '../commandRun.fixture.js';
 
 const badLines = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/badLines.contract.js', import.meta.url),
+  new URL('../../services/mapReduce/awkward/badLines.fixture.js', import.meta.url),
 );
 const thrown = `what a line (${badLines}:11:34)`;
 const place = new Workplace();

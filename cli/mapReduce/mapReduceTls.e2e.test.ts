@@ -2,14 +2,14 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../actors/transport/nodeFreePorts.contract.js';
-import { authority } from '../../actors/transport/tcp/nodeTlsCertificates.contract.js';
+import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
+import { authority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
-import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.contract.js';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { sequential } from '../../services/mapReduce/sequential.contract.js';
-import { Workplace } from '../commandRun.contract.js';
+import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { Workplace } from '../commandRun.fixture.js';
 
 const place = new Workplace();
 const { folder } = place;

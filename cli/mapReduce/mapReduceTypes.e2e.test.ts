@@ -4,8 +4,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { outputs } from '../../services/mapReduce/outputs.contract.js';
-import { Workplace } from '../commandRun.contract.js';
+import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { Workplace } from '../commandRun.fixture.js';
 
 const place = new Workplace();
 const inFolder = (name: string) => path.join(place.folder, name);

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { sampleOf, triesAll } from '../../properties/support/extent.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
 import { traceSchema } from '../../sim/format/traceFormat.js';
-import { CommandRun } from '../commandRun.contract.js';
+import { CommandRun } from '../commandRun.fixture.js';
 
 const folders: string[] = [];
 

@@ -6,7 +6,7 @@ import { installationMachine } from '../../machines/installation.js';
 import { progressMachine } from '../../machines/progress.js';
 import { roleMachine, server } from '../../machines/server.js';
 import { chartOf, statesOf } from '../chart.js';
-import { everything, hostile } from '../everything.contract.js';
+import { everything, hostile } from '../everything.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import type { Box, Drawing, PlacedState, Point } from './drawing.js';

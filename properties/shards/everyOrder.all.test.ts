@@ -1,9 +1,9 @@
 /** One move, and one there and back, in every order of events. */
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '../support/extent.js';
-import type { MakeMachine } from './driver.contract.js';
-import { type EveryOrderOptions, exploreMoves } from './everyOrder.contract.js';
-import { shardedText } from './shardedText.contract.js';
+import type { MakeMachine } from './driver.fixture.js';
+import { type EveryOrderOptions, exploreMoves } from './everyOrder.fixture.js';
+import { shardedText } from './shardedText.fixture.js';
 
 /** With how many worlds there are, so that nobody explores less without noticing. */
 const extents: readonly (readonly [EveryOrderOptions, worldsMin: number])[] = [

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
-import { examplePlan } from './job/examplePlan.contract.js';
+import { examplePlan } from './job/examplePlan.fixture.js';
 import { jobAt, mapReduceMachines } from './mapReduceMachines.js';
 import { until, workOn } from './worker.js';
 

@@ -3,11 +3,11 @@ import { assign, createActor, setup, waitFor } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { activity } from './activities/activity.js';
-import { logOf } from './activities/orderLog.contract.js';
+import { logOf } from './activities/orderLog.fixture.js';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.contract.js';
+import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
-import { ids, Rolling } from './rolling.contract.js';
+import { ids, Rolling } from './rolling.fixture.js';
 
 /** Keeps the receipt of a charge, and has no `onError`. */
 const order = (receiptOf: (output: unknown) => unknown) =>

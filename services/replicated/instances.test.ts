@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, emit, enqueueActions, raise, setup } from 'xstate';
 import { now, random } from './examination/occasion.js';
-import { InstancesLog as Log } from './instancesLog.contract.js';
+import { InstancesLog as Log } from './instancesLog.fixture.js';
 import { limits } from './limits.js';
 
 const counter = setup({

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { setup } from 'xstate';
 import { triesAll } from '../../properties/support/extent.js';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.contract.js';
+import { InstancesLog } from './instancesLog.fixture.js';
 import { limits } from './limits.js';
 import { replicate } from './replicate.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, cancel, raise, setup } from 'xstate';
 import { now } from './examination/occasion.js';
-import { InstancesLog as Log } from './instancesLog.contract.js';
+import { InstancesLog as Log } from './instancesLog.fixture.js';
 import { limits } from './limits.js';
 
 describe('the timers of an instance', () => {

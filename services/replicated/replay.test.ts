@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, emit, setup } from 'xstate';
 import { eventually } from '../../properties/support/eventually.js';
-import { InstancesLog } from './instancesLog.contract.js';
+import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
-import { ids, Rolling } from './rolling.contract.js';
+import { ids, Rolling } from './rolling.fixture.js';
 
 const shop = setup({ types: { context: {} as { sold: number } } }).createMachine({
   context: { sold: 0 },

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { assign, setup } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { createCluster } from '../../actors/cluster.js';
-import { InstancesLog } from './instancesLog.contract.js';
+import { InstancesLog } from './instancesLog.fixture.js';
 import { RecentDigests } from './recentDigests.js';
 import { replicate } from './replicate.js';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.contract.js';
+import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
 import { upgrade } from './upgrade.js';
 

@@ -4,11 +4,11 @@ import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { now } from './examination/occasion.js';
 import type { Instances } from './instances.js';
-import { InstancesLog } from './instancesLog.contract.js';
+import { InstancesLog } from './instancesLog.fixture.js';
 import type { OldInstance } from './releases.js';
 import { type Replicated, replicate } from './replicate.js';
 import type { ReplicatedLogic } from './replicatedLogic.js';
-import { ids, Rolling } from './rolling.contract.js';
+import { ids, Rolling } from './rolling.fixture.js';
 
 /** Counts cups. */
 const first = setup({ types: { context: {} as { cups: number } } }).createMachine({

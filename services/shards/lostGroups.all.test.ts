@@ -12,7 +12,7 @@ import {
   shard,
   TextGroup,
   type World,
-} from './allOrders.contract.js';
+} from './allOrders.fixture.js';
 import { nextConfiguration } from './nextConfiguration.js';
 import { isLost, type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { jsonShardCodec } from './shardCodec.js';
 import { type ShardedStateMachine, sharded } from './sharded.js';
-import { type Add, shardedCounters } from './shardedCounters.contract.js';
+import { type Add, shardedCounters } from './shardedCounters.fixture.js';
 import type { ShardOrder } from './shardOrder.js';
 
 it('begins the next moves while the entries are committed that end the last ones', async () => {

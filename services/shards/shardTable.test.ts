@@ -11,7 +11,7 @@ import {
   shard,
   TextGroup,
   type World,
-} from './allOrders.contract.js';
+} from './allOrders.fixture.js';
 import { firstShards, type PackedShardTable, ShardTable } from './shardTable.js';
 
 /** Explores all there is from `moves`, one after another or at once; answers what is wrong. */

@@ -1,6 +1,6 @@
 /** Tests of transactions over several groups in every order of events. */
 import { describe, expect, it } from 'vitest';
-import { explore, type Story } from './everyOrder.contract.js';
+import { explore, type Story } from './everyOrder.fixture.js';
 
 const stories: Readonly<Record<string, Story>> = {
   'one over three groups, and writes': { transactions: [[0, 1, 2]], writes: [2, 0] },

@@ -5,7 +5,7 @@ import { ManualClock } from '../../properties/support/manualClock.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import { type ShardedStateMachine, sharded } from '../shards/sharded.js';
 import { JointTransactions } from './jointTransactions.js';
-import { type Append, shardedTexts } from './shardedTexts.contract.js';
+import { type Append, shardedTexts } from './shardedTexts.fixture.js';
 import { SignsOfLife } from './signsOfLife.js';
 import type { Transacted } from './transact.js';
 import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js';

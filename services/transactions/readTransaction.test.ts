@@ -1,6 +1,6 @@
 /** Tests of reads over several groups, in every order of what happens there meanwhile. */
 import { describe, expect, it } from 'vitest';
-import { everyRead, type Groups, type Happening } from './everyRead.contract.js';
+import { everyRead, type Groups, type Happening } from './everyRead.fixture.js';
 
 /** Appends a letter to a shard, wherever that is served. */
 const write = (shard: number, text: string): Happening =>

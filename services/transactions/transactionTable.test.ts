@@ -1,7 +1,7 @@
 /** Tests of what a group answers to orders of transactions that make no sense, or come too late. */
 import { expect, it } from 'vitest';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { type Append, shardedTexts } from './shardedTexts.contract.js';
+import { type Append, shardedTexts } from './shardedTexts.fixture.js';
 import type { TransactionOrder } from './transactionOrder.js';
 import { TransactionTable } from './transactionTable.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { filmCase } from '../../properties/search/filmCase.js';
 import { playForTrace } from '../../properties/search/play.js';
-import { brokenFilm, forgetful } from './pageFilms.contract.js';
+import { brokenFilm, forgetful } from './pageFilms.fixture.js';
 import { stateName } from './stateChanges.js';
 
 const broken = brokenFilm();

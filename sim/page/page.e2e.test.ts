@@ -8,7 +8,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { patienceMs } from '../../properties/support/eventually.js';
-import { brokenFilm, eventfulFilm } from './pageFilms.contract.js';
+import { brokenFilm, eventfulFilm } from './pageFilms.fixture.js';
 import { toHtml } from './toHtml.js';
 
 const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { brokenFilm } from './pageFilms.contract.js';
+import { brokenFilm } from './pageFilms.fixture.js';
 import type { PageRun } from './pageRun.js';
 import { toHtml } from './toHtml.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { brokenFilm, eventfulFilm } from './pageFilms.contract.js';
+import { brokenFilm, eventfulFilm } from './pageFilms.fixture.js';
 import { toSvg } from './toSvg.js';
 
 describe('the picture of a run', () => {

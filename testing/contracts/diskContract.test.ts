@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Disk, GrowingFile, ReadableFile, Release } from '../../actors/store/disk.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { ask } from './ask.js';
-import { breach, type Fault, faulty } from './breaks.contract.js';
+import { breach, type Fault, faulty } from './breaks.fixture.js';
 import { diskContract } from './diskContract.js';
 import type { DiskUnderTest } from './diskUnderTest.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Bench } from './walBench.contract.js';
+import { Bench } from './walBench.fixture.js';
 
 const commitIndexIn = (bench: Bench) => (bench.reopen() as { commitIndex?: number }).commitIndex;
 

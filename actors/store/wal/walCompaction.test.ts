@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../../../machines/log.js';
 import type { SnapshotWriter } from '../logStore.js';
 import { StoreDamaged } from '../logStore.js';
-import { Bench, first, second } from './walBench.contract.js';
+import { Bench, first, second } from './walBench.fixture.js';
 import { segmentName } from './walFormat.js';
-import { filled } from './walHistory.contract.js';
+import { filled } from './walHistory.fixture.js';
 import { snapshotName } from './walSnapshotName.js';
 
 const at = (index: number, term = 1): LogBase => ({ index, term, stampMs: 0 });

@@ -4,8 +4,8 @@ import type { Entry } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { LogStore, Recovered, Write } from '../logStore.js';
-import { type Command, commands } from './walCommands.contract.js';
-import { entry, filled, identity } from './walHistory.contract.js';
+import { type Command, commands } from './walCommands.fixture.js';
+import { entry, filled, identity } from './walHistory.fixture.js';
 import { walStore } from './walStore.js';
 
 /** A state of the log, with all entries since the beginning: also those that a snapshot covers. */

@@ -6,11 +6,11 @@ import { sampleOf } from '../../../properties/support/extent.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { KeepSector } from '../../../sim/disks/diskRules.js';
 import type { LogStore, Recovered } from '../logStore.js';
-import { entry, filled, identity } from './walHistory.contract.js';
+import { entry, filled, identity } from './walHistory.fixture.js';
 import type { WalLimits } from './walLimits.js';
 import { snapshotName } from './walSnapshotName.js';
 import { walStore } from './walStore.js';
-import { type Act, type Story, stories } from './walStories.contract.js';
+import { type Act, type Story, stories } from './walStories.fixture.js';
 
 /** A log with all its entries, also those that a snapshot covers, as `index:term`. */
 interface State {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Bench, first, second } from './walBench.contract.js';
+import { Bench, first, second } from './walBench.fixture.js';
 import { walStore } from './walStore.js';
 
 describe('opening', () => {

@@ -3,7 +3,7 @@ import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { Identity, Recovered } from '../logStore.js';
 import { StoreDamaged } from '../logStore.js';
 import { segmentName } from './walFormat.js';
-import { entry, filled, identity } from './walHistory.contract.js';
+import { entry, filled, identity } from './walHistory.fixture.js';
 import { encodeIdentity } from './walIdentity.js';
 import { walStore } from './walStore.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { crc32 } from '../../wire/crc32.js';
 import { StoreDamaged } from '../logStore.js';
-import { Bench } from './walBench.contract.js';
+import { Bench } from './walBench.fixture.js';
 import { FormatTooNew } from './walFormat.js';
 import { decodeIdentity, encodeIdentity, identityName } from './walIdentity.js';
 

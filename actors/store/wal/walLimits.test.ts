@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../../wire/bytes.js';
-import { Bench } from './walBench.contract.js';
+import { Bench } from './walBench.fixture.js';
 import { batchHeaderBytes, segmentHeaderBytes, segmentName } from './walFormat.js';
 import { walLimits } from './walLimits.js';
 import { writeCheckpointRecord, writeVoteRecord } from './walRecords.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ByteReader, ByteWriter } from '../../wire/bytes.js';
-import { entry, filled } from './walHistory.contract.js';
+import { entry, filled } from './walHistory.fixture.js';
 import {
   entryRecordBytes,
   smallRecordBytesMax,

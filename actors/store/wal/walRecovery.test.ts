@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { isZero, sectorBytes, sectorEnd, zeroSectors } from '../sectors.js';
 import { batchHeaderBytes, segmentHeaderBytes } from './walFormat.js';
 import { isUnfinishedFounding } from './walFounding.js';
-import { entry, filled, type History, historyOf } from './walHistory.contract.js';
+import { entry, filled, type History, historyOf } from './walHistory.fixture.js';
 import type { SegmentImage } from './walRecovery.js';
 import {
   batches,
@@ -15,7 +15,7 @@ import {
   segments,
   Verdict,
   withBytes,
-} from './walVerdict.contract.js';
+} from './walVerdict.fixture.js';
 
 describe('the log that is proved with', () => {
   it('has what makes recovery difficult', () => {

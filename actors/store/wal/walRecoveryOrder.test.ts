@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { loadU32 } from '../../wire/bytes.js';
 import { sectorBytes } from '../sectors.js';
 import { type BatchEnd, batchHeaderBytes, sealBatch, segmentName, storeSeed } from './walFormat.js';
-import { filled, historyOf, identity, smallLog } from './walHistory.contract.js';
+import { filled, historyOf, identity, smallLog } from './walHistory.fixture.js';
 import { recoverLog, type SegmentImage } from './walRecovery.js';
 import {
   batches,
@@ -14,7 +14,7 @@ import {
   segmentBytes,
   segments,
   withBytes,
-} from './walVerdict.contract.js';
+} from './walVerdict.fixture.js';
 
 /** A vote record: group 0, term 9, nobody. */
 const smallVote = new Uint8Array([1, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0]);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../../../machines/log.js';
 import { ByteReader, ByteWriter } from '../../wire/bytes.js';
 import { connect } from './walConnection.js';
-import { entry, filled } from './walHistory.contract.js';
+import { entry, filled } from './walHistory.fixture.js';
 import {
   type Checkpoint,
   writeBaseRecord,

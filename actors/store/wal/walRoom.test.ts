@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Recovered } from '../logStore.js';
-import { Bench, first, second } from './walBench.contract.js';
+import { Bench, first, second } from './walBench.fixture.js';
 
 const third = 'wal-0000000003.log';
 const full = (code = 'ENOSPC'): Error => Object.assign(new Error('no space is left'), { code });

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Disk } from '../disk.js';
-import { Bench } from './walBench.contract.js';
+import { Bench } from './walBench.fixture.js';
 
 /** About 1,700 bytes of the second segment are used, and the disk takes its time over the third. */
 function creatingSpare() {

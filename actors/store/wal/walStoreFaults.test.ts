@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Bench } from './walBench.contract.js';
+import { Bench } from './walBench.fixture.js';
 
 describe('a disk that fails', () => {
   for (const kind of ['write', 'sync'] as const) {

@@ -8,12 +8,12 @@ import {
   stopped,
 } from '../../../testing/contracts/transportPair.js';
 import { certificateName } from '../handshakeProof.js';
-import { freePorts } from '../nodeFreePorts.contract.js';
+import { freePorts } from '../nodeFreePorts.fixture.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
-import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.contract.js';
-import { muteServer } from './nodeTcpStranger.contract.js';
-import { authority } from './nodeTlsCertificates.contract.js';
+import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.fixture.js';
+import { muteServer } from './nodeTcpStranger.fixture.js';
+import { authority } from './nodeTlsCertificates.fixture.js';
 
 const fast = { reconnectMinMs: 1, reconnectMaxMs: 10 };
 

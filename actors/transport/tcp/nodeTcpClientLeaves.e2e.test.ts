@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { asked, eventually, openPair } from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer, Forwarded } from '../transport.js';
 import { type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
-import { loopback, pairOf } from './nodeTcpPair.contract.js';
+import { loopback, pairOf } from './nodeTcpPair.fixture.js';
 
 function ask(client: TcpClientPort): ForwardAnswer[] {
   const answers: ForwardAnswer[] = [];

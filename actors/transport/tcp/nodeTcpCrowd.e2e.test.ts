@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { converse, eventually } from '../../../testing/contracts/transportPair.js';
 import { decodeReply } from '../handshakeFormat.js';
-import { closesAndTalksOn, helloFrame, Stranger, talkingPair } from './nodeTcpStranger.contract.js';
+import { closesAndTalksOn, helloFrame, Stranger, talkingPair } from './nodeTcpStranger.fixture.js';
 
 describe('many strangers', () => {
   const clientHello = helloFrame({ kind: 'client', serverId: '', storeId: '', receiverId: '' });

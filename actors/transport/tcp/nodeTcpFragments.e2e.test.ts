@@ -12,8 +12,8 @@ import { ByteReader } from '../../wire/bytes.js';
 import { FrameFragments } from '../../wire/frameFragments.js';
 import { decodeMessage } from '../../wire/wire.js';
 import type { Transport } from '../transport.js';
-import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.contract.js';
-import { type MuteServer, muteServer } from './nodeTcpStranger.contract.js';
+import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
+import { type MuteServer, muteServer } from './nodeTcpStranger.fixture.js';
 
 const mebibyte = 1024 * 1024;
 

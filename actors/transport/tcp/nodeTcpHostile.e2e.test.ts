@@ -8,7 +8,7 @@ import {
 } from '../../../testing/contracts/transportPair.js';
 import { encodeMessage } from '../../wire/wire.js';
 import { decodeReply, type Hello } from '../handshakeFormat.js';
-import { closed, listening, pairOf } from './nodeTcpPair.contract.js';
+import { closed, listening, pairOf } from './nodeTcpPair.fixture.js';
 import {
   closesAndTalksOn,
   frame,
@@ -16,7 +16,7 @@ import {
   randomBytes,
   Stranger,
   talkingPair,
-} from './nodeTcpStranger.contract.js';
+} from './nodeTcpStranger.fixture.js';
 
 /** The longest length that a header can announce. */
 const sixteenMiB = Uint8Array.of(255, 255, 255, 0);

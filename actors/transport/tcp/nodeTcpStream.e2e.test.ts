@@ -14,7 +14,7 @@ import {
   randomBytes,
   Stranger,
   talkingPair,
-} from './nodeTcpStranger.contract.js';
+} from './nodeTcpStranger.fixture.js';
 
 describe('a valid stream', () => {
   const message = (term: number) =>

@@ -17,8 +17,8 @@ import {
   pairOf,
   reasonsOf,
   tcpPair,
-} from './nodeTcpPair.contract.js';
-import { muteServer } from './nodeTcpStranger.contract.js';
+} from './nodeTcpPair.fixture.js';
+import { muteServer } from './nodeTcpStranger.fixture.js';
 
 const openOf = (kind: RegExp): number =>
   process.getActiveResourcesInfo().filter((name) => kind.test(name)).length;

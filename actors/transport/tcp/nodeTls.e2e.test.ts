@@ -20,10 +20,10 @@ import {
   reasonsOf,
   type TcpPair,
   tcpPair,
-} from './nodeTcpPair.contract.js';
-import { helloFrame, listeningWith, Stranger } from './nodeTcpStranger.contract.js';
+} from './nodeTcpPair.fixture.js';
+import { helloFrame, listeningWith, Stranger } from './nodeTcpStranger.fixture.js';
 import { type TlsOptions, tlsFiles } from './nodeTls.js';
-import { authority, type Claims } from './nodeTlsCertificates.contract.js';
+import { authority, type Claims } from './nodeTlsCertificates.fixture.js';
 
 const ca = authority('the servers');
 const clientCa = authority('the clients');

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { certificateName } from '../handshakeProof.js';
 import { TlsCredentials } from './nodeTls.js';
-import { authority } from './nodeTlsCertificates.contract.js';
+import { authority } from './nodeTlsCertificates.fixture.js';
 import { tlsNames } from './nodeTlsNames.js';
 
 const ca = authority('the servers');

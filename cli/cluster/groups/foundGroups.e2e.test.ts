@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
-import { Workplace } from '../../commandRun.contract.js';
+import { Workplace } from '../../commandRun.fixture.js';
 import { type ClusterPlan, clusterPlan } from '../clusterPlan.js';
 import { foundCluster } from '../foundCluster.js';
 import { foundGroups, groupCount, groupsIn, planOfGroup } from './foundGroups.js';

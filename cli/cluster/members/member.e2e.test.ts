@@ -3,13 +3,13 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MembersChange } from '../../../actors/membersFormat.js';
-import { freePorts } from '../../../actors/transport/nodeFreePorts.contract.js';
+import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../../properties/support/eventually.js';
-import { type CommandRun, Workplace } from '../../commandRun.contract.js';
+import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
 import { addressesValue } from '../../optionValues.js';
 import { askRedis } from '../askRedis.js';
-import { printed } from '../printed.contract.js';
-import { ServedCluster, type ServedServer } from '../serveRun.contract.js';
+import { printed } from '../printed.fixture.js';
+import { ServedCluster, type ServedServer } from '../serveRun.fixture.js';
 import { changeMembers, listMembers } from './member.js';
 
 const loopback = '127.0.0.1';

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { foundKvServer, groupFolder } from '../../../services/kv/nodeKvFolder.js';
-import { Workplace } from '../../commandRun.contract.js';
+import { Workplace } from '../../commandRun.fixture.js';
 import { Refusal } from '../../refusal.js';
 import { type RecoverOptions, recover } from './recover.js';
 

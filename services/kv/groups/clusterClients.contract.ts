@@ -6,7 +6,7 @@ import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { patienceMs } from '../../../properties/support/eventually.js';
-import { run, withoutTools } from '../redis/redisTools.contract.js';
+import { run, withoutTools } from '../redis/redisTools.fixture.js';
 
 type Call = (...words: readonly [string, string, ...string[]]) => Promise<unknown>;
 

@@ -6,7 +6,7 @@ import { patienceMs } from '../../../properties/support/eventually.js';
 import { redisServer } from '../redis/nodeRedisServer.js';
 import { slotCount } from '../store/keySlot.js';
 import { clusterClientsContract } from './clusterClients.contract.js';
-import { MovingGroups } from './movingGroups.contract.js';
+import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
 const closing: (() => Promise<void> | void)[] = [];

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import { MovingGroups } from './movingGroups.contract.js';
+import { MovingGroups } from './movingGroups.fixture.js';
 
 const slots = { first: 0, last: 16_383 };
 const append = encodeCommand(operation.append, 0, latin1Bytes('key'), latin1Bytes('x'));

@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import { MovingGroups } from './movingGroups.contract.js';
+import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
 const keys = ['a', 'b', 'c'];

@@ -6,7 +6,7 @@ import { encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import { PieceReader } from '../store/pieces.js';
 import { TransactionBytes } from '../store/transactionBytes.js';
-import { MovingGroups } from './movingGroups.contract.js';
+import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { SlotGroup } from '../redis/slotMap.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import { MovingGroups } from './movingGroups.contract.js';
+import { MovingGroups } from './movingGroups.fixture.js';
 
 const fronts = { s1: '10.0.0.1:7001', s2: '10.0.0.2:7001' };
 

@@ -10,7 +10,7 @@ import { shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { TransactionBytes } from '../store/transactionBytes.js';
 import { KeyReads } from './keyReads.js';
-import { shownReply } from './shownReply.contract.js';
+import { shownReply } from './shownReply.fixture.js';
 
 /** All slots from here on are in the second group: `a` is there, `b` and `c` are in the first. */
 const border = 8_192;

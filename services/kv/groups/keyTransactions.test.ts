@@ -10,7 +10,7 @@ import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { TransactionBytes } from '../store/transactionBytes.js';
 import { KeyTransactions } from './keyTransactions.js';
-import { shownReply } from './shownReply.contract.js';
+import { shownReply } from './shownReply.fixture.js';
 
 type Group = Cluster<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
 

@@ -11,7 +11,7 @@ import { Keyv } from 'keyv';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { type Id, IllCluster } from './illCluster.contract.js';
+import { type Id, IllCluster } from './illCluster.fixture.js';
 
 let cluster: IllCluster;
 let leader: Id;

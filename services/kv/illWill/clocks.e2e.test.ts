@@ -2,7 +2,7 @@
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { type Id, IllCluster, patientClient } from './illCluster.contract.js';
+import { type Id, IllCluster, patientClient } from './illCluster.fixture.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
 

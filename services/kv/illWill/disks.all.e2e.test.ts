@@ -3,8 +3,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { replacement } from '../../../actors/store/remedy.js';
 import { eventually } from '../../../properties/support/eventually.js';
 import { sampleOf, triesAll } from '../../../properties/support/extent.js';
-import { type Id, IllCluster, redisClient } from './illCluster.contract.js';
-import { Ledger } from './ledger.contract.js';
+import { type Id, IllCluster, redisClient } from './illCluster.fixture.js';
+import { Ledger } from './ledger.fixture.js';
 
 /** Three of these fit in a segment of 16 MiB. */
 const ballastBytes = 4 * 1024 * 1024;

@@ -4,9 +4,9 @@ import { basename } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
 import { triesAll } from '../../../properties/support/extent.js';
-import { type Id, IllCluster, redisClient } from './illCluster.contract.js';
-import { IllServer } from './illServer.contract.js';
-import { Ledger } from './ledger.contract.js';
+import { type Id, IllCluster, redisClient } from './illCluster.fixture.js';
+import { IllServer } from './illServer.fixture.js';
+import { Ledger } from './ledger.fixture.js';
 
 let cluster: IllCluster;
 let ledger: Ledger;

@@ -15,7 +15,7 @@ const wallMs = Date.now;
 
 /** What each open file is to the log store: by descriptor, its path, and whether it is new. */
 const files = new Map();
-/** What the disk is like: see `DiskFault` in `illServer.contract.ts`. */
+/** What the disk is like: see `DiskFault` in `illServer.fixture.ts`. */
 let disk = { type: 'well' };
 let clockShiftMs = Number(process.env.CLOCK_SHIFT_MS ?? 0);
 /** What a disk that hangs has not begun. */

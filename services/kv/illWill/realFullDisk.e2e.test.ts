@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { IllCluster } from './illCluster.contract.js';
-import { Ledger } from './ledger.contract.js';
+import { IllCluster } from './illCluster.fixture.js';
+import { Ledger } from './ledger.fixture.js';
 
 /** Room for the two segments of 16 MiB that a server begins with, and this much more. */
 const spareBytes = 12 * 1024 * 1024;

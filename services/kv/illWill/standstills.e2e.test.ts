@@ -6,8 +6,8 @@ import {
   IllCluster,
   patientClient,
   redisClient,
-} from './illCluster.contract.js';
-import { Ledger } from './ledger.contract.js';
+} from './illCluster.fixture.js';
+import { Ledger } from './ledger.fixture.js';
 
 /** A server that the machine has kept waiting for longer may have been given up by others, ms. */
 const hinderedMsMax = electionTimeoutMs / 2;

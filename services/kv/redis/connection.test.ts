@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { localPort } from './commandPort.contract.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
-import { type Conversation, encodeWords, testFront } from './conversation.contract.js';
+import { type Conversation, encodeWords, testFront } from './conversation.fixture.js';
 import type { FrontLimits } from './limits.js';
 
 interface Call {

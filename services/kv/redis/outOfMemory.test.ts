@@ -1,7 +1,7 @@
 /** A front whose data takes more memory than it may, sentence by sentence as Redis 7 answers. */
 import { describe, expect, it } from 'vitest';
 import { localPort } from './commandPort.contract.js';
-import { testFront } from './conversation.contract.js';
+import { testFront } from './conversation.fixture.js';
 
 const oom = "OOM command not allowed when used memory > 'maxmemory'.";
 

@@ -6,9 +6,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { patienceMs } from '../../../properties/support/eventually.js';
 import { type LocalPort, localPort } from './commandPort.contract.js';
 import type { CommandPort } from './commandPort.js';
-import { encodeWords } from './conversation.contract.js';
+import { encodeWords } from './conversation.fixture.js';
 import { type RedisServer, type RedisServerOptions, redisServer } from './nodeRedisServer.js';
-import { run, withoutTools } from './redisTools.contract.js';
+import { run, withoutTools } from './redisTools.fixture.js';
 
 const closing: (() => Promise<void> | void)[] = [];
 

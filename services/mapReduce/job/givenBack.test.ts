@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { assignmentOf } from '../worker.js';
 import { skippedMax } from './givenBack.js';
 import type { ByteRange } from './jobPlan.js';
-import { Stage } from './jobStage.contract.js';
+import { Stage } from './jobStage.fixture.js';
 
 const first = { from: 0, to: 10 };
 const second = { from: 10, to: 20 };

@@ -1,6 +1,6 @@
 /** The job as the lab tells it, a sentence for each transition. */
 import { describe, expect, it } from 'vitest';
-import { Stage } from './jobStage.contract.js';
+import { Stage } from './jobStage.fixture.js';
 
 describe('a job', () => {
   it('maps, then reduces, then publishes, then is done', () => {

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { jobAt, mapReduceMachines } from '../mapReduceMachines.js';
-import { examplePlan } from './examplePlan.contract.js';
+import { examplePlan } from './examplePlan.fixture.js';
 import type { JobEvent } from './jobContext.js';
 import { JobEnds } from './jobEnds.js';
 

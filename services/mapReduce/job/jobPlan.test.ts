@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { examplePlan } from './examplePlan.contract.js';
+import { examplePlan } from './examplePlan.fixture.js';
 import { mapTaskCount, planFlaw, planLimits, splitOf } from './jobPlan.js';
 
 describe('a plan', () => {

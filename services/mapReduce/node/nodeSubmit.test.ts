@@ -9,13 +9,13 @@ import type { ActorConnection } from '../../replicated/changes/follow.js';
 import type { JobSnapshot } from '../job/job.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt, mapReduceMachines } from '../mapReduceMachines.js';
-import { outputs } from '../outputs.contract.js';
+import { outputs } from '../outputs.fixture.js';
 import { watchState } from '../watchState.js';
 import { cancelJob } from './nodeCancelJob.js';
 import { planOf, submit } from './nodeSubmit.js';
 import { runWorker } from './nodeWorker.js';
 
-const slow = fileURLToPath(new URL('../awkward/slow.contract.js', import.meta.url));
+const slow = fileURLToPath(new URL('../awkward/slow.fixture.js', import.meta.url));
 let folder: string;
 let out: string;
 let cluster: Cluster<any, any, any, any>;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { type ContentsApp, type LinesApp, linesOf, type MapReduceApp } from '../app.js';
 import { type Assignment, RecordFailure } from '../job/assignment.js';
-import { examplePlan } from '../job/examplePlan.contract.js';
+import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { LastGasp } from './nodeLastGasp.js';
 import { mapTask, type TaskSurroundings } from './nodeMapTask.js';

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Assignment } from '../job/assignment.js';
-import { examplePlan } from '../job/examplePlan.contract.js';
+import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { publish } from './nodePublish.js';
 

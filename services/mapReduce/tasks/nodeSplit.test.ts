@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { examplePlan } from '../job/examplePlan.contract.js';
+import { examplePlan } from '../job/examplePlan.fixture.js';
 import { mapTaskCount, splitOf } from '../job/jobPlan.js';
 import { readSplit } from './nodeSplit.js';
 

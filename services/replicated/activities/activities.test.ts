@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, fromPromise, setup, toPromise } from 'xstate';
-import { InstancesLog as Log } from '../instancesLog.contract.js';
+import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import { limits } from '../limits.js';
 import { activity } from './activity.js';
-import { charge, logOf } from './orderLog.contract.js';
+import { charge, logOf } from './orderLog.fixture.js';
 
 describe('an activity', () => {
   it('is begun by the leader alone, once the log has granted it', () => {

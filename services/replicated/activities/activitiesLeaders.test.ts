@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { logOf } from './orderLog.contract.js';
+import { logOf } from './orderLog.fixture.js';
 
 describe('an activity of leaders that come and go', () => {
   it('is done again by the next leader, whose token is higher and whose outcome counts', () => {

@@ -3,11 +3,11 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { InstanceChanges } from '../instanceCommand.js';
 import type { Instances } from '../instances.js';
-import { InstancesLog as Log } from '../instancesLog.contract.js';
+import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import { limits } from '../limits.js';
 import type { OldInstance } from '../releases.js';
 import { replicate } from '../replicate.js';
-import { counter } from './changesCounter.contract.js';
+import { counter } from './changesCounter.fixture.js';
 
 const query = { machine: 'm', key: 'k', watch: true } as const;
 

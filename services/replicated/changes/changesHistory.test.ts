@@ -5,7 +5,7 @@ import type { InstanceChange, InstanceChanges } from '../instanceCommand.js';
 import type { Instances } from '../instances.js';
 import { pack } from '../packing/pack.js';
 import { replicate } from '../replicate.js';
-import { counter } from './changesCounter.contract.js';
+import { counter } from './changesCounter.fixture.js';
 import type { Update } from './watchable.js';
 
 const query = { machine: 'm', key: 'k', watch: true } as const;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { keySlot } from '../../store/keySlot.js';
 import { latin1Bytes } from '../../store/latin1.js';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontOptions, testFront } from '../conversation.contract.js';
+import { type FrontOptions, testFront } from '../conversation.fixture.js';
 import { failure } from '../reply.js';
 import type { SlotGroup, SlotMap } from '../slotMap.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../store/latin1.js';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontOptions, testFront } from '../conversation.contract.js';
+import { type FrontOptions, testFront } from '../conversation.fixture.js';
 import { commands, findCommand } from './commandTable.js';
 
 /** A client over a local port, whose answers lose their last line end. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
 import type { Operator, ServerOperator } from '../commandPort.js';
-import { type FrontOptions, testFront } from '../conversation.contract.js';
+import { type FrontOptions, testFront } from '../conversation.fixture.js';
 
 /** A client of a server that takes orders, unless there is a refusal. */
 function client(refusal?: string, options?: FrontOptions) {

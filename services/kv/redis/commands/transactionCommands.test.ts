@@ -1,7 +1,7 @@
 /** Transactions, sentence by sentence as Redis 7 answers them. */
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontOptions, testFront } from '../conversation.contract.js';
+import { type FrontOptions, testFront } from '../conversation.fixture.js';
 
 function clients(options: FrontOptions = {}) {
   const port = localPort();

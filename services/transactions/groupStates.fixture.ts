@@ -7,7 +7,7 @@ import type { PackedGroupShards } from '../shards/groupShards.js';
 import { sharded } from '../shards/sharded.js';
 import { withTable } from '../shards/shardedSnapshot.js';
 import { firstShards } from '../shards/shardTable.js';
-import { type Append, shardedTexts } from './shardedTexts.contract.js';
+import { type Append, shardedTexts } from './shardedTexts.fixture.js';
 import { type PackedTransactions, TransactionTable } from './transactionTable.js';
 
 type Group = StateMachine<any, any, any, any>;

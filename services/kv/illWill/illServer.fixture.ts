@@ -6,7 +6,7 @@ import { eventually } from '../../../properties/support/eventually.js';
 
 /** What is compiled: tests of processes build it before they begin. */
 const mainPath = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url));
-const faultsUrl = new URL('nodeFaults.mjs', import.meta.url).href;
+const faultsUrl = new URL('./nodeFaults.mjs', import.meta.url).href;
 
 /** What a disk is like from now on. */
 export type DiskFault =

@@ -7,7 +7,7 @@
 import { initialTransition, type SnapshotFrom, transition } from 'xstate';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
-import { reaching, wrongIn } from './everyOrderLaws.contract.js';
+import { reaching, wrongIn } from './everyOrderLaws.fixture.js';
 import {
   firstGroup,
   type Looked,
@@ -15,9 +15,9 @@ import {
   machineOf,
   Numbered,
   textOf,
-} from './groupStates.contract.js';
+} from './groupStates.fixture.js';
 import { between, eventOf, ordersOf } from './ordersOf.js';
-import type { Append } from './shardedTexts.contract.js';
+import type { Append } from './shardedTexts.fixture.js';
 import { type TransactionEvent, transactionMachine } from './transaction.js';
 import type { OpenTransaction, TransactionOrder, TransactionVerdict } from './transactionOrder.js';
 

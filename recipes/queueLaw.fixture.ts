@@ -1,6 +1,6 @@
 /** The law of a queue, over what was applied. */
 import type { Law } from '../sim/law.js';
-import { type Check, lawOf } from './happenings.contract.js';
+import { type Check, lawOf } from './happenings.fixture.js';
 import type { QueueContext, QueueEvent } from './queue.js';
 
 /** That of the machine of this name. */

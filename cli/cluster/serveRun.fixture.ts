@@ -1,8 +1,8 @@
 /** Servers of one cluster as processes of `serve`, for tests of what is done to them. */
 import { Redis } from 'ioredis';
-import { freePorts } from '../../actors/transport/nodeFreePorts.contract.js';
+import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
-import { type CommandRun, type Workplace } from '../commandRun.contract.js';
+import { type CommandRun, type Workplace } from '../commandRun.fixture.js';
 import { reportOf } from './serverAnswer.js';
 
 /** One server: `run` is undefined until it is started. */

@@ -5,7 +5,7 @@
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
 import { aMoment, eventually } from '../../../properties/support/eventually.js';
-import { type Id, type IllCluster, redisClient } from './illCluster.contract.js';
+import { type Id, type IllCluster, redisClient } from './illCluster.fixture.js';
 
 /** `unknown`: sent, and the connection ended before the answer. */
 export type Fate = 'done' | 'notDone' | 'unknown';

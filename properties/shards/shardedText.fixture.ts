@@ -1,7 +1,7 @@
 /** For tests: a text in a single shard, as groups have it between which it moves. */
 import type { Shardable } from '../../services/shards/shardable.js';
 import { sharded } from '../../services/shards/sharded.js';
-import type { MakeMachine } from './driver.contract.js';
+import type { MakeMachine } from './driver.fixture.js';
 
 /**
  * Clients append to it. It is given in two pieces or three, in turn: so the next attempt differs,

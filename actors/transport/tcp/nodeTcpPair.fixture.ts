@@ -4,7 +4,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { stopped, type TransportPair } from '../../../testing/contracts/transportPair.js';
-import { freePorts } from '../nodeFreePorts.contract.js';
+import { freePorts } from '../nodeFreePorts.fixture.js';
 import type { Transport, TransportNotice, TransportOptions } from '../transport.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
 import { tcpTransport } from './nodeTcpTransport.js';

@@ -8,7 +8,7 @@ import type { ShardReading } from '../shards/shardChanges.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import type { ShardedStateMachine } from '../shards/sharded.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
-import { firstGroup, machineOf, textOf } from './groupStates.contract.js';
+import { firstGroup, machineOf, textOf } from './groupStates.fixture.js';
 import { type Look, readTransaction } from './readTransaction.js';
 import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js';
 

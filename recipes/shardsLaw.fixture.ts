@@ -3,7 +3,7 @@ import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { ownerOf, shardsOfEach } from '../services/shards/shardRanges.js';
 import type { ShardsContext } from '../services/shards/shards.js';
 import type { Law } from '../sim/law.js';
-import { type Check, lawOf } from './happenings.contract.js';
+import { type Check, lawOf } from './happenings.fixture.js';
 
 /** That of the controller of this name, with so many shards. */
 export function shardsLaw(machine: string, count: number): Law {

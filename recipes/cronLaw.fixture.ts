@@ -1,7 +1,7 @@
 /** The law of cron, over what was applied. */
 import type { Law } from '../sim/law.js';
 import type { CronContext, CronEvent, CronRun } from './cron.js';
-import { type Happening, lawOf } from './happenings.contract.js';
+import { type Happening, lawOf } from './happenings.fixture.js';
 
 const sometimes = {
   'a tick was claimed': 0,

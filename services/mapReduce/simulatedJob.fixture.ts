@@ -3,11 +3,11 @@
  * say things twice, and there are records that no map can stand.
  */
 import { createActor, type SnapshotFrom } from 'xstate';
-import { type Program, SimulatedFronts } from '../../recipes/simulatedFronts.contract.js';
+import { type Program, SimulatedFronts } from '../../recipes/simulatedFronts.fixture.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import type { Assignment } from './job/assignment.js';
 import { board } from './job/board.js';
-import { examplePlan } from './job/examplePlan.contract.js';
+import { examplePlan } from './job/examplePlan.fixture.js';
 import { type Job, job } from './job/job.js';
 import type { JobContext, JobEvent } from './job/jobContext.js';
 import { placeText } from './job/jobPlan.js';
@@ -17,7 +17,7 @@ import {
   inputFiles,
   oracle,
   SimulatedFiles,
-} from './simulatedFiles.contract.js';
+} from './simulatedFiles.fixture.js';
 import { workOn } from './worker.js';
 
 /** What befalls a worker, and when, virtual ms. */

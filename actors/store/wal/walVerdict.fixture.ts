@@ -6,7 +6,7 @@ import {
   identity,
   recoveredText,
   smallLog,
-} from './walHistory.contract.js';
+} from './walHistory.fixture.js';
 import { recoverLog, type SegmentImage } from './walRecovery.js';
 
 export const segmentBytes = 4608;

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { freePorts } from '../../../actors/transport/nodeFreePorts.contract.js';
+import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../../properties/support/eventually.js';
-import { IllServer, type Wrapping } from './illServer.contract.js';
+import { IllServer, type Wrapping } from './illServer.fixture.js';
 
 const ids = ['s1', 's2', 's3'] as const;
 /** The shortest, ms: a busy machine keeps nobody waiting for so long, and so nobody is elected. */

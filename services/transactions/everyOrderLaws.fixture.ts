@@ -1,5 +1,5 @@
 /** For tests: what no order of events may lead to. */
-import type { Looked } from './groupStates.contract.js';
+import type { Looked } from './groupStates.fixture.js';
 
 /** What a world has that none may have. */
 export function wrongIn(

@@ -6,16 +6,10 @@
  * since it always goes on from a snapshot.
  */
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
-import {
-  entryAt,
-  type Machine,
-  type MakeMachine,
-  openedAt,
-  snapshotOf,
-} from './driver.contract.js';
-import { Leaders } from './leaders.contract.js';
-import { Numbered } from './numbered.contract.js';
-import { shardedText } from './shardedText.contract.js';
+import { entryAt, type Machine, type MakeMachine, openedAt, snapshotOf } from './driver.fixture.js';
+import { Leaders } from './leaders.fixture.js';
+import { Numbered } from './numbered.fixture.js';
+import { shardedText } from './shardedText.fixture.js';
 
 export interface EveryOrderOptions {
   /** One after another or at once: `ab` goes from group `a`, which begins with all, to `b`. */

@@ -8,8 +8,8 @@ import {
   driverAfter,
   type MakeMachine,
   type News,
-} from './driver.contract.js';
-import { Numbered } from './numbered.contract.js';
+} from './driver.fixture.js';
+import { Numbered } from './numbered.fixture.js';
 
 /** A leader in some state, with one of the histories that lead there. */
 interface Leader {

@@ -2,7 +2,7 @@
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { DiskFault } from '../../../sim/disks/diskRules.js';
 import type { LogStore, Recovered } from '../logStore.js';
-import { entry, filled, identity } from './walHistory.contract.js';
+import { entry, filled, identity } from './walHistory.fixture.js';
 import { walStore } from './walStore.js';
 
 export const segmentBytes = 4096;

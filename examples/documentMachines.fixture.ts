@@ -1,6 +1,6 @@
 /** The machine on which a reader runs the programs of a document: a folder with certificates. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { authority } from '../actors/transport/tcp/nodeTlsCertificates.contract.js';
+import { authority } from '../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 
 const ca = authority('servers');
 const clientCa = authority('clients');

@@ -7,7 +7,7 @@ import type { InstanceAnswer, InstanceCommand } from '../services/replicated/ins
 import { unpack } from '../services/replicated/packing/unpack.js';
 import { replicate } from '../services/replicated/replicate.js';
 import type { Law, Watch } from '../sim/law.js';
-import { beginningMs } from './events.contract.js';
+import { beginningMs } from './events.fixture.js';
 
 /** One event, each once, in the order of the log. */
 export interface Happening<Event, Context> {

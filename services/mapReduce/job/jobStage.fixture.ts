@@ -1,7 +1,7 @@
 /** For tests: a job alone, at a time that the test says. */
 import { createActor, SimulatedClock, type SnapshotFrom } from 'xstate';
 import { onOccasion } from '../../replicated/examination/occasion.js';
-import { examplePlan } from './examplePlan.contract.js';
+import { examplePlan } from './examplePlan.fixture.js';
 import { job } from './job.js';
 import type { JobEvent } from './jobContext.js';
 import type { JobPlan } from './jobPlan.js';

@@ -1,6 +1,6 @@
 /** For tests: a machine with activities, and a log whose leader does work when the test says so. */
 import { assign, emit, setup } from 'xstate';
-import { InstancesLog as Log } from '../instancesLog.contract.js';
+import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import { doingWork } from '../replicate.js';
 import { type ActivityCall, activity } from './activity.js';
 import type { DoWork, WorkOutcome } from './activityRunner.js';

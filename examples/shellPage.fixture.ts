@@ -11,9 +11,9 @@ import { chmodSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync }
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { authority } from '../actors/transport/tcp/nodeTlsCertificates.contract.js';
-import { type CommandRun, mainPath, Workplace } from '../cli/commandRun.contract.js';
-import { documentBlocks } from './documentBlocks.contract.js';
+import { authority } from '../actors/transport/tcp/nodeTlsCertificates.fixture.js';
+import { type CommandRun, mainPath, Workplace } from '../cli/commandRun.fixture.js';
+import { documentBlocks } from './documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const ids = ['s1', 's2', 's3'] as const;

@@ -10,7 +10,7 @@ import { ByteWriter } from '../../wire/bytes.js';
 import { beginFrame, endFrame, FrameReader, type TakeFrame } from '../../wire/frame.js';
 import { encodeHello, encodeReply, type Hello } from '../handshakeFormat.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
-import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.contract.js';
+import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.fixture.js';
 import type { TlsOptions } from './nodeTls.js';
 
 /** One frame around what `write` writes. */

@@ -2,7 +2,7 @@
 import type { Clock } from '../actors/time/clock.js';
 import { rightClock } from '../sim/time/rightClock.js';
 import { VirtualClock } from '../sim/time/virtualClock.js';
-import { settled } from './simulatedFronts.contract.js';
+import { settled } from './simulatedFronts.fixture.js';
 
 /** Time passes in `pass`; what was promised meanwhile is done after each thing that happens. */
 export class ScriptedClock {
