@@ -14,19 +14,19 @@ export {
   holdersOf,
   type SemaphoreLogic,
   tryAcquire,
-} from '../recipes/acquire.js';
-export { type Claim, claimLimits } from '../recipes/claim.js';
-export { type Counter, counter, counterOf } from '../recipes/counter.js';
+} from '../services/recipes/acquire.js';
+export { type Claim, claimLimits } from '../services/recipes/claim.js';
+export { type Counter, counter, counterOf } from '../services/recipes/counter.js';
 export {
   type Cron,
   type CronContext,
   type CronEvent,
   type CronRun,
   cron,
-} from '../recipes/cron.js';
-export { type FollowShardsOptions, followShards } from '../recipes/followShards.js';
-export { election, lead, leaderOf, type Office } from '../recipes/lead.js';
-export { type Lease, LeaseLost, type LeaseTimes } from '../recipes/lease.js';
+} from '../services/recipes/cron.js';
+export { type FollowShardsOptions, followShards } from '../services/recipes/followShards.js';
+export { election, lead, leaderOf, type Office } from '../services/recipes/lead.js';
+export { type Lease, LeaseLost, type LeaseTimes } from '../services/recipes/lease.js';
 export {
   type MapContext,
   type MapEntry,
@@ -34,8 +34,8 @@ export {
   map,
   mapOf,
   type ReplicatedMap,
-} from '../recipes/map.js';
-export type { OwnerOptions } from '../recipes/owner.js';
+} from '../services/recipes/map.js';
+export type { OwnerOptions } from '../services/recipes/owner.js';
 export {
   itemsMax,
   type Queue,
@@ -44,13 +44,13 @@ export {
   type QueueItem,
   queue,
   type TakenItem,
-} from '../recipes/queue.js';
+} from '../services/recipes/queue.js';
 export {
   queueOf,
   type ReplicatedQueue,
   type Taken,
   type TakeOptions,
-} from '../recipes/queueOf.js';
+} from '../services/recipes/queueOf.js';
 export {
   type CronLogic,
   every,
@@ -60,7 +60,7 @@ export {
   runnerOf,
   type Schedule,
   type Work,
-} from '../recipes/runCron.js';
+} from '../services/recipes/runCron.js';
 export {
   type Holder,
   lock,
@@ -70,8 +70,8 @@ export {
   semaphore,
   type Waiter,
   waitersMax,
-} from '../recipes/semaphore.js';
-export { type ShardController, shardsOf } from '../recipes/shardsOf.js';
+} from '../services/recipes/semaphore.js';
+export { type ShardController, shardsOf } from '../services/recipes/shardsOf.js';
 export type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 export type { ShardConfiguration } from '../services/shards/shardConfiguration.js';
 export { ownerOf, type ShardRange } from '../services/shards/shardRanges.js';

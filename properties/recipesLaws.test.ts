@@ -2,9 +2,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign } from 'xstate';
-import { counter } from '../recipes/counter.js';
-import { type CronContext, cron } from '../recipes/cron.js';
-import { cronLaw } from '../recipes/cronLaw.fixture.js';
+import { counter } from '../services/recipes/counter.js';
+import { type CronContext, cron } from '../services/recipes/cron.js';
+import { cronLaw } from '../services/recipes/cronLaw.fixture.js';
 import {
   counterEvent,
   cronEvent,
@@ -12,14 +12,14 @@ import {
   queueEvent,
   semaphoreEvent,
   shardsEvent,
-} from '../recipes/events.fixture.js';
-import { type MapContext, map } from '../recipes/map.js';
-import { counterLaw, mapLaw } from '../recipes/mapLaw.fixture.js';
-import { type QueueContext, queue } from '../recipes/queue.js';
-import { queueLaw } from '../recipes/queueLaw.fixture.js';
-import { lock, type SemaphoreContext, semaphore } from '../recipes/semaphore.js';
-import { semaphoreLaw } from '../recipes/semaphoreLaw.fixture.js';
-import { shardsLaw } from '../recipes/shardsLaw.fixture.js';
+} from '../services/recipes/events.fixture.js';
+import { type MapContext, map } from '../services/recipes/map.js';
+import { counterLaw, mapLaw } from '../services/recipes/mapLaw.fixture.js';
+import { type QueueContext, queue } from '../services/recipes/queue.js';
+import { queueLaw } from '../services/recipes/queueLaw.fixture.js';
+import { lock, type SemaphoreContext, semaphore } from '../services/recipes/semaphore.js';
+import { semaphoreLaw } from '../services/recipes/semaphoreLaw.fixture.js';
+import { shardsLaw } from '../services/recipes/shardsLaw.fixture.js';
 import { now } from '../services/replicated/examination/occasion.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { type ShardsContext, shards } from '../services/shards/shards.js';

@@ -72,14 +72,13 @@ function places(where: readonly File[], pattern: RegExp, part: 'text' | 'code' =
 
 describe('imports', () => {
   /** From each folder, the folders and packages that it may import besides itself. */
-  const parts = ['machines', 'actors', 'services', 'recipes', 'testing', 'sim', 'properties'];
+  const parts = ['machines', 'actors', 'services', 'testing', 'sim', 'properties'];
   const allowed: Readonly<Record<string, readonly string[]>> = {
     machines: ['xstate'],
     actors: ['machines', 'rxjs'],
     services: ['machines', 'actors', 'xstate'],
     sim: ['machines', 'actors', 'rxjs'],
     diagram: ['machines', 'xstate', 'elkjs'],
-    recipes: ['actors', 'services', 'xstate'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
     properties: ['machines', 'actors', 'services', 'sim', 'diagram', 'xstate', 'fast-check'],
     examples: ['raftchart', 'xstate', 'fast-check', 'fastify'],

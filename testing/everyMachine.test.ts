@@ -16,7 +16,7 @@ function sourcesIn(folder: string): readonly string[] {
 }
 
 it('tests every machine that ships from its own chart', () => {
-  const made = ['machines', 'services', 'recipes']
+  const made = ['machines', 'services']
     .flatMap(sourcesIn)
     .filter((path) => textOf(path).includes('createMachine('));
   const tests = readdirSync(join(root, 'testing')).filter((name) =>

@@ -3,11 +3,11 @@
  * instance of it as servers host it, unpacked and packed at every step.
  */
 import { afterEach, beforeEach, describe, it, vi } from 'vitest';
-import { counter } from '../recipes/counter.js';
-import { type CronContext, type CronEvent, cron } from '../recipes/cron.js';
-import { map } from '../recipes/map.js';
-import { type QueueEvent, queue } from '../recipes/queue.js';
-import { type SemaphoreEvent, semaphore } from '../recipes/semaphore.js';
+import { counter } from '../services/recipes/counter.js';
+import { type CronContext, type CronEvent, cron } from '../services/recipes/cron.js';
+import { map } from '../services/recipes/map.js';
+import { type QueueEvent, queue } from '../services/recipes/queue.js';
+import { type SemaphoreEvent, semaphore } from '../services/recipes/semaphore.js';
 import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
 import { isOwnedBy } from '../services/shards/shardRanges.js';

@@ -3,8 +3,8 @@
  * say things twice, and there are records that no map can stand.
  */
 import { createActor, type SnapshotFrom } from 'xstate';
-import { type Program, SimulatedFronts } from '../../recipes/simulatedFronts.fixture.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
+import { type Program, SimulatedFronts } from '../recipes/simulatedFronts.fixture.js';
 import type { Assignment } from './job/assignment.js';
 import { board } from './job/board.js';
 import { examplePlan } from './job/examplePlan.fixture.js';

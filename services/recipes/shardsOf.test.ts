@@ -3,9 +3,9 @@
  * and what it refuses.
  */
 import { describe, expect, it } from 'vitest';
-import type { ShardConfiguration } from '../services/shards/shardConfiguration.js';
-import { ownerOf, shardsOfEach } from '../services/shards/shardRanges.js';
-import { shards } from '../services/shards/shards.js';
+import type { ShardConfiguration } from '../shards/shardConfiguration.js';
+import { ownerOf, shardsOfEach } from '../shards/shardRanges.js';
+import { shards } from '../shards/shards.js';
 import { shardsOf } from './shardsOf.js';
 import { SimulatedFronts } from './simulatedFronts.fixture.js';
 

@@ -1,11 +1,11 @@
 /** A plan that becomes what is: groups join and leave, and shards move while clients count. */
 import { expect, it } from 'vitest';
-import { type Cluster, createCluster } from '../actors/cluster.js';
-import { replicate } from '../services/replicated/replicate.js';
-import { shardsAt } from '../services/shards/moveShards.js';
-import { sharded } from '../services/shards/sharded.js';
-import { counterShards, shardedCounters } from '../services/shards/shardedCounters.fixture.js';
-import { shards } from '../services/shards/shards.js';
+import { type Cluster, createCluster } from '../../actors/cluster.js';
+import { replicate } from '../replicated/replicate.js';
+import { shardsAt } from '../shards/moveShards.js';
+import { sharded } from '../shards/sharded.js';
+import { counterShards, shardedCounters } from '../shards/shardedCounters.fixture.js';
+import { shards } from '../shards/shards.js';
 import { followShards } from './followShards.js';
 import { shardsOf } from './shardsOf.js';
 

@@ -2,10 +2,10 @@
  * The shard controller for programs: which group of servers is to have which shards, in a cluster
  * of one's own. It only plans.
  */
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
-import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
-import type { ShardConfiguration, ShardGroups } from '../services/shards/shardConfiguration.js';
-import type { shards } from '../services/shards/shards.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
+import type { ShardsEvent } from '../shards/nextConfiguration.js';
+import type { ShardConfiguration, ShardGroups } from '../shards/shardConfiguration.js';
+import type { shards } from '../shards/shards.js';
 
 /** The shard controller as a program has it. All reject with a `RaftError`. */
 export interface ShardController {

@@ -3,7 +3,7 @@
  * Every server that is to stand in for the others calls it with the same schedule.
  */
 import type { SnapshotFrom } from 'xstate';
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
 import { checkedTimes, Lease, type LeaseTimes } from './lease.js';
 import { Owner, type OwnerOptions } from './owner.js';

@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
-import { shards } from '../services/shards/shards.js';
-import type { Law } from '../sim/law.js';
+import type { Law } from '../../sim/law.js';
+import { shards } from '../shards/shards.js';
 import { counter } from './counter.js';
 import { cron } from './cron.js';
 import { cronLaw } from './cronLaw.fixture.js';

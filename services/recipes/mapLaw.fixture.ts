@@ -1,5 +1,5 @@
 /** The laws of map and counter, over what was applied: they are what a plain one would be. */
-import type { Law } from '../sim/law.js';
+import type { Law } from '../../sim/law.js';
 import { type Check, lawOf } from './happenings.fixture.js';
 import type { MapContext, MapEvent } from './map.js';
 

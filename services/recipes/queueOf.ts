@@ -1,5 +1,5 @@
 /** The front of a queue: puts items in, and takes them out one by one, each under a lease. */
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { checkedTimes, Lease, type LeaseOptions, type LeaseTimes } from './lease.js';
 import { Owner, type OwnerOptions } from './owner.js';
 import type { Queue, TakenItem } from './queue.js';

@@ -3,11 +3,11 @@
  * and patience with what may be asked again.
  */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
-import type { CallOptions } from '../actors/client/promisingClient.js';
-import { RaftError } from '../actors/raftError.js';
-import { type Random, systemRandom } from '../actors/random.js';
-import { type Clock, systemClock } from '../actors/time/clock.js';
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
+import type { CallOptions } from '../../actors/client/promisingClient.js';
+import { RaftError } from '../../actors/raftError.js';
+import { type Random, systemRandom } from '../../actors/random.js';
+import { type Clock, systemClock } from '../../actors/time/clock.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
 export interface OwnerOptions {
   /** Ends the waiting: what was asked for rejects with its reason. */

@@ -1,5 +1,5 @@
 /** The law of cron, over what was applied. */
-import type { Law } from '../sim/law.js';
+import type { Law } from '../../sim/law.js';
 import type { CronContext, CronEvent, CronRun } from './cron.js';
 import { type Happening, lawOf } from './happenings.fixture.js';
 

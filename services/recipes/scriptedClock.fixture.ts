@@ -1,7 +1,7 @@
 /** For tests: a clock that moves when it is told to. */
-import type { Clock } from '../actors/time/clock.js';
-import { rightClock } from '../sim/time/rightClock.js';
-import { VirtualClock } from '../sim/time/virtualClock.js';
+import type { Clock } from '../../actors/time/clock.js';
+import { rightClock } from '../../sim/time/rightClock.js';
+import { VirtualClock } from '../../sim/time/virtualClock.js';
 import { settled } from './simulatedFronts.fixture.js';
 
 /** Time passes in `pass`; what was promised meanwhile is done after each thing that happens. */

@@ -3,7 +3,7 @@
  * until it is given back or lost.
  */
 import type { SnapshotFrom } from 'xstate';
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { checkedTimes, Lease, type LeaseOptions, type LeaseTimes } from './lease.js';
 import { Owner, type OwnerOptions } from './owner.js';
 import type { Holder, Semaphore } from './semaphore.js';

@@ -1,5 +1,5 @@
 /** The law of a queue, over what was applied. */
-import type { Law } from '../sim/law.js';
+import type { Law } from '../../sim/law.js';
 import { type Check, lawOf } from './happenings.fixture.js';
 import type { QueueContext, QueueEvent } from './queue.js';
 

@@ -1,5 +1,5 @@
 /** The laws of a semaphore, over what was applied. */
-import type { Law } from '../sim/law.js';
+import type { Law } from '../../sim/law.js';
 import { type Happening, lawOf } from './happenings.fixture.js';
 import type { Holder, SemaphoreContext, SemaphoreEvent } from './semaphore.js';
 

@@ -7,7 +7,7 @@
  * stops first, as long as clocks differ by less than the margin: those of the servers among each
  * other (the next leader's may be ahead of the last one's), and the speed of the owner's.
  */
-import type { Cancel, Clock } from '../actors/time/clock.js';
+import type { Cancel, Clock } from '../../actors/time/clock.js';
 
 /** Why a lease is over that was not given back. */
 export class LeaseLost extends Error {

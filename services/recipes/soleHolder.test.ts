@@ -1,7 +1,7 @@
 /** Programs that want the same lock, and what befalls them: at most one believes that it holds. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { FaultWindow } from '../sim/faults/fault.js';
+import type { FaultWindow } from '../../sim/faults/fault.js';
 import { acquire, type Grant } from './acquire.js';
 import { lock, type Semaphore } from './semaphore.js';
 import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { FaultWindow } from '../sim/faults/fault.js';
+import type { FaultWindow } from '../../sim/faults/fault.js';
 import { type Queue, queue } from './queue.js';
 import { queueOf } from './queueOf.js';
 import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';

@@ -1,8 +1,8 @@
 /** All recipes as a program has them: on a cluster in this process, by the machine's clock. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createActor, waitFor } from 'xstate';
-import { type Cluster, createCluster } from '../actors/cluster.js';
-import { replicate } from '../services/replicated/replicate.js';
+import { type Cluster, createCluster } from '../../actors/cluster.js';
+import { replicate } from '../replicated/replicate.js';
 import { acquire, holdersOf, tryAcquire } from './acquire.js';
 import { counter, counterOf } from './counter.js';
 import { cron } from './cron.js';

@@ -1,12 +1,12 @@
 /** For laws about recipes: what was applied, as events of instances and what became of them. */
 import type { AnyStateMachine } from 'xstate';
-import type { AppliedEntry, StateMachine } from '../actors/applying/stateMachine.js';
-import type { Applied } from '../actors/serverActor.js';
-import type { Entry, ServerId } from '../machines/entry.js';
-import type { InstanceAnswer, InstanceCommand } from '../services/replicated/instanceCommand.js';
-import { unpack } from '../services/replicated/packing/unpack.js';
-import { replicate } from '../services/replicated/replicate.js';
-import type { Law, Watch } from '../sim/law.js';
+import type { AppliedEntry, StateMachine } from '../../actors/applying/stateMachine.js';
+import type { Applied } from '../../actors/serverActor.js';
+import type { Entry, ServerId } from '../../machines/entry.js';
+import type { Law, Watch } from '../../sim/law.js';
+import type { InstanceAnswer, InstanceCommand } from '../replicated/instanceCommand.js';
+import { unpack } from '../replicated/packing/unpack.js';
+import { replicate } from '../replicated/replicate.js';
 import { beginningMs } from './events.fixture.js';
 
 /** One event, each once, in the order of the log. */

@@ -3,10 +3,10 @@
  * what is to be elsewhere, by itself: so the plan becomes what is. Run it beside each group;
  * several at a time do no harm, since a group keeps the newest plan.
  */
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
-import type { ShardConnection } from '../services/shards/moveShards.js';
-import { jsonShardCodec, type ShardCodec } from '../services/shards/shardCodec.js';
-import type { shards } from '../services/shards/shards.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
+import type { ShardConnection } from '../shards/moveShards.js';
+import { jsonShardCodec, type ShardCodec } from '../shards/shardCodec.js';
+import type { shards } from '../shards/shards.js';
 import { Owner, type OwnerOptions } from './owner.js';
 
 export interface FollowShardsOptions<C> extends OwnerOptions {

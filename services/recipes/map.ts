@@ -3,8 +3,8 @@
  * they have seen, and changes nothing where somebody else was faster.
  */
 import { assign, setup } from 'xstate';
-import { RaftError } from '../actors/raftError.js';
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
+import { RaftError } from '../../actors/raftError.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
 /** A value, and the number of the change that put it there: later ones have higher numbers. */
 export interface MapEntry<V = unknown> {

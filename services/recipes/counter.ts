@@ -3,7 +3,7 @@
  * the counter came to, so that no two of them are told the same where all add one.
  */
 import { assign, setup } from 'xstate';
-import type { ReplicatedLogic } from '../services/replicated/replicatedLogic.js';
+import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
 /** One number, exact up to 2^53 - 1. */
 export const counter = setup({

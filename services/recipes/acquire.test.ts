@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { HostedMachine } from '../services/replicated/hostedMachine.js';
-import { replicatedLogic } from '../services/replicated/replicatedLogic.js';
-import type { FaultWindow } from '../sim/faults/fault.js';
+import type { FaultWindow } from '../../sim/faults/fault.js';
+import { HostedMachine } from '../replicated/hostedMachine.js';
+import { replicatedLogic } from '../replicated/replicatedLogic.js';
 import { type AcquireOptions, acquire, type Grant, tryAcquire } from './acquire.js';
 import { LeaseLost } from './lease.js';
 import { ScriptedClock } from './scriptedClock.fixture.js';

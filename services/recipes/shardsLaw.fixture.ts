@@ -1,8 +1,9 @@
 /** The law of the shard controller, over what was applied: one owner each, evenly, few moves. */
-import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
-import { ownerOf, shardsOfEach } from '../services/shards/shardRanges.js';
-import type { ShardsContext } from '../services/shards/shards.js';
-import type { Law } from '../sim/law.js';
+
+import type { Law } from '../../sim/law.js';
+import type { ShardsEvent } from '../shards/nextConfiguration.js';
+import { ownerOf, shardsOfEach } from '../shards/shardRanges.js';
+import type { ShardsContext } from '../shards/shards.js';
 import { type Check, lawOf } from './happenings.fixture.js';
 
 /** That of the controller of this name, with so many shards. */

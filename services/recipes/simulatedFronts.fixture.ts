@@ -3,18 +3,18 @@
  * client of its own; it can stand still, and go on as if nothing had been, or die.
  */
 import type { AnyStateMachine } from 'xstate';
-import { PromisingClient } from '../actors/client/promisingClient.js';
-import type { RequestPort } from '../actors/client/sessionClient.js';
-import type { Clock } from '../actors/time/clock.js';
-import { HostedMachine } from '../services/replicated/hostedMachine.js';
-import { replicate } from '../services/replicated/replicate.js';
-import { type ReplicatedLogic, replicatedLogic } from '../services/replicated/replicatedLogic.js';
-import { ClientPort } from '../sim/clients/clientPort.js';
-import { simulatedClients } from '../sim/clients/sessionClients.js';
-import type { FaultWindow } from '../sim/faults/fault.js';
-import { benign } from '../sim/schedule.js';
-import { Simulation } from '../sim/simulation.js';
-import { LocalTime } from '../sim/time/localTime.js';
+import { PromisingClient } from '../../actors/client/promisingClient.js';
+import type { RequestPort } from '../../actors/client/sessionClient.js';
+import type { Clock } from '../../actors/time/clock.js';
+import { ClientPort } from '../../sim/clients/clientPort.js';
+import { simulatedClients } from '../../sim/clients/sessionClients.js';
+import type { FaultWindow } from '../../sim/faults/fault.js';
+import { benign } from '../../sim/schedule.js';
+import { Simulation } from '../../sim/simulation.js';
+import { LocalTime } from '../../sim/time/localTime.js';
+import { HostedMachine } from '../replicated/hostedMachine.js';
+import { replicate } from '../replicated/replicate.js';
+import { type ReplicatedLogic, replicatedLogic } from '../replicated/replicatedLogic.js';
 
 /** One cluster, and the programs around it. */
 export class SimulatedFronts {
