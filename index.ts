@@ -96,8 +96,6 @@ export {
   activity,
 } from './services/replicated/activities/activity.js';
 export type { ActorConnection } from './services/replicated/changes/follow.js';
-export { NotReplicable } from './services/replicated/examination/notReplicable.js';
-export { now, random } from './services/replicated/examination/occasion.js';
 export type { Migrate, OldInstance } from './services/replicated/releases.js';
 export {
   type Replicated,
@@ -109,11 +107,13 @@ export type {
   RejectedEvent,
   ReplicatedLogic,
 } from './services/replicated/replicatedLogic.js';
+export { NotReplicable } from './services/replicated/validation/notReplicable.js';
+export { now, random } from './services/replicated/validation/stepContext.js';
 export { fromShardReducer, type ShardReducer } from './services/shards/fromShardReducer.js';
 export { moveShards, type ShardConnection, shardsAt } from './services/shards/moveShards.js';
 export type { ShardsEvent } from './services/shards/nextConfiguration.js';
+export type { ShardNeighbours } from './services/shards/planExchange.js';
 export { type PlanShardsOptions, planShards } from './services/shards/planning/planShards.js';
-export type { ShardNeighbours } from './services/shards/planTalk.js';
 export {
   type Shardable,
   ShardElsewhere,

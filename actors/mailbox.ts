@@ -7,8 +7,8 @@ import type { Effect } from '../machines/effects.js';
 import type { Proposal } from '../machines/entry.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import type { Stepper } from '../machines/stepper.js';
+import type { ReadQueue } from './pending/readQueue.js';
 import type { ServerTime } from './serverTime.js';
-import type { ReadQueue } from './waiting/readQueue.js';
 
 export interface MailboxOptions {
   readonly time: ServerTime;

@@ -28,6 +28,10 @@ import { RoleWatch } from './observing/roleWatch.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import { type Observable, Subject } from './observing/subject.js';
 import type { EntryOutcome, Settle } from './outcome.js';
+import { LeaderReads } from './pending/leaderReads.js';
+import { PendingProposals } from './pending/pendingProposals.js';
+import type { ReadDone } from './pending/readQueue.js';
+import { StateWaits } from './pending/stateWaits.js';
 import { receiveFrom } from './reception.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
 import { type ServerTime, serverTime } from './serverTime.js';
@@ -36,10 +40,6 @@ import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
 import { selfDescription } from './transport/handshake.js';
-import { LeaderReads } from './waiting/leaderReads.js';
-import { PendingProposals } from './waiting/pendingProposals.js';
-import type { ReadDone } from './waiting/readQueue.js';
-import { StateWaits } from './waiting/stateWaits.js';
 
 /** All groups of a host share its transport and store; there is one so far. */
 const group = 0;

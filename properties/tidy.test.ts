@@ -120,15 +120,15 @@ describe('imports', () => {
       store: ['wire'],
       time: [''],
       observing: [''],
-      waiting: ['applying', 'time', ''],
+      pending: ['applying', 'time', ''],
       durability: ['store', 'time', ''],
-      applying: ['waiting', 'wire', 'snapshots', 'transport', 'time', ''],
+      applying: ['pending', 'wire', 'snapshots', 'transport', 'time', ''],
       snapshots: ['wire', 'store', 'applying', 'observing', 'time', ''],
-      transport: ['waiting', 'wire', 'applying', 'observing', 'time', ''],
-      client: ['waiting', 'transport', 'applying', 'time', ''],
-      routing: ['waiting', 'transport', 'applying', 'time', ''],
+      transport: ['pending', 'wire', 'applying', 'observing', 'time', ''],
+      client: ['pending', 'transport', 'applying', 'time', ''],
+      routing: ['pending', 'transport', 'applying', 'time', ''],
       membership: [
-        'waiting',
+        'pending',
         'client',
         'transport',
         'snapshots',
@@ -234,9 +234,9 @@ describe('time, chance and the world', () => {
   /** The ports through which a server meets them. */
   const ports = new Set([
     'actors/time/clock.ts',
-    'actors/time/machineCrowd.ts',
+    'actors/time/cpuLoad.ts',
     'actors/random.ts',
-    'services/replicated/examination/platformTraps.ts',
+    'services/replicated/validation/platformTraps.ts',
   ]);
 
   it('do not exist in machines and sim', () => {
@@ -444,7 +444,7 @@ describe('tests, which pass on a busy machine, too,', () => {
     const isFine = isIn(
       'actors/transport/tcp/nodeTcpClient.e2e.test.ts', // a pause that may not be too short
       'examples/fastify.e2e.test.ts', // what is known for too long is asked again
-      'services/replicated/examination/platformTraps.test.ts', // a machine may not ask
+      'services/replicated/validation/platformTraps.test.ts', // a machine may not ask
     );
     expect(places(except(isFine), /\bperformance\.now\(/u, 'code')).toEqual([]);
   });

@@ -1,7 +1,7 @@
 /** Whether anything is owed by a cluster that is left alone. */
 import type { ServerId } from '../machines/entry.js';
 import { type Halves, isQuorum } from '../machines/quorum.js';
-import type { Weather } from './network/weather.js';
+import type { Weather } from './network/activeFaults.js';
 
 /** A server as far as this is concerned. */
 interface Member {

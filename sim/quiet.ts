@@ -7,10 +7,10 @@ import type { ServerContext } from '../machines/context.js';
 import { proposal } from '../machines/entry.js';
 import type { Clients } from './clients/clients.js';
 import { hasCore } from './core.js';
-import type { Misfortunes } from './faults/misfortunes.js';
+import type { Misfortunes } from './faults/faultScheduler.js';
 import type { Host } from './host.js';
 import type { Members } from './members.js';
-import type { Weather } from './network/weather.js';
+import type { Weather } from './network/activeFaults.js';
 import type { Observer } from './observer.js';
 import { leaderOf } from './simulatedServer.js';
 

@@ -3,8 +3,8 @@ import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js
 import type { clientMachine } from '../machines/client/client.js';
 import type { server as serverMachine } from '../machines/server.js';
 import type { Law } from './law.js';
+import type { Weather } from './network/activeFaults.js';
 import type { Network } from './network/network.js';
-import type { Weather } from './network/weather.js';
 import type { Observer } from './observer.js';
 import type { Schedule } from './schedule.js';
 import type { VirtualClock } from './time/virtualClock.js';

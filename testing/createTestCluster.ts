@@ -24,7 +24,7 @@ import { leaderOf } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { rightClock } from '../sim/time/rightClock.js';
 import { ClusterPort } from './clusterPort.js';
-import { Plight } from './plight.js';
+import { Plight } from './injectedFaults.js';
 import { TimeKeeper } from './timeKeeper.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {

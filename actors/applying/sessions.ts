@@ -24,7 +24,7 @@
  */
 import type { Entry } from '../../machines/entry.js';
 import { invariant } from '../../machines/invariant.js';
-import { PassingMap } from '../waiting/passingMap.js';
+import { PassingMap } from '../pending/passingMap.js';
 
 export interface SessionLimits {
   /** Sessions at a time. Default 4,096. */

@@ -11,9 +11,9 @@ import type {
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientStepper, createClientStepper } from '../../machines/client/clientStepper.js';
+import { Numbered } from '../pending/numbered.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { Numbered } from '../waiting/numbered.js';
 
 /**
  * The way to the leader, whoever that is. It takes calls in the order in which they are to be sent,

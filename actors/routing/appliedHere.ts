@@ -1,8 +1,8 @@
 /** Waits for the state of this server to have come to an index, but not for ever. */
 
+import type { ReadDone } from '../pending/readQueue.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import type { ReadDone } from '../waiting/readQueue.js';
 
 /** Who waits, and until when, monotonic ms. */
 export interface Patience {

@@ -10,10 +10,10 @@
 import type { Subscription } from 'rxjs';
 import type { Entry } from '../../machines/entry.js';
 import type { EntryOutcome } from '../outcome.js';
+import { Numbered } from '../pending/numbered.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import { leftOutAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { Numbered } from '../waiting/numbered.js';
 import { type Patience, whenAppliedHere } from './appliedHere.js';
 
 /** What is encoded of each entry that may be the one, by its index. */

@@ -8,10 +8,10 @@
  * only read. Watches, and who the members are, need no leader: they stay here.
  */
 import type { ServerId } from '../../machines/entry.js';
+import { Numbered } from '../pending/numbered.js';
 import type { Cancel } from '../time/clock.js';
 import { tooNewAmong } from '../transport/requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
-import { Numbered } from '../waiting/numbered.js';
 import { ForwardedResults } from './forwardedResults.js';
 import { briefly, QueryAnswers, type WhenRoom, whenRoomOf } from './queryAnswers.js';
 import { needsNoLeader, ServerAnswers, type ServerAnswersOptions } from './serverAnswers.js';

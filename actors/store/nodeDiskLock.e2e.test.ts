@@ -14,7 +14,7 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Done, type Release, StoreLocked } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
 import { lockByFile, lockFolder, lockName } from './nodeDiskLock.js';
-import { putUpSign } from './nodeDiskSign.js';
+import { putUpSign } from './nodeLockSocket.js';
 
 const root = mkdtempSync(join(tmpdir(), 'raftchart-lock-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -16,7 +16,7 @@ import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { type Done, type Release, StoreLocked } from './disk.js';
 import { nodeDiskError } from './nodeDiskError.js';
-import { putUpSign } from './nodeDiskSign.js';
+import { putUpSign } from './nodeLockSocket.js';
 
 export const lockName = 'lock';
 

@@ -2,7 +2,7 @@
  * Time, as a port. `monotonicMs` drives timers and leases, `wallMs` only stamps entries; neither is
  * read anywhere else, so that whoever owns the clock owns the run.
  */
-import { machineCrowd } from './machineCrowd.js';
+import { machineCrowd } from './cpuLoad.js';
 
 /** Takes back what was scheduled. */
 export type Cancel = () => void;

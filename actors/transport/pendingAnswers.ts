@@ -2,7 +2,7 @@
  * The requests of one stream that wait for their answers: each is answered exactly once,
  * whatever happens.
  */
-import { Numbered } from '../waiting/numbered.js';
+import { Numbered } from '../pending/numbered.js';
 import type { ForwardAnswer } from './transport.js';
 
 /**

@@ -5,7 +5,7 @@
 
 import { Sessions } from '../../actors/applying/sessions.js';
 import { notDone } from '../../actors/outcome.js';
-import { PendingProposals } from '../../actors/waiting/pendingProposals.js';
+import { PendingProposals } from '../../actors/pending/pendingProposals.js';
 import type { Mutant } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 
@@ -52,13 +52,13 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Every Request Settles'],
     text: [
       {
-        file: 'actors/waiting/pendingProposals.ts',
+        file: 'actors/pending/pendingProposals.ts',
         find: `for (const { settle } of covered)
           settle(unknown('a snapshot took its place in the log'));`,
         replace: '',
       },
     ],
-    unitTest: 'actors/waiting/pendingProposals.test.ts',
+    unitTest: 'actors/pending/pendingProposals.test.ts',
   },
   {
     id: 'B71',

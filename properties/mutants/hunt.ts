@@ -6,8 +6,8 @@ import type { Violation } from '../../sim/law.js';
 import type { Case, Found } from '../search/assertLaws.js';
 import { drawn } from '../search/campaign.js';
 import { minimize } from '../search/minimize.js';
-import { oneCluster } from './huntingGround.js';
 import { type Mutant, withMutant } from './mutant.js';
+import { oneCluster } from './searchSpace.js';
 
 export interface HuntOptions {
   readonly seeds: readonly number[];

@@ -1,7 +1,7 @@
 /** Known bugs of membership changes (§6, thesis §4). */
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import * as changing from '../../machines/rules/changing.js';
-import { Hands } from '../../sim/network/hands.js';
+import { Hands } from '../../sim/network/peerIdentity.js';
 import { memberSchedules } from './memberSchedules.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';

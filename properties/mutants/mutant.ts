@@ -4,7 +4,7 @@
  */
 import { server } from '../../machines/server.js';
 import type { Schedule } from '../../sim/schedule.js';
-import type { HuntingGround } from './huntingGround.js';
+import type { HuntingGround } from './searchSpace.js';
 import type { TextChange } from './textChange.js';
 
 export interface Mutant {

@@ -1,5 +1,5 @@
 /** Known bugs of linearizable reads and leases: each lets a read see less than it must. */
-import { ReadQueue } from '../../actors/waiting/readQueue.js';
+import { ReadQueue } from '../../actors/pending/readQueue.js';
 import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as leading from '../../machines/rules/leading.js';

@@ -2,8 +2,9 @@
  * Bugs of shards that move between groups: what goes wrong where a giver, a taker or a driver does
  * less than it has to, or more.
  */
-import { movingShards } from './huntingGround.js';
+
 import type { Mutant } from './mutant.js';
+import { movingShards } from './searchSpace.js';
 
 const chart = 'services/shards/move.ts';
 const table = 'services/shards/shardTable.ts';

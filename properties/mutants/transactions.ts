@@ -3,9 +3,9 @@
  * driver does less than it has to, or more.
  */
 import type { Schedule } from '../../sim/schedule.js';
-import { transactions } from './huntingGround.js';
 import type { Mutant } from './mutant.js';
 import { readsWhileHeld } from './readsWhileHeld.js';
+import { transactions } from './searchSpace.js';
 import type { TextChange } from './textChange.js';
 
 const table = 'services/transactions/transactionTable.ts';

@@ -5,7 +5,7 @@
 import type { Fault } from '../../sim/faults/fault.js';
 import { begin } from '../../sim/faults/faults.js';
 import type { Heal } from '../../sim/faults/heal.js';
-import { Weather } from '../../sim/network/weather.js';
+import { Weather } from '../../sim/network/activeFaults.js';
 import type { VirtualClock } from '../../sim/time/virtualClock.js';
 
 export interface FaultyWeather {

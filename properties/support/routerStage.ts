@@ -2,6 +2,8 @@
 import { Subject } from 'rxjs';
 import type { BytesStateMachine } from '../../actors/applying/bytesStateMachine.js';
 import type { EntryOutcome, Settle } from '../../actors/outcome.js';
+import type { ReadDone } from '../../actors/pending/readQueue.js';
+import { StateWaits } from '../../actors/pending/stateWaits.js';
 import { Router } from '../../actors/routing/router.js';
 import type { Applied, Place, ServerActor } from '../../actors/serverActor.js';
 import type {
@@ -11,8 +13,6 @@ import type {
   ForwardStream,
   Transport,
 } from '../../actors/transport/transport.js';
-import type { ReadDone } from '../../actors/waiting/readQueue.js';
-import { StateWaits } from '../../actors/waiting/stateWaits.js';
 import { type Entry, type Proposal, proposal } from '../../machines/entry.js';
 import { ManualClock } from './manualClock.js';
 

@@ -8,21 +8,21 @@ import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { addressesOf, replaces, type ShardConfiguration } from '../shards/shardConfiguration.js';
+import type { OrderDone } from './adminCommands.js';
+import { openDoor } from './checkRedisAuth.js';
 import { firstGroup } from './hosting/groupName.js';
-import { GroupUpkeep } from './hosting/groupUpkeep.js';
+import { GroupUpkeep } from './hosting/groupReconciler.js';
+import { GroupWays } from './hosting/nodeGroupConnections.js';
 import { GroupServer, type HostOptions } from './hosting/nodeGroupServer.js';
-import { GroupWays } from './hosting/nodeGroupWays.js';
 import { processPort } from './hosting/processPort.js';
 import { RemoteMemory } from './hosting/remoteMemory.js';
 import { ShardsOperator } from './hosting/shardsOperator.js';
 import type { KvGroupOptions, KvServerOptions } from './kvServerOptions.js';
 import { dataBytesMax } from './nodeDataBytesMax.js';
 import { clientsWithin, openFilesMax } from './nodeOpenFiles.js';
-import { openDoor } from './openDoor.js';
 import type { CommandPort } from './redis/commandPort.js';
 import { defaultLimits } from './redis/limits.js';
 import { type RedisServer, redisServer } from './redis/nodeRedisServer.js';
-import type { OrderDone } from './serverOrders.js';
 
 const drainMsDefault = 5_000;
 

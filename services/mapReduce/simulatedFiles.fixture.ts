@@ -5,10 +5,10 @@
 import { type LinesApp, linesOf } from './app.js';
 import { type Assignment, RecordFailure } from './job/assignment.js';
 import { type ByteRange, placeText } from './job/jobPlan.js';
+import { RecordAtHand } from './tasks/currentRecord.js';
 import { groupPairs, mergeRuns } from './tasks/mergeRuns.js';
 import { PairBuffer } from './tasks/pairBuffer.js';
 import { type KeyValues, keyOrder, outputLines } from './tasks/pairLine.js';
-import { RecordAtHand } from './tasks/recordAtHand.js';
 
 const texts = ['a b\na c\na', 'b c\nd', 'a e', 'e\ne e\nf', 'g', 'a h\nh'];
 

@@ -5,7 +5,7 @@
  * A lease lasts from the stamp of its owner's last word. Nothing else makes it longer, so that its
  * owner, who knows when it spoke, knows a time before which the lease cannot be over.
  */
-import { now } from '../replicated/examination/occasion.js';
+import { now } from '../replicated/validation/stepContext.js';
 
 /** Something that lasts until its owner has been silent for too long. */
 export interface Claim {

@@ -8,7 +8,7 @@
  * has come by log time, and two runs of one job never overlap.
  */
 import { assign, setup } from 'xstate';
-import { now } from '../replicated/examination/occasion.js';
+import { now } from '../replicated/validation/stepContext.js';
 import { type Claim, checkedName, claimed, renewed, untilFirstLapse } from './claim.js';
 
 /** What runs. */

@@ -1,6 +1,6 @@
 /** How a log comes to newer rules: once all servers of the cluster know them. */
 import type { Office } from '../../actors/applying/office.js';
-import type { Duty } from './activities/duty.js';
+import type { Duty } from './activities/systemCommand.js';
 import type { Population } from './population.js';
 import { newestRules, ruledNumber } from './rules.js';
 

@@ -15,16 +15,16 @@ import {
   type Performed,
   reconfigured,
 } from '../../machines/xstateInternals.js';
-import { FirstSteps } from './examination/firstSteps.js';
-import { invocationsOf, type Work } from './examination/invocations.js';
-import { mutedScope } from './examination/mutedScope.js';
-import { type Occasion, onOccasion } from './examination/occasion.js';
-import { areTrapsSet, withTraps } from './examination/platformTraps.js';
 import { limits } from './limits.js';
 import { type Packed, pack } from './packing/pack.js';
 import { type PackedState, packSnapshot, resolvedSnapshot } from './packing/packedState.js';
 import { unpack } from './packing/unpack.js';
 import type { Begun, Stepped, TimerOrder } from './stepped.js';
+import { FirstSteps } from './validation/firstSteps.js';
+import { invocationsOf, type Work } from './validation/invocations.js';
+import { mutedScope } from './validation/mutedScope.js';
+import { areTrapsSet, withTraps } from './validation/platformTraps.js';
+import { type Occasion, onOccasion } from './validation/stepContext.js';
 
 export interface HostedMachineOptions {
   readonly name: string;

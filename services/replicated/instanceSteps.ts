@@ -4,9 +4,8 @@
  */
 import type { EventObject } from 'xstate';
 import { outcomeEvent, waitingFor } from './activities/claims.js';
-import type { Settled } from './activities/duty.js';
+import type { Settled } from './activities/systemCommand.js';
 import { type Draft, followed, released } from './draft.js';
-import { type Occasion, seedOf } from './examination/occasion.js';
 import { asFailed, NobodyHears, refusalOf, revived } from './failure.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { type Activity, addressOf, type Instance, partsOf, type Timer } from './instance.js';
@@ -23,6 +22,7 @@ import { parsedState, textOf } from './packing/packedState.js';
 import { unpack } from './packing/unpack.js';
 import { type Release, type Releases, stateIn } from './releases.js';
 import type { Stepped } from './stepped.js';
+import { type Occasion, seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {
   readonly releases: Releases;

@@ -1,7 +1,6 @@
 /** The instances of a server, and how it tells them: as the machines of its log have them. */
 import type { Update } from './changes/watchable.js';
 import { Watchers } from './changes/watchers.js';
-import type { Occasion } from './examination/occasion.js';
 import type { Instance } from './instance.js';
 import type { InstanceView, OfRelease } from './instanceCommand.js';
 import { limits } from './limits.js';
@@ -10,6 +9,7 @@ import { Population } from './population.js';
 import { type Release, type Releases, stateIn } from './releases.js';
 import { objectionTo, unfitIn } from './unfit.js';
 import type { UpgradeAnswer, UpgradeQuery } from './upgrade.js';
+import type { Occasion } from './validation/stepContext.js';
 
 export class InstanceViews {
   readonly watchers = new Watchers();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createMachine, emit, enqueueActions, raise, setup } from 'xstate';
-import { now, random } from './examination/occasion.js';
 import { InstancesLog as Log } from './instancesLog.fixture.js';
 import { limits } from './limits.js';
+import { now, random } from './validation/stepContext.js';
 
 const counter = setup({
   types: { context: {} as { n: number; list: number[] } },

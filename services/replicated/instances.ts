@@ -17,7 +17,7 @@ import {
 import type { FailedInstance, Failures } from '../../actors/failures.js';
 import { ActivityRunner, type DoWork } from './activities/activityRunner.js';
 import { claim, type Waiting } from './activities/claims.js';
-import { type Duty, dutyOf, type Treatment } from './activities/duty.js';
+import { type Duty, dutyOf, type Treatment } from './activities/systemCommand.js';
 import { adoptRules, newerRules } from './adoptRules.js';
 import { Changes, readAfter } from './changes/changes.js';
 import { instancesHere, type QueryHere, type Update, type Watchable } from './changes/watchable.js';

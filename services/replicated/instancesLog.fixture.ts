@@ -1,7 +1,7 @@
 /** For tests: the instances of one server, and a log that feeds them. */
 import type { LeaveOffice } from '../../actors/applying/office.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
-import type { Duty } from './activities/duty.js';
+import type { Duty } from './activities/systemCommand.js';
 import type { Update } from './changes/watchable.js';
 import type { InstanceAnswer } from './instanceCommand.js';
 import { Instances } from './instances.js';

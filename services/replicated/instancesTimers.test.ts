@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { assign, cancel, raise, setup } from 'xstate';
-import { now } from './examination/occasion.js';
 import { InstancesLog as Log } from './instancesLog.fixture.js';
 import { limits } from './limits.js';
+import { now } from './validation/stepContext.js';
 
 describe('the timers of an instance', () => {
   const bell = setup({

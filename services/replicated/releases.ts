@@ -5,13 +5,13 @@
  */
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
-import { type Occasion, onOccasion } from './examination/occasion.js';
-import { areTrapsSet, withTraps } from './examination/platformTraps.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { type Instance, partsOf } from './instance.js';
 import { pack } from './packing/pack.js';
 import { type PackedState, parsedState } from './packing/packedState.js';
 import { unpack } from './packing/unpack.js';
+import { areTrapsSet, withTraps } from './validation/platformTraps.js';
+import { type Occasion, onOccasion } from './validation/stepContext.js';
 
 /** An instance as an earlier version of the machines has left it. */
 export interface OldInstance {

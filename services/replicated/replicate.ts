@@ -8,9 +8,6 @@ import type { CallOptions } from '../../actors/client/promisingClient.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { DoWork } from './activities/activityRunner.js';
 import type { ActorConnection } from './changes/follow.js';
-import { examine } from './examination/examine.js';
-import { NotReplicable } from './examination/notReplicable.js';
-import { rehearse } from './examination/rehearse.js';
 import { HostedMachine } from './hostedMachine.js';
 import { type InstanceAnswer, type InstanceView, readAddress } from './instanceCommand.js';
 import { Instances } from './instances.js';
@@ -19,6 +16,9 @@ import { type Migrate, type Release, Releases } from './releases.js';
 import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
 import { versionsMax } from './rules.js';
 import { upgrade as upgradeLog } from './upgrade.js';
+import { examine } from './validation/examine.js';
+import { NotReplicable } from './validation/notReplicable.js';
+import { rehearse } from './validation/rehearse.js';
 
 export type Machines = Readonly<Record<string, AnyStateMachine>>;
 

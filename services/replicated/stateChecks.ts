@@ -6,7 +6,7 @@
 import type { Office } from '../../actors/applying/office.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../actors/time/clock.js';
-import type { Duty } from './activities/duty.js';
+import type { Duty } from './activities/systemCommand.js';
 import { digestText } from './instance.js';
 import type { RecentDigests } from './recentDigests.js';
 

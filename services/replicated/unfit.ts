@@ -2,10 +2,11 @@
  * Before an upgrade: instances in states that the next version of the machines does not have, which
  * it could not take on.
  */
-import type { Occasion } from './examination/occasion.js';
+
 import { type Instance, partsOf } from './instance.js';
 import { type PackedState, parsedState } from './packing/packedState.js';
 import { migrated, type Release } from './releases.js';
+import type { Occasion } from './validation/stepContext.js';
 
 /** How many instances there are in a state, by machine and state: `order in "packing"`. */
 export type Unfit = Readonly<Record<string, number>>;

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { eventually } from '../../properties/support/eventually.js';
-import { now } from './examination/occasion.js';
 import type { Instances } from './instances.js';
 import { InstancesLog } from './instancesLog.fixture.js';
 import type { OldInstance } from './releases.js';
 import { type Replicated, replicate } from './replicate.js';
 import type { ReplicatedLogic } from './replicatedLogic.js';
 import { ids, Rolling } from './rolling.fixture.js';
+import { now } from './validation/stepContext.js';
 
 /** Counts cups. */
 const first = setup({ types: { context: {} as { cups: number } } }).createMachine({

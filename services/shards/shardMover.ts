@@ -8,7 +8,7 @@ import type { Cancel } from '../../actors/time/clock.js';
 import { own, ownerOf } from './actorOwner.js';
 import { isOfMove, type MoveEvent, moveMachine } from './move.js';
 import { pieceBytesMax } from './moveSize.js';
-import type { ShardNeighbours } from './planTalk.js';
+import type { ShardNeighbours } from './planExchange.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
 import { isLost } from './shardConfiguration.js';

@@ -1,12 +1,12 @@
 /** What falls to the leader of a group that has shards: to move them, and to tell of the plan. */
 import type { Office } from '../../actors/applying/office.js';
 import type { GroupShards } from './groupShards.js';
-import { PlanTeller } from './planning/planTeller.js';
-import { PlanTalk, type ShardNeighbours } from './planTalk.js';
+import { PlanTalk, type ShardNeighbours } from './planExchange.js';
+import { PlanTeller } from './planning/planBroadcaster.js';
+import { ShardGiver } from './rebalancer.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
-import { ShardGiver } from './shardGiver.js';
 import { ShardMover } from './shardMover.js';
 import type { Shards } from './shardRanges.js';
 

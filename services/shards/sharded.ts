@@ -6,7 +6,7 @@
 import type { AppliedEntry, Restoring, StateMachine } from '../../actors/applying/stateMachine.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
-import type { ShardNeighbours } from './planTalk.js';
+import type { ShardNeighbours } from './planExchange.js';
 import { type Shardable, ShardElsewhere, type ShardObjection } from './shardable.js';
 import { ShardChanges, type ShardReading } from './shardChanges.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';

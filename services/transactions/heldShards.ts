@@ -3,7 +3,7 @@
  * with them meanwhile.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { PassingMap } from '../../actors/waiting/passingMap.js';
+import { PassingMap } from '../../actors/pending/passingMap.js';
 import type { ShardObjection } from '../shards/shardable.js';
 import type { Answer, TransactionVerdict } from './transactionOrder.js';
 

@@ -3,8 +3,8 @@
  * drives it, and may be dead, slow or cut off. It is at work for as long as this server leads.
  */
 import type { Office } from '../../actors/applying/office.js';
+import { Numbered } from '../../actors/pending/numbered.js';
 import type { Cancel } from '../../actors/time/clock.js';
-import { Numbered } from '../../actors/waiting/numbered.js';
 import type { TransactionCodec } from './transactionCodec.js';
 import { TransactionDriver } from './transactionDriver.js';
 import type { OpenTransaction, TransactionAnswer, TransactionOrder } from './transactionOrder.js';

@@ -8,7 +8,7 @@
  * ended the transaction: so an order may come late, and twice, from as many drivers as there are.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { Numbered } from '../../actors/waiting/numbered.js';
+import { Numbered } from '../../actors/pending/numbered.js';
 import { HeldShards, type PartRunner, type ShardHold } from './heldShards.js';
 import type {
   Answer,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { faultyWeather } from '../../properties/support/faultyWeather.js';
-import type { Passage, Weather } from '../network/weather.js';
+import type { Passage, Weather } from '../network/activeFaults.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { type Fault, targetOf } from './fault.js';
 import { faults } from './faults.js';

@@ -3,7 +3,7 @@ import { ByteReader } from '../../actors/wire/bytes.js';
 import { decodeMessage } from '../../actors/wire/wire.js';
 import { WireError } from '../../actors/wire/wireError.js';
 import { draw, happens, purposes } from '../chance.js';
-import type { Strain } from '../network/weather.js';
+import type { Strain } from '../network/activeFaults.js';
 import type { Fault } from './fault.js';
 import type { FaultRules, Onset } from './onset.js';
 

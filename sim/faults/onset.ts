@@ -1,7 +1,7 @@
 /** A fault at the moment when it begins: where it strikes, and what it may touch there. */
 
 import type { Host } from '../host.js';
-import type { Weather } from '../network/weather.js';
+import type { Weather } from '../network/activeFaults.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 import type { Heal } from './heal.js';

@@ -21,7 +21,7 @@ import type {
 import { ByteWriter } from '../../actors/wire/bytes.js';
 import { draw, purposes } from '../chance.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { Weather } from './weather.js';
+import type { Weather } from './activeFaults.js';
 
 /** What is sent arrives after so long, and up to one ms more. */
 const latencyMs = 1;

@@ -3,7 +3,7 @@ import { Subject } from '../../actors/observing/subject.js';
 import type { Forwarded, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
 import type { Connection, ConnectionEnd } from './connection.js';
-import type { Hands } from './hands.js';
+import type { Hands } from './peerIdentity.js';
 
 export class Endpoint implements ConnectionEnd {
   readonly messages$ = new Subject<Message>();

@@ -3,9 +3,9 @@ import type { Newcomer, TransportOptions } from '../../actors/transport/transpor
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { VirtualClock } from '../time/virtualClock.js';
+import type { Weather } from './activeFaults.js';
 import type { Endpoint } from './endpoint.js';
-import { Hands, type Stores } from './hands.js';
-import type { Weather } from './weather.js';
+import { Hands, type Stores } from './peerIdentity.js';
 
 /** What is said takes this long to arrive. */
 const latencyMs = 1;

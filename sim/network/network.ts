@@ -12,10 +12,10 @@ import type { Message } from '../../machines/messages.js';
 import { draw, purposes } from '../chance.js';
 import type { Deviation } from '../schedule.js';
 import type { VirtualClock } from '../time/virtualClock.js';
+import type { Passage, Weather } from './activeFaults.js';
 import { Connection, type ConnectionEnd } from './connection.js';
 import { Endpoint } from './endpoint.js';
 import { Meetings } from './meetings.js';
-import type { Passage, Weather } from './weather.js';
 
 /** A message takes this long, and up to one ms more. */
 const latencyMs = 1;

@@ -5,8 +5,8 @@
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../../machines/entry.js';
 import { WireError } from '../../wire/wireError.js';
+import type { Keeper } from '../bufferRetention.js';
 import { decodeRequest, encodeAnswer, type ForwardedRequest, mayStay } from '../forwardFormat.js';
-import type { Keeper } from '../keeper.js';
 import { answers } from '../pendingAnswers.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
 import type { Connection, ConnectionUser } from './nodeTcpConnection.js';

@@ -12,8 +12,8 @@ import {
 } from '../handshakeFormat.js';
 import type { Proof } from '../handshakeProof.js';
 import type { Connection, ConnectionUser } from './nodeTcpConnection.js';
+import type { TcpStation } from './nodeTcpContext.js';
 import type { Dialed } from './nodeTcpDial.js';
-import type { TcpStation } from './nodeTcpStation.js';
 
 /**
  * The dialer's half. Answers `done` once: with undefined when the other side has let us in and is

@@ -11,8 +11,8 @@ import { encodeMessage, longBytesOf } from '../../wire/wire.js';
 import type { Address } from '../address.js';
 import { refusesUs } from '../refusals.js';
 import type { Connection } from './nodeTcpConnection.js';
+import type { TcpStation } from './nodeTcpContext.js';
 import { introduce } from './nodeTcpHandshake.js';
-import type { TcpStation } from './nodeTcpStation.js';
 
 /** Messages further apart than this part of the time of silence are no row. */
 const rowGap = 0.2;

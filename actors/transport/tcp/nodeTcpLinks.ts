@@ -4,8 +4,8 @@
  */
 import type { ServerId } from '../../../machines/entry.js';
 import { type Address, notAnAddress, parseAddress } from '../address.js';
+import type { TcpStation } from './nodeTcpContext.js';
 import { TcpLink } from './nodeTcpLink.js';
-import type { TcpStation } from './nodeTcpStation.js';
 
 /** Why nothing may be said at such an address; undefined if it may. */
 export type AddressFlaw = (whose: string, address: Address) => string | undefined;

@@ -12,9 +12,9 @@ import { type Address, isLoopback } from '../address.js';
 import type { ConnectionKind, Hello } from '../handshakeFormat.js';
 import { nothingProven, type Proof } from '../handshakeProof.js';
 import { Connection } from './nodeTcpConnection.js';
+import type { TcpStation } from './nodeTcpContext.js';
 import { connectionError, listenError } from './nodeTcpError.js';
 import { receive, type Visit } from './nodeTcpHandshake.js';
-import type { TcpStation } from './nodeTcpStation.js';
 import { TcpStrangers } from './nodeTcpStrangers.js';
 
 /** What a listener does with those it lets in, by what they have come for. */

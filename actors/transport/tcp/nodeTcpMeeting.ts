@@ -4,8 +4,8 @@
 import type { ServerId } from '../../../machines/entry.js';
 import type { Address } from '../address.js';
 import type { Newcomer, Transport } from '../transport.js';
+import type { TcpStation } from './nodeTcpContext.js';
 import { introduce } from './nodeTcpHandshake.js';
-import type { TcpStation } from './nodeTcpStation.js';
 
 /** How a meeting ends. */
 export type MeetingDone = Parameters<NonNullable<Transport['meet']>>[2];

@@ -11,8 +11,8 @@ import { Subject } from '../../observing/subject.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { decodeMessage, mayCarryEntries } from '../../wire/wire.js';
 import { type Address, notAnAddress, parseAddress } from '../address.js';
+import { Keeper } from '../bufferRetention.js';
 import { Handshake } from '../handshake.js';
-import { Keeper } from '../keeper.js';
 import { Refusals } from '../refusals.js';
 import type {
   Forwarded,
@@ -23,6 +23,8 @@ import type {
   TransportOptions,
 } from '../transport.js';
 import type { Connection } from './nodeTcpConnection.js';
+import { TcpStation } from './nodeTcpContext.js';
+import { TcpTwins } from './nodeTcpDuplicateIds.js';
 import { mayEnter, plainTextFlaw, tokenFlaw } from './nodeTcpFlaw.js';
 import { type SourceOptions, TcpForwardSource } from './nodeTcpForwardSource.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
@@ -30,8 +32,6 @@ import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpLimits.js';
 import { TcpLinks } from './nodeTcpLinks.js';
 import { TcpListener } from './nodeTcpListener.js';
 import { type MeetingDone, meetServer } from './nodeTcpMeeting.js';
-import { TcpStation } from './nodeTcpStation.js';
-import { TcpTwins } from './nodeTcpTwins.js';
 import { TlsCredentials } from './nodeTls.js';
 
 /**

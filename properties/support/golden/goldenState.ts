@@ -4,8 +4,8 @@
  */
 import { Applier } from '../../../actors/applying/applier.js';
 import type { Settle } from '../../../actors/outcome.js';
+import { PendingProposals } from '../../../actors/pending/pendingProposals.js';
 import type { SnapshotContent } from '../../../actors/snapshots/snapshotFormat.js';
-import { PendingProposals } from '../../../actors/waiting/pendingProposals.js';
 import type { Log } from '../../../machines/log.js';
 import { ManualClock } from '../manualClock.js';
 

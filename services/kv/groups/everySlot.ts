@@ -13,8 +13,8 @@ import { replyBytesMax } from '../store/operations/operation.js';
 import { PieceReader } from '../store/pieces.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
-import type { GroupAsker, SlotRequest } from './groupAsker.js';
-import type { SlotWhereabouts } from './slotWhereabouts.js';
+import type { SlotWhereabouts } from './routingTable.js';
+import type { GroupAsker, SlotRequest } from './shardRouter.js';
 
 type Done = (outcome: PortOutcome) => void;
 

@@ -12,12 +12,12 @@ import type { SlotMap } from '../redis/slotMap.js';
 import { operation } from '../store/kvCommand.js';
 import { isAboutAllKeys, slotsOf } from '../store/slots.js';
 import { EverySlot } from './everySlot.js';
-import { GroupAsker } from './groupAsker.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
+import { SlotWhereabouts } from './routingTable.js';
+import { GroupAsker } from './shardRouter.js';
 import { SlotOrder } from './slotOrder.js';
 import { SlotScan } from './slotScan.js';
-import { SlotWhereabouts } from './slotWhereabouts.js';
 import { isRefused, SoleGroup } from './soleGroup.js';
 
 type Done = (outcome: PortOutcome) => void;

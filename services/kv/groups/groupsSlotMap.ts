@@ -9,7 +9,7 @@ import type { SlotGroup, SlotMap, SlotProcess } from '../redis/slotMap.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 import { processId } from './processId.js';
-import type { SlotWhereabouts } from './slotWhereabouts.js';
+import type { SlotWhereabouts } from './routingTable.js';
 
 /** So long a group elsewhere is waited for, ms, */
 const patienceMs = 1_000;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { array, bulkText } from '../redis/reply.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import type { SlotRequest } from './groupAsker.js';
+import type { SlotRequest } from './shardRouter.js';
 import { SlotOrder } from './slotOrder.js';
 
 function keysOf(command: Uint8Array): string[] {

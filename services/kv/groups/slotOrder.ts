@@ -18,7 +18,7 @@ import { mayAnswerLong } from '../redis/replyWindow.js';
 import { slotCount } from '../store/keySlot.js';
 import { encodeCommand, firstQuery, operation } from '../store/kvCommand.js';
 import { PieceReader } from '../store/pieces.js';
-import type { SlotRequest } from './groupAsker.js';
+import type { SlotRequest } from './shardRouter.js';
 
 /** Bounds of a row: servers apply it at a stretch. */
 const rowBytesMax = 256 * 1024;

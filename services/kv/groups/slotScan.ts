@@ -11,8 +11,8 @@ import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import { PieceReader } from '../store/pieces.js';
 import { placesOf, rangesLeft, slotOfPlace } from '../store/slotRanges.js';
-import type { GroupAsker } from './groupAsker.js';
-import type { SlotWhereabouts } from './slotWhereabouts.js';
+import type { SlotWhereabouts } from './routingTable.js';
+import type { GroupAsker } from './shardRouter.js';
 
 type Done = (outcome: PortOutcome) => void;
 

@@ -16,10 +16,11 @@ import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js'
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
-import type { ShardNeighbours } from '../../shards/planTalk.js';
+import type { ShardNeighbours } from '../../shards/planExchange.js';
 import { sharded } from '../../shards/sharded.js';
 import type { ShardOrder } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
+import { ServerOrders } from '../adminCommands.js';
 import { EventNotices } from '../eventNotices.js';
 import type { HostedGroup } from '../groups/hostedGroup.js';
 import { type KvReport, kvReport } from '../kvReport.js';
@@ -27,12 +28,11 @@ import type { KvGroupOptions, KvServerOptions } from '../kvServerOptions.js';
 import { MemoryLimit } from '../memoryLimit.js';
 import type { PortAnswer, PortOutcome, ServerOperator } from '../redis/commandPort.js';
 import { statusLines } from '../redis/commands/statusLines.js';
-import { ServerOrders } from '../serverOrders.js';
 import { isNewer } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { groupNumber } from './groupName.js';
-import type { KeptGroup } from './groupUpkeep.js';
+import type { KeptGroup } from './groupReconciler.js';
 import { errorIn, outcomeOf } from './portOutcome.js';
 import type { GroupWay } from './shardsOperator.js';
 

@@ -9,9 +9,9 @@
  */
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
+import { Numbered } from '../../../actors/pending/numbered.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
-import { Numbered } from '../../../actors/waiting/numbered.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { isNewer } from '../store/kvCommand.js';
 import { outcomeOf } from './portOutcome.js';

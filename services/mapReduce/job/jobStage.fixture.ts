@@ -1,6 +1,6 @@
 /** For tests: a job alone, at a time that the test says. */
 import { createActor, SimulatedClock, type SnapshotFrom } from 'xstate';
-import { onOccasion } from '../../replicated/examination/occasion.js';
+import { onOccasion } from '../../replicated/validation/stepContext.js';
 import { examplePlan } from './examplePlan.fixture.js';
 import { job } from './job.js';
 import type { JobEvent } from './jobContext.js';

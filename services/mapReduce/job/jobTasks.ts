@@ -2,7 +2,7 @@
  * The tasks of a job, as pure functions of its context: giving out, taking back, completing.
  * What becomes of those that fail is told by `givenBack.ts`.
  */
-import { now } from '../../replicated/examination/occasion.js';
+import { now } from '../../replicated/validation/stepContext.js';
 import type { Attempt, JobContext, Stage } from './jobContext.js';
 import { type ByteRange, type JobPlan, mapTaskCount, planFlaw } from './jobPlan.js';
 

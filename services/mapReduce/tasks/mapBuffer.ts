@@ -3,8 +3,9 @@
  * wrong while its pairs are emitted, and none is for what goes wrong with sorting and writing all
  * that came so far.
  */
+
+import type { RecordAtHand } from './currentRecord.js';
 import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
-import type { RecordAtHand } from './recordAtHand.js';
 
 export class MapBuffer extends PairBuffer {
   readonly #record: RecordAtHand;

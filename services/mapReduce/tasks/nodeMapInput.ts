@@ -12,10 +12,10 @@ import { type Assignment, RecordFailure, reasonOf } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
 import { fileOf, type InputPart, placeIn, placeText, type Split, splitOf } from '../job/jobPlan.js';
 import { placed } from '../node/nodeThrownPlace.js';
+import { RecordAtHand } from './currentRecord.js';
 import type { MapCalls } from './nodeMapCalls.js';
 import { readSplit } from './nodeSplit.js';
 import { SplitLines } from './nodeSplitLines.js';
-import { RecordAtHand } from './recordAtHand.js';
 
 interface Mapping {
   readonly calls: MapCalls;

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import type { MapReduceApp } from '../app.js';
 import type { Assignment } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
+import { RecordAtHand } from './currentRecord.js';
 import { MapBuffer } from './mapBuffer.js';
 import { mergeRuns } from './mergeRuns.js';
 import { collect, lasting } from './nodeCollect.js';
@@ -14,7 +15,6 @@ import { readRun } from './nodeReadRun.js';
 import { writeFiles, writeRun } from './nodeRunFile.js';
 import type { Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
-import { RecordAtHand } from './recordAtHand.js';
 
 /** Where fewer are put aside at a time, their garbage is not collected each time, bytes. */
 const collectedBytesMin = 4 * 1024 * 1024;

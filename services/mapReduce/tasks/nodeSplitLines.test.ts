@@ -5,9 +5,9 @@ import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { linesOf } from '../app.js';
 import type { ByteRange } from '../job/jobPlan.js';
+import { RecordAtHand } from './currentRecord.js';
 import { readSplit } from './nodeSplit.js';
 import { SplitLines } from './nodeSplitLines.js';
-import { RecordAtHand } from './recordAtHand.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -8,9 +8,9 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { withoutMark } from '../input/nodeUtf8.js';
 import type { ByteRange, Split } from '../job/jobPlan.js';
+import type { RecordAtHand } from './currentRecord.js';
 import { LineCutter } from './nodeLineCutter.js';
 import type { TitledSplit } from './nodeSplit.js';
-import type { RecordAtHand } from './recordAtHand.js';
 
 /** So much is read at a time, bytes. */
 const chunkBytes = 256 * 1024;

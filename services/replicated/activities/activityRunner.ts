@@ -11,7 +11,7 @@ import { type Packed, pack } from '../packing/pack.js';
 import { packedError } from '../packing/packedError.js';
 import type { ActivityCall, ActivityWork } from './activity.js';
 import type { ActivityIndex } from './activityIndex.js';
-import type { Duty, Settled } from './duty.js';
+import type { Duty, Settled } from './systemCommand.js';
 
 /** An activity that the log has granted to this server. */
 export interface Granted {

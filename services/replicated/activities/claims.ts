@@ -3,7 +3,7 @@ import type { EventObject } from 'xstate';
 import type { Activity, Instance } from '../instance.js';
 import { unpack } from '../packing/unpack.js';
 import type { Population } from '../population.js';
-import type { Settled } from './duty.js';
+import type { Settled } from './systemCommand.js';
 
 /** An activity, and who waits for it. */
 export interface Waiting {

@@ -18,8 +18,8 @@
  * the name of its place: it would be another value on the next server.
  */
 
-import { RealDate } from '../examination/platformTraps.js';
 import { limits } from '../limits.js';
+import { RealDate } from '../validation/platformTraps.js';
 import { base64Of } from './base64.js';
 
 /** What JSON can say. */

@@ -1,7 +1,7 @@
 /** Values of programs out of plain JSON: what `pack.ts` has made of them. */
 
-import { dateOf } from '../examination/platformTraps.js';
 import { limits } from '../limits.js';
+import { dateOf } from '../validation/platformTraps.js';
 import { bytesOf } from './base64.js';
 import { depthMax, isPlainLeaf, NotPackable, refuseDepth } from './pack.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Condition, Passage } from '../../network/weather.js';
+import type { Condition, Passage } from '../../network/activeFaults.js';
 import { reorderingNetwork, unreliableNetwork } from './labNetwork.js';
 
 /** What becomes of so many messages of a type. */

@@ -1,6 +1,6 @@
 /** The networks of the labs: one that is slow and loses a tenth, one that holds answers back. */
 import { draw, happens } from '../../chance.js';
-import type { Condition } from '../../network/weather.js';
+import type { Condition } from '../../network/activeFaults.js';
 
 const lossPercent = 10;
 const requestDelayMaxMs = 26;

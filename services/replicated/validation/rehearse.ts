@@ -5,8 +5,8 @@
 import type { HostedMachine } from '../hostedMachine.js';
 import { NotPackable } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
-import { now } from './occasion.js';
 import { NotDeterministic } from './platformTraps.js';
+import { now } from './stepContext.js';
 
 /**
  * What is wrong with how the machine begins whose root has this id. `spied` is the same machine,

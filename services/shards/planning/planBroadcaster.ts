@@ -6,7 +6,7 @@
 import type { Office } from '../../../actors/applying/office.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type { ShardsEvent } from '../nextConfiguration.js';
-import type { PlanTalk } from '../planTalk.js';
+import type { PlanTalk } from '../planExchange.js';
 import type { ShardCodec } from '../shardCodec.js';
 import type { ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';

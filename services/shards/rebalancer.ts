@@ -8,7 +8,7 @@ import type { Office } from '../../actors/applying/office.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import { type GivingEvent, givingMachine } from './giving.js';
 import { MoveSize } from './moveSize.js';
-import type { PlanTalk } from './planTalk.js';
+import type { PlanTalk } from './planExchange.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
 import { overlap, type ShardRange, type Shards, within, without } from './shardRanges.js';

@@ -6,7 +6,7 @@ import { ManualClock } from '../../../properties/support/manualClock.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { GroupUpkeep, type KeptGroup } from './groupUpkeep.js';
+import { GroupUpkeep, type KeptGroup } from './groupReconciler.js';
 
 const front = '127.0.0.1:7001';
 

@@ -8,7 +8,7 @@ import { proposal } from '../../machines/entry.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { WatchedStore } from '../../properties/support/watchedStore.js';
-import { ServerOrders } from './serverOrders.js';
+import { ServerOrders } from './adminCommands.js';
 import { kvStateMachine } from './store/kvStore.js';
 
 const { electionTimeoutMaxMs } = defaultSettings;

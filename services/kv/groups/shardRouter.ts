@@ -15,7 +15,7 @@ import { readSlotRefusal } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { KeyReads } from './keyReads.js';
 import { KeyTransactions } from './keyTransactions.js';
-import type { SlotWhereabouts } from './slotWhereabouts.js';
+import type { SlotWhereabouts } from './routingTable.js';
 
 /** So often it looks whether what waits can be asked for again, ms. */
 const lookMs = 2;

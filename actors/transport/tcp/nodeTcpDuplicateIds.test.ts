@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { TcpTwins } from './nodeTcpTwins.js';
+import { TcpTwins } from './nodeTcpDuplicateIds.js';
 
 it('tells two processes of one server by how often each takes the place of the other', () => {
   const twins = new TcpTwins();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ByteRange } from '../job/jobPlan.js';
-import { RecordAtHand } from './recordAtHand.js';
+import { RecordAtHand } from './currentRecord.js';
 
 function noted(): { record: RecordAtHand; notes: (ByteRange | undefined)[] } {
   const notes: (ByteRange | undefined)[] = [];

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { unplanned } from '../../shards/shardConfiguration.js';
 import type { HostedGroup } from './hostedGroup.js';
-import { SlotWhereabouts } from './slotWhereabouts.js';
+import { SlotWhereabouts } from './routingTable.js';
 
 /** A group whose server here, s1, believes that it has slot 7. */
 function owner(name: string, leader: string, givesTo?: string): HostedGroup {

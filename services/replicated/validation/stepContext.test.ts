@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { now, onOccasion, random } from './occasion.js';
+import { now, onOccasion, random } from './stepContext.js';
 
 describe('time and chance', () => {
   it('are those of the entry while a machine steps', () => {

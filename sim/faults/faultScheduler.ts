@@ -2,8 +2,8 @@
 import type { Step } from '../../actors/serverActor.js';
 import type { Host } from '../host.js';
 import type { Members } from '../members.js';
+import type { Weather } from '../network/activeFaults.js';
 import type { Network } from '../network/network.js';
-import type { Weather } from '../network/weather.js';
 import type { FaultCount } from '../run.js';
 import { resolveTarget } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
@@ -12,7 +12,7 @@ import { type Deed, deedsOf, isDeed, isVote, spreadOf } from './deeds.js';
 import { type Fault, type FaultWindow, targetOf } from './fault.js';
 import { begin, maySurvive } from './faults.js';
 import { type Heal, nothingToHeal } from './heal.js';
-import { wishForMembers } from './wishes.js';
+import { wishForMembers } from './memberChangeRequests.js';
 
 /** Founding takes a few ms, and nothing goes wrong with it: it is no part of what is tried. */
 const foundedMs = 10;

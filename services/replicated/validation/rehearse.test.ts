@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { assign, createMachine, setup } from 'xstate';
 import { replicate } from '../replicate.js';
 import { NotReplicable } from './notReplicable.js';
-import { now } from './occasion.js';
+import { now } from './stepContext.js';
 
 function refusalOf(config: object, options: object = {}): string | undefined {
   try {

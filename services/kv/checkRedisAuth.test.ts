@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { openDoor } from './openDoor.js';
+import { openDoor } from './checkRedisAuth.js';
 
 it('is closed to other machines without a password, unless somebody has asked for it', () => {
   const redisHost = '0.0.0.0';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Keeper } from './keeper.js';
+import { Keeper } from './bufferRetention.js';
 
 describe('Keeper', () => {
   const chunk = Uint8Array.from({ length: 64 * 1024 }, (_, i) => i);
