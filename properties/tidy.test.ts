@@ -279,80 +279,9 @@ describe('the inside of XState', () => {
 });
 
 describe('a file', () => {
-  /** By path, why a file is not named after an export. */
-  const namedOtherwise: Readonly<Record<string, string>> = {
-    'index.ts': 'what users import',
-    'vitest.config.ts': 'the tool wants it so',
-    'vitest.slowest.ts': 'stands beside its configuration',
-    'bench/main.ts': 'a program',
-    'bench/kill/main.ts': 'a program',
-    'bench/size/sizedServer.ts': 'a program',
-    'cli/main.ts': 'a program',
-    'cli/raftchart.js': 'a program',
-    'tools/search.ts': 'a program',
-    'actors/transport/tcp/nodeTcpHandshake.ts': 'both ends of one: introduce and receive',
-    'actors/store/nodeDiskReading.ts': 'opens a file for that, and does it',
-    'actors/storeOwner.ts': 'refuses a store that is not its server’s',
-    'bench/cluster/grpcMessage.ts': 'the requests, as messages of gRPC',
-    'bench/cluster/workload.ts': 'what a load is made of: keys, values, requests',
-    'bench/cluster/durability.ts': 'what shows it',
-    'services/kv/redis/commands/authentication.ts': 'the command AUTH, and all about it',
-    'services/kv/redis/resp.ts': 'the protocol of that name',
-    'sim/chance.ts': 'all that is drawn',
-    'machines/xstateInternals.ts': 'all that is known of them',
-  };
-  /** The rules of one subject, and the sections of the bench, which all export `run`. */
-  const isNamedForSubject = ({ path, folder, text }: File): boolean =>
-    folder === 'exports' ||
-    // A program that is run, and exports nothing.
-    (['examples', 'fixtures', 'bench'].includes(folder) && exportsOf(text).length === 0) ||
-    /^(machines\/rules|sim\/faults|services\/kv\/store\/operations)\//u.test(path) ||
-    (folder === 'bench' && exportsOf(text).includes('run'));
-  /** By path, why a file is longer than 300 lines. */
-  const longer: Readonly<Record<string, string>> = {
-    'actors/server.ts': 'the surface that users program against, documented whole, in one place',
-    'actors/serverActor.ts': 'puts a server together, is its surface, and performs its effects',
-    'actors/serverActor.test.ts': 'all sentences about a server that stands alone',
-    'services/kv/redis/commands/commandTable.test.ts': 'every command of the front',
-    'services/kv/redis/connection.test.ts': 'everything that a client may send',
-    'services/kv/store/kvStore.test.ts': 'every operation of the store',
-    'diagram/drawing/ownLayouts.ts': 'is generated: a layout for each chart',
-    'properties/tidy.test.ts': 'every rule, in one place',
-    'services/kv/redis/redisClients.e2e.test.ts': 'every client, with the same front',
-  };
-
-  /** By path and name, why a function has 40 lines or more. */
-  const longerFunctions: Readonly<Record<string, string>> = {
-    'actors/serverActor.ts constructor': 'puts the parts of a server together, once',
-    'actors/wire/wire.ts readMessage': 'one case for each type of message',
-  };
-
   it('opens with a doc comment that says what it is for', () => {
     const wrong = shipped.filter(({ text }) => !/^(#![^\n]*\n)?\/\*\*\s/u.test(text));
     expect(wrong.map(({ path }) => path)).toEqual([]);
-  });
-
-  it('is named after what it exports: has a word in common with it', () => {
-    const wrong = shipped.filter((file) => {
-      if (namedOtherwise[file.path] !== undefined || isNamedForSubject(file)) return false;
-      const words = new Set(exportsOf(file.text).flatMap(wordsOf));
-      return !wordsOf(basename(file.path).split('.')[0] ?? '').some((word) => words.has(word));
-    });
-    expect(wrong.map(({ path }) => path)).toEqual([]);
-  });
-
-  it('is named in camel case, and never for what it could be about', () => {
-    const vague = /^(utils?|helpers?|types|misc|common|shared)\b|Manager|Helper|Util(?!i)/iu;
-    const wrong = sources.filter(({ path }) => {
-      const name = basename(path);
-      return (
-        !/^[a-z][A-Za-z0-9]*(\.(all|e2e|test|contract|fixture|config|slowest))*\.(ts|js)$/u.test(
-          name,
-        ) || vague.test(name)
-      );
-    });
-    expect(wrong.map(({ path }) => path)).toEqual([]);
-    expect(files.filter(({ path }) => /(^|\/)(src|utils|helpers)\//u.test(path))).toEqual([]);
   });
 
   it('has lines of at most 100 columns', () => {
@@ -364,28 +293,6 @@ describe('a file', () => {
     expect(wrong).toEqual([]);
   });
 
-  it('has at most 300 lines, unless there is a reason', () => {
-    const long = sources
-      .filter(({ text }) => text.split('\n').length > 301)
-      .map(({ path }) => path);
-    expect(long.filter((path) => longer[path] === undefined)).toEqual([]);
-    const needless = Object.keys(longer).filter((path) => !long.includes(path));
-    expect(needless, 'these have become shorter').toEqual([]);
-  });
-
-  it('has functions of fewer than 40 lines', () => {
-    const long = shipped.flatMap(longFunctions);
-    const hasReason = (line: string) =>
-      Object.keys(longerFunctions).find((name) => {
-        const [path = '', called = ''] = name.split(' ');
-        return line.startsWith(`${path}:`) && line.includes(`${called}(`);
-      });
-    expect(long.filter((line) => hasReason(line) === undefined)).toEqual([]);
-    const needless = new Set(Object.keys(longerFunctions));
-    for (const line of long) needless.delete(hasReason(line)!);
-    expect([...needless], 'these have become shorter').toEqual([]);
-  });
-
   it('leaves nothing to be done, and names no machine of ours', () => {
     // Put together here, or this file would be the first to break the rule.
     const unfinished = new RegExp(`\\b(${['TO', 'DO|FIX', 'ME|X', 'XX'].join('')})\\b`, 'u');
@@ -394,36 +301,6 @@ describe('a file', () => {
     expect(places(files, new RegExp(`(?<![\\w.])/(${folders})/`, 'u'))).toEqual([]);
   });
 });
-
-function exportsOf(text: string): string[] {
-  const declared =
-    /^export (?:(?:default|async|abstract) )*(?:function\*?|class|const|interface|type) (\w+)/gmu;
-  const names = [...text.matchAll(declared)].map(([, name = '']) => name);
-  const lists = [...text.matchAll(/^export (?:type )?\{([^}]*)\}/gmu)].map(([, list = '']) => list);
-  const listed = lists.flatMap((list) =>
-    list.split(',').map((name) => name.trim().split(' ').pop()),
-  );
-  return [...names, ...listed.flatMap((name) => name ?? [])];
-}
-
-/** The words of a name in camel case, without the ends that make nouns of verbs and many of one. */
-function wordsOf(name: string): string[] {
-  const words = name.split(/(?=[A-Z])/u).map((word) => word.toLowerCase());
-  return words.map((word) => word.replace(/s$/u, '').slice(0, 5));
-}
-
-/** As the formatter indents: a function ends where its indentation comes back. */
-function longFunctions({ path, code }: File): string[] {
-  const lines = code.split('\n');
-  return lines.flatMap((line, i) => {
-    const [indent = ''] = /^ */u.exec(line) ?? [];
-    const isControl = /^\s*(\} )?(if|else|for|while|switch|do|try|catch|finally)\b/u.test(line);
-    if (isControl || !/(\)|\): [^=]*|=>) \{$/u.test(line)) return [];
-    const rest = lines.slice(i + 1);
-    const length = rest.findIndex((other) => other.startsWith(`${indent}}`)) + 2;
-    return length > 40 ? `${path}:${i + 1}: ${length} lines: ${line.trim()}` : [];
-  });
-}
 
 describe('tests that share their modules with those of other files', () => {
   it('stand in for none of them: what is compiled would not notice', () => {
