@@ -41,9 +41,6 @@ import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
 import { selfDescription } from './transport/handshake.js';
 
-/** All groups of a host share its transport and store; there is one so far. */
-const group = 0;
-
 /** One step of a server, for whoever watches: a recorder, a checker, a diagram. */
 export interface Step {
   readonly event: ServerEvent | undefined;
@@ -131,7 +128,6 @@ export class ServerActor {
       applied: this.#entryApplied,
       sessionLimits: options.sessionLimits,
       entriesPerTurnMax: options.turnLimits?.entriesPerTurnMax,
-      group,
       monotonicMs: () => clock.monotonicMs(),
     });
     this.#members = new Members({
@@ -154,7 +150,7 @@ export class ServerActor {
       store,
       time,
       stallMs: this.#settings.electionTimeoutMaxMs,
-      send: ({ to, message }) => transport.send(to, group, message),
+      send: ({ to, message }) => transport.send(to, 0, message),
       post: (event) => this.#mailbox.post(event),
       changed: (disk) => this.#tell({ type: 'diskChanged', disk }),
     });
@@ -165,7 +161,7 @@ export class ServerActor {
       settings: this.#settings,
       applier: this.#applier,
       turnLimits: options.turnLimits,
-      send: (to, message) => transport.send(to, group, message),
+      send: (to, message) => transport.send(to, 0, message),
       post: (event) => this.#mailbox.post(event),
       tell: (event) => this.#tell(event),
       covered: (index) => this.#proposals.covered(index),

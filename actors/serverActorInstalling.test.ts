@@ -13,7 +13,7 @@ const configuration = decodeConfiguration(1, firstEntry(servers).bytes);
 
 /** A snapshot of `base`, as a leader has it. */
 function snapshotOf(base: LogBase, state: readonly number[]): Uint8Array {
-  const content = { group: 0, base, configuration, sessions: [], state: [Uint8Array.from(state)] };
+  const content = { base, configuration, sessions: [], state: [Uint8Array.from(state)] };
   return Uint8Array.from([...encodeSnapshot(content)].flatMap((piece) => [...piece]));
 }
 

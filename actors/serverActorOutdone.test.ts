@@ -20,7 +20,7 @@ function snapshot(
   { term = 3, size = 10_000 } = {},
 ): InstallSnapshotRequest {
   const base = at(index);
-  const content = { group: 0, base, configuration, sessions: [], state: [Uint8Array.from(state)] };
+  const content = { base, configuration, sessions: [], state: [Uint8Array.from(state)] };
   const whole = Uint8Array.from([...encodeSnapshot(content)].flatMap((piece) => [...piece]));
   const type = 'InstallSnapshotRequest';
   const isLast = size >= whole.length;

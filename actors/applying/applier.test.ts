@@ -38,7 +38,7 @@ function startApplier(
   };
   const encodeValue = (value: unknown) => value as Uint8Array;
   const stateMachine = machine(parts);
-  const applier = new Applier({ stateMachine, encodeValue, applied, group: 0, monotonicMs });
+  const applier = new Applier({ stateMachine, encodeValue, applied, monotonicMs });
   if (lastApplied > 0) applier.become(headAt(lastApplied));
   return { applier, heard };
 }
@@ -46,7 +46,7 @@ function startApplier(
 /** What a snapshot of everything up to `index` says of itself. */
 function headAt(index: number): SnapshotHead {
   const base = { index, term: 1, stampMs: 0 };
-  return { group: 0, base, configuration: noConfiguration, sessions: [] };
+  return { base, configuration: noConfiguration, sessions: [] };
 }
 
 describe('the applier', () => {

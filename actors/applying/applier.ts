@@ -40,7 +40,6 @@ export interface ApplierOptions {
   /** What the state machine answers, as bytes: remembered for sessions. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly applied: (entry: Entry, outcome: EntryOutcome) => void;
-  readonly group: number;
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
   /** At most so many entries are applied before the event loop gets its turn. */
   readonly entriesPerTurnMax?: number | undefined;
@@ -126,7 +125,6 @@ export class Applier {
   freeze(): SnapshotContent {
     const { index, term, stampMs } = this.#last;
     return {
-      group: this.#options.group,
       base: { index, term, stampMs },
       configuration: this.#configuration,
       sessions: this.#sessions.freeze(),

@@ -52,7 +52,6 @@ function startApplier(log = Log.empty()) {
       applied.push(entry);
       outcomes.push(outcome);
     },
-    group: 0,
     monotonicMs: () => 0,
   });
   let written = log;

@@ -78,7 +78,10 @@ describe('a snapshot that is not whole', () => {
   });
 
   it('is noticed where it was put together from two', () => {
-    const other = written({ ...content(Uint8Array.of(9)), group: 8 });
+    const other = written({
+      ...content(Uint8Array.of(9)),
+      base: { index: 8_000, term: 80, stampMs: 8 },
+    });
     const [ours, theirs] = [[...framesOf(small)], [...framesOf(other)]];
     const sizes = ours.map(([, body]) => 9 + body.length);
     const beforeState = 8 + sizes[0]! + sizes[1]! + sizes[2]!;

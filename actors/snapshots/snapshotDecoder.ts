@@ -136,9 +136,9 @@ export class SnapshotDecoder {
   }
 
   #readHead(reader: ByteReader): void {
-    const group = reader.u32();
+    reader.u32(); // The reserved group field.
     const base = { index: reader.u53(), term: reader.u53(), stampMs: reader.u53() };
-    this.#head = { group, base };
+    this.#head = { base };
     this.#configurationIndex = reader.u53();
     if (reader.remaining > 0) throw new RangeError(`${reader.remaining} bytes after the head`);
   }

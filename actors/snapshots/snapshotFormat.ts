@@ -36,7 +36,6 @@ import { crc32 } from '../wire/crc32.js';
 
 /** What a snapshot says before the state itself. */
 export interface SnapshotHead {
-  readonly group: number;
   /** The last entry that it covers. */
   readonly base: LogBase;
   /** The latest configuration up to there. */
@@ -79,9 +78,9 @@ export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array>
   yield* frames.section(section.end, [total.finish()]);
 }
 
-function encodeHead({ group, base, configuration }: SnapshotHead): Uint8Array {
+function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
   const writer = new ByteWriter(64);
-  writer.u32(group);
+  writer.u32(0); // The reserved group field.
   writer.u53(base.index);
   writer.u53(base.term);
   writer.u53(base.stampMs);

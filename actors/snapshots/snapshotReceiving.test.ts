@@ -16,7 +16,7 @@ const nine: LogBase = { index: 9, term: 2, stampMs: 4 };
 /** A snapshot of `base`, whose state is a thousand bytes. */
 function bytesOf(base: LogBase, fill = 1): Uint8Array {
   const state = [new Uint8Array(1_000).fill(fill)];
-  const content = { group: 0, base, configuration: noConfiguration, sessions: [], state };
+  const content = { base, configuration: noConfiguration, sessions: [], state };
   return Uint8Array.from([...encodeSnapshot(content)].flatMap((piece) => [...piece]));
 }
 

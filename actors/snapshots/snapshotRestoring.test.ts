@@ -17,7 +17,7 @@ const stateBytes = 600_000; // of which three pieces are read
 function snapshotBytes(): Uint8Array {
   const state = [Uint8Array.from({ length: stateBytes }, (_, i) => i % 251)];
   const sessions = [{ id: 4, touchedMs: 2, firstUnacknowledged: 1, answers: new Map() }];
-  const content = { group: 0, base, configuration: noConfiguration, sessions, state };
+  const content = { base, configuration: noConfiguration, sessions, state };
   const pieces = [...encodeSnapshot(content)];
   const whole = new Uint8Array(pieces.reduce((length, piece) => length + piece.length, 0));
   let at = 0;
@@ -91,7 +91,7 @@ describe('restoring', () => {
     expect(sizes).toEqual([snapshotBytes().length]);
     const [error, head] = answers[0]!;
     expect(error).toBeUndefined();
-    expect(head).toMatchObject({ group: 0, base, sessions: [{ id: 4, touchedMs: 2 }] });
+    expect(head).toMatchObject({ base, sessions: [{ id: 4, touchedMs: 2 }] });
     expect(lengthOf(restored)).toBe(stateBytes);
     // Each chunk has bytes of its own: they were not overwritten by those after it.
     expect(restored.map((chunk) => chunk[0])).toEqual(restored.map((_, i) => (i * 65_536) % 251));

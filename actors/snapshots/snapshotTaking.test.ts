@@ -25,7 +25,6 @@ function startTaking({ answersAtOnce = false } = {}) {
   });
   const pulled = { slices: 0 };
   const contentOf = (index: number, slices: number, bytes = kib64): SnapshotContent => ({
-    group: 0,
     base: { index, term: 2, stampMs: 3 },
     configuration: noConfiguration,
     sessions: [],

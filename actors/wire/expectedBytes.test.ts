@@ -11,7 +11,7 @@ it('is the length of a message with one entry, and unknown of any other', () => 
     const writer = new ByteWriter();
     const places = { term: 1, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0 };
     const rest = { from: 's1', atMs: 0, round: 0, sentMs: 0, entries };
-    encodeMessage(writer, 0, { type: 'AppendEntriesRequest', ...places, ...rest });
+    encodeMessage(writer, { type: 'AppendEntriesRequest', ...places, ...rest });
     return writer.finish();
   };
   const one = encoded([entry]);

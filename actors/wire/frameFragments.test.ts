@@ -56,7 +56,7 @@ describe('FrameFragments', () => {
     const positions = { index: 2, term: 1, stampMs: 0, sessionId: 0, sequence: 0 };
     const entry = { ...positions, firstUnacknowledged: 0, kind: 'command', bytes } as const;
     const writer = new ByteWriter();
-    encodeMessage(writer, 0, { ...heartbeat('a', 1), prevLogIndex: 1, entries: [entry] }, true);
+    encodeMessage(writer, { ...heartbeat('a', 1), prevLogIndex: 1, entries: [entry] }, true);
     const sent = writer.finish();
     for (const cuts of [[1, 50], [4], [100], []]) {
       const fragments = new FrameFragments(16_000_000);

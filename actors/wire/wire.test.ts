@@ -99,9 +99,9 @@ const messages: fc.Arbitrary<Message> = fc.oneof(
   }),
 );
 
-function encoded(message: Message, group = 0): Uint8Array {
+function encoded(message: Message): Uint8Array {
   const writer = new ByteWriter();
-  encodeMessage(writer, group, message);
+  encodeMessage(writer, message);
   return writer.finish();
 }
 

@@ -58,15 +58,10 @@ export function longBytesOf(message: Message): Uint8Array | undefined {
 }
 
 /** Appends `message` to `writer`, as the body of one frame; `isWhole`: with its long bytes. */
-export function encodeMessage(
-  writer: ByteWriter,
-  group: number,
-  message: Message,
-  isWhole = true,
-): void {
+export function encodeMessage(writer: ByteWriter, message: Message, isWhole = true): void {
   writer.u8(wireVersion);
   writer.u8(typeCodes[message.type]);
-  writer.u32(group);
+  writer.u32(0); // The reserved group field.
   writer.u53(message.term);
   switch (message.type) {
     case 'AppendEntriesRequest':

@@ -25,7 +25,6 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
     stateMachine,
     encodeValue: () => new Uint8Array(0),
     applied: () => {},
-    group: 0,
     monotonicMs: () => clock.monotonicMs(),
   });
   const posted: ServerEvent[] = [];
@@ -59,7 +58,6 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
   const put = (base: LogBase, bytes: readonly number[]) => {
     const configuration = { ...noConfiguration, index: 1 };
     const content = {
-      group: 0,
       base,
       configuration,
       sessions: [],

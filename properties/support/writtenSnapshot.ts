@@ -18,7 +18,6 @@ const session: Session = {
 };
 
 export const head: SnapshotHead = {
-  group: 7,
   base: { index: 12, term: 3, stampMs: 1_700_000_000_000 },
   configuration: configuration(5, [member('a'), member('b')], [member('c')]),
   sessions: [session],

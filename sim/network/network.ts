@@ -115,7 +115,7 @@ export class Network {
         done(undefined);
       },
       send: (to, group, message) => {
-        if (endpoint.isOpen) this.#send(server, this.#ids.indexOf(to), group, message);
+        if (endpoint.isOpen && group === 0) this.#send(server, this.#ids.indexOf(to), message);
       },
       forward: (to, term) => {
         const ends = [server, server, this.#ids.indexOf(to)] as const;
@@ -192,14 +192,14 @@ export class Network {
     return connection;
   }
 
-  #send(from: number, to: number, group: number, message: Message): void {
+  #send(from: number, to: number, message: Message): void {
     if (this.#awaited.length > 0) this.#notice(from, message);
     const link = from * this.#ids.length + to;
     const number = (this.#sentOnLink[link] = (this.#sentOnLink[link] ?? 0) + 1);
     const deviation =
       this.#deviations.size > 0 ? this.#deviations.get(`${from} ${to} ${number}`) : undefined;
     this.#writer.reset();
-    encodeMessage(this.#writer, group, message);
+    encodeMessage(this.#writer, message);
     const bytes = this.#writer.finish().slice();
     this.#sent++;
     this.#sentBytes += bytes.length;

@@ -103,7 +103,14 @@ describe('a stranger that passed for a server', () => {
     ['an empty frame', frame(() => {})],
     ['a frame of random bytes', frame((writer) => writer.bytes(randomBytes(1_000, 9)))],
     ['a length of 16 MiB', sixteenMiB],
-    ['a message for another group', frame((w) => encodeMessage(w, 3, heartbeat('b', 1)))],
+    [
+      'a message for another group',
+      frame((writer) => {
+        const groupOffset = writer.length + 2;
+        encodeMessage(writer, heartbeat('b', 1));
+        writer.u32At(groupOffset, 3);
+      }),
+    ],
   ];
   for (const kind of ['raft', 'forward'] as const)
     it.each(garbage)(`is closed when it sends %s on a ${kind} connection`, async (_, bytes) => {

@@ -52,7 +52,7 @@ export class TcpLink {
   }
 
   /** Sends at the end of this turn, or drops. */
-  send(group: number, message: Message): void {
+  send(message: Message): void {
     const connection = this.#connection;
     if (connection === undefined || this.#isStale(connection)) return;
     const { queueBytesMax, messageBytesMax } = this.#station.limits;
@@ -64,7 +64,7 @@ export class TcpLink {
       ? connection.beginUrgentFrame()
       : connection.beginFrame(standsOn(message));
     const long = longBytesOf(message);
-    encodeMessage(writer, group, message, long === undefined);
+    encodeMessage(writer, message, long === undefined);
     const isSent = long === undefined ? connection.endFrame() : connection.endLongFrame(long);
     if (!isSent)
       this.#complain(

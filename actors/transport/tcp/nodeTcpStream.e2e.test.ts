@@ -17,8 +17,7 @@ import {
 } from './nodeTcpStranger.fixture.js';
 
 describe('a valid stream', () => {
-  const message = (term: number) =>
-    frame((writer) => encodeMessage(writer, 0, heartbeat('b', term)));
+  const message = (term: number) => frame((writer) => encodeMessage(writer, heartbeat('b', term)));
   const request = (term: number) =>
     frame((writer) => encodeRequest(writer, 1, term, asked('command', randomBytes(40, 3))));
   const nobody = { serverId: '', storeId: '', receiverId: '' };

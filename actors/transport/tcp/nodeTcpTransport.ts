@@ -87,7 +87,7 @@ class TcpTransport implements Transport {
   }
 
   send(to: ServerId, group: number, message: Message): void {
-    if (group === 0) return this.#links?.get(to)?.send(group, message);
+    if (group === 0) return this.#links?.get(to)?.send(message);
     this.#station?.refusals.add(to, `nothing but group 0 is carried, not group ${group}`);
   }
 

@@ -29,7 +29,6 @@ export class GoldenState {
     },
     encodeValue: (value) => encoder.encode(String(value)),
     applied: (entry, outcome) => this.#pending.applied(entry, outcome),
-    group: 0,
     monotonicMs: () => 0,
   });
 
