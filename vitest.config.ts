@@ -1,6 +1,4 @@
-/**
- * The tiers of tests, one after the other: without any I/O, the laws, real processes.
- */
+/** The test projects, which run in this order: unit tests, property tests, real processes. */
 import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { defineConfig } from 'vitest/config';
@@ -8,10 +6,10 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { compiledModules, compiledModulesPlugin } from './tools/compiledModules.js';
 import { pagePartsPlugin } from './tools/pageParts.js';
 
-const everywhere = ['**/node_modules/**', '**/dist/**'];
+const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 
-/** Files that take longer than their size tells: whichever came last, a core would wait for it. */
-const long = [
+/** Slow files that are small. They start first, so that no core idles at the end of a run. */
+const slowFiles = [
   'properties/(raft|faultsCount|roleModels|recipesLaws|mapReduce|removal|shardScenarios)',
   'properties/(search/campaign|mutants/mutants)',
   'testing/ourServers',
@@ -25,18 +23,18 @@ const long = [
   'sim/page/page',
   'bankUnderVitest',
 ];
-const isLong = new RegExp(`(${long.join('|')})(?:[.]\\w+)*[.]test[.]`, 'u');
+const slowFilePattern = new RegExp(`(${slowFiles.join('|')})(?:[.]\\w+)*[.]test[.]`, 'u');
 
-/** A fresh clone knows no times of an earlier run, and would go by size alone. */
+/** Without timings from an earlier run, vitest orders files by size alone. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification) => Number(isLong.test(moduleId));
+    const rank = ({ moduleId }: TestSpecification) => Number(slowFilePattern.test(moduleId));
     return (await super.sort(files)).sort((a, b) => rank(b) - rank(a));
   }
 }
 
 /**
- * Files that only `npm run test:all` runs: each takes many seconds of processor time, and `npm
+ * Files that only `npm run test:all` runs. Each takes many seconds of processor time, and `npm
  * test` has other tests of the same kind.
  */
 const onlyInAll = [
@@ -54,45 +52,48 @@ const onlyInAll = [
   'sim/page/page.e2e.test.ts',
   'tools/{buildCheckout.all,mutants}.e2e.test.ts',
 ];
-const ofLaws = (file: string) => file.startsWith('properties/');
-
-/** There only to end what hangs: longer than anything takes on a machine that is very busy. */
-const hangsMs = 600_000;
-
-/** Who says how many workers there are to be means all projects, also those that have their own. */
-const isToldWorkers = process.argv.some((word) => /^--max-?workers\b/iu.test(word));
-
-/** What is compiled is brought up to date before the tests. */
-const building = { globalSetup: 'tools/buildForTests.js' };
+const isPropertyTest = (file: string) => file.startsWith('properties/');
 
 /**
- * What all projects have, and where `npm run test:all` (`--mode all`) differs from `npm test`
- * (`--mode compiled`). Without a mode the tests of a few files need no build, and can be watched:
- * they run sources.
+ * The timeout only stops tests that hang: it exceeds what any test takes on a very busy machine.
+ */
+const timeoutMs = 600_000;
+
+/** An explicit `--maxWorkers` applies to all projects, including those with their own default. */
+const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(word));
+
+/** Rebuilds `dist` before the tests. */
+const buildSetup = { globalSetup: 'tools/buildForTests.js' };
+
+/**
+ * Returns the options that all projects share. `npm run test:all` (`--mode all`) and `npm test`
+ * (`--mode compiled`) test the build. Without a mode, tests run on the sources and can be watched.
  */
 function common(mode: string) {
   const triesAll = mode === 'all';
   const compiled = triesAll || mode === 'compiled';
   const everyTest = {
     provide: { triesAll },
-    testTimeout: hangsMs,
-    hookTimeout: hangsMs,
-    // To start a process for each file, and to load all modules anew, takes twice as long as the
-    // tests. `properties/tidy.test.ts` sees to it that they can do without.
+    testTimeout: timeoutMs,
+    hookTimeout: timeoutMs,
+    // A new process for each file, which reloads all modules, would take twice as long as the
+    // tests. `properties/tidy.test.ts` checks that tests do not need isolation.
     isolate: false,
   };
   const root = import.meta.dirname;
   return {
     plugins: [...(compiled ? [compiledModulesPlugin(root)] : []), pagePartsPlugin(root)],
     everyProject: compiled
-      ? { ...everyTest, ...building, server: { deps: { external: [compiledModules(root)] } } }
+      ? { ...everyTest, ...buildSetup, server: { deps: { external: [compiledModules(root)] } } }
       : everyTest,
-    /** Of these files, those that try all of something; `npm test` tries a sample in them. */
+    /** In `--mode all`, narrows the patterns to `*.all.*` files, which `npm test` only samples. */
     files: (...patterns: readonly string[]) =>
       triesAll
-        ? patterns.flatMap((one) => (one.includes('*.') ? one.replace('*.', '*.all.') : []))
+        ? patterns.flatMap((pattern) =>
+            pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
+          )
         : [...patterns],
-    /** What `npm test` leaves to `test:all`, and so what that adds. */
+    /** The files that `test:all` adds, and that `npm test` skips. */
     added: triesAll ? onlyInAll : [],
     left: triesAll ? [] : onlyInAll,
   };
@@ -100,8 +101,8 @@ function common(mode: string) {
 
 type Common = ReturnType<typeof common>;
 
-/** What runs in the process of the tests, many files in one. */
-function projectsWithin({ plugins, everyProject, files, added, left }: Common) {
+/** Projects whose tests run inside the vitest workers. */
+function inProcessProjects({ plugins, everyProject, files, added, left }: Common) {
   return [
     {
       plugins,
@@ -110,7 +111,7 @@ function projectsWithin({ plugins, everyProject, files, added, left }: Common) {
         name: 'unit',
         sequence: { groupOrder: 0 },
         include: files('**/*.test.ts'),
-        exclude: [...everywhere, '**/*.e2e.test.ts', 'properties/**'],
+        exclude: [...alwaysExcluded, '**/*.e2e.test.ts', 'properties/**'],
       },
     },
     {
@@ -119,30 +120,30 @@ function projectsWithin({ plugins, everyProject, files, added, left }: Common) {
         ...everyProject,
         name: 'properties',
         sequence: { groupOrder: 1 },
-        include: [...files('properties/**/*.test.ts'), ...added.filter(ofLaws)],
-        exclude: [...everywhere, ...left],
+        include: [...files('properties/**/*.test.ts'), ...added.filter(isPropertyTest)],
+        exclude: [...alwaysExcluded, ...left],
       },
     },
   ];
 }
 
-/** Processes run what is compiled, whatever their tests run themselves. */
-function projectsOfProcesses({ plugins, everyProject, files, added, left }: Common) {
+/** The project whose tests start processes. Those processes always run the build. */
+function processProjects({ plugins, everyProject, files, added, left }: Common) {
   return [
     {
       plugins,
       test: {
         ...everyProject,
-        ...building,
+        ...buildSetup,
         name: 'e2e',
         sequence: { groupOrder: 2 },
         include: [
           ...files('**/*.e2e.test.ts', 'examples/**/*UnderVitest.test.js'),
-          ...added.filter((file) => !ofLaws(file)),
+          ...added.filter((file) => !isPropertyTest(file)),
         ],
-        exclude: [...everywhere, ...left],
-        // They wait for other processes half of the time.
-        ...(isToldWorkers ? {} : { maxWorkers: 2 * availableParallelism() }),
+        exclude: [...alwaysExcluded, ...left],
+        // These tests spend half of their time waiting for other processes.
+        ...(hasWorkersFlag ? {} : { maxWorkers: 2 * availableParallelism() }),
       },
     },
   ];
@@ -151,10 +152,10 @@ function projectsOfProcesses({ plugins, everyProject, files, added, left }: Comm
 export default defineConfig(({ mode }) => ({
   test: {
     reporters: ['default', './vitest.slowest.ts'],
-    // By default one core is kept free, which on a machine with two is half of it.
+    // By default vitest leaves one core free, which is half of a two-core machine.
     maxWorkers: '100%',
     sequence: { sequencer: LongestFirst },
-    teardownTimeout: hangsMs,
-    projects: [...projectsWithin(common(mode)), ...projectsOfProcesses(common(mode))],
+    teardownTimeout: timeoutMs,
+    projects: [...inProcessProjects(common(mode)), ...processProjects(common(mode))],
   },
 }));

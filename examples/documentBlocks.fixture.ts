@@ -1,41 +1,40 @@
 /**
- * The code blocks of the documents, for a test: what is in them, and what a comment in front of one
- * says of it:
+ * Extracts the code blocks of the manual for tests. An HTML comment before a block configures it:
  *
- * - `<!-- checked only: why -->`: it is not run, but the types of TypeScript have to fit
- * - `<!-- begins with: code -->`: what a reader has in mind already, put in front of it; on a line
- *   of its own where both are said
- * - `<!-- file: name -->`: what a reader calls the file that it is saved in
+ * - `<!-- checked only: why -->`: the block is type-checked but not run
+ * - `<!-- begins with: code -->`: setup code that runs before the block; on its own line if both
+ *   directives are present
+ * - `<!-- file: name -->`: the file name under which a reader saves the block
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 export interface Block {
-  /** File and line of its fence. */
-  readonly place: string;
+  /** The file and line of the opening fence. */
+  readonly location: string;
   readonly language: string;
   readonly text: string;
   readonly beginsWith: string;
   readonly file: string | undefined;
-  /** Why it is not run, if it is not. */
+  /** The reason why the block is not run; undefined if it is run. */
   readonly checkedOnly: string | undefined;
-  /** Whether it is a test itself. */
+  /** Whether the block is a vitest test. */
   readonly isTest: boolean;
 }
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-/** All blocks of the README and of the documents that have a language. */
+/** Returns all blocks of the README and the manual that name a language. */
 export function documentBlocks(): readonly Block[] {
   const pages = readdirSync(`${root}docs`).filter((name) => name.endsWith('.md'));
   return ['README.md', ...pages.map((name) => `docs/${name}`)].flatMap((file) => blocksOf(file));
 }
 
-const fenced = /(?:<!--\s*([^]*?)-->\n+)?```(\w+)\n([^]*?)\n```$/gmu;
+const fencePattern = /(?:<!--\s*([^]*?)-->\n+)?```(\w+)\n([^]*?)\n```$/gmu;
 
 function blocksOf(file: string): readonly Block[] {
   const text = readFileSync(root + file, 'utf8');
-  return [...text.matchAll(fenced)].map((match) => {
+  return [...text.matchAll(fencePattern)].map((match) => {
     const [whole, comment = '', language, code] = match as unknown as [
       string,
       string?,
@@ -47,26 +46,28 @@ function blocksOf(file: string): readonly Block[] {
       place: `${file}:${line}`,
       language: language!,
       text: code!,
-      beginsWith: after(comment, 'begins with:') ?? '',
-      checkedOnly: after(comment, 'checked only:'),
+      beginsWith: directiveValue(comment, 'begins with:') ?? '',
+      checkedOnly: directiveValue(comment, 'checked only:'),
       isTest: language === 'ts' && code!.includes("from 'vitest'"),
       file: /file: (\S+)/u.exec(comment)?.[1],
     };
   });
 }
 
-function after(comment: string, word: string): string | undefined {
-  const at = comment.indexOf(word);
-  return at < 0 ? undefined : comment.slice(at + word.length).trim();
+function directiveValue(comment: string, directive: string): string | undefined {
+  const index = comment.indexOf(directive);
+  return index < 0 ? undefined : comment.slice(index + directive.length).trim();
 }
 
-/** What a program says that it prints: the first word after each `console.log(...); //`. */
-export function promisedWords(text: string): readonly string[] {
-  return [...text.matchAll(/console\.log\(.*\);? +\/\/ +([^\s:]+)/gu)].map(([, word]) => word!);
+/** Returns a program's documented output: the first word after each `console.log(...); //`. */
+export function expectedOutput(text: string): readonly string[] {
+  return [...text.matchAll(/console\.log\(.*\);? +\/\/ +([^\s:]+)/gu)].map(
+    ([, directive]) => directive!,
+  );
 }
 
-/** The lines of a shell block, as a shell takes them one after the other. */
-export function linesOf(text: string): readonly string[] {
+/** Splits a shell block into commands, without comments and line continuations. */
+export function commandsOf(text: string): readonly string[] {
   const lines = text.replaceAll(/\\\n\s*/gu, '').split('\n');
   return lines.map((line) => line.replace(/\s+#.*/u, '').trim()).filter((line) => line !== '');
 }

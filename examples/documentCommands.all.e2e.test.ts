@@ -1,6 +1,6 @@
 /**
- * Every command of the README and the documents, as a reader types them: page by page, line by
- * line, in real shells, with a real cluster on the very ports that the documents name.
+ * Runs every command of the README and the manual, page by page, in real shells and against real
+ * clusters on the documented ports.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -10,14 +10,14 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../properties/support/eventually.js';
 import { triesAll } from '../properties/support/extent.js';
-import { type Block, documentBlocks, linesOf } from './documentBlocks.fixture.js';
+import { type Block, commandsOf, documentBlocks } from './documentBlocks.fixture.js';
 import { ShellPage } from './shellPage.fixture.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const ports = [7001, 7101, 7301, 7401];
 
-/** What a line must have printed, beyond ending well. */
-const printed: Readonly<Record<string, RegExp>> = {
+/** The expected output of some commands. All others only have to exit with 0. */
+const expectedOutputs: Readonly<Record<string, RegExp>> = {
   'redis-cli -p 7001 SET greeting hello': /^OK\n$/u,
   'redis-cli -p 7002 GET greeting': /^hello\n$/u,
   'redis-cli -p 7003 GET greeting': /^hello\n$/u,
@@ -25,24 +25,25 @@ const printed: Readonly<Record<string, RegExp>> = {
   'node client.js': /^1\n$/u,
 };
 
-/** What is asked of a cluster in a line, and asked again where an election came in between. */
-const asksCluster = /^redis-cli |^raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
+/** Commands that query a cluster. They are retried, because an election may interrupt them. */
+const queriesCluster =
+  /^redis-cli |^raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
 
-/** What a line must say where it cannot do what it says: there is nothing of that name. */
-const refused: Readonly<Record<string, RegExp>> = {
+/** Commands that are expected to fail, with their error messages. */
+const expectedErrors: Readonly<Record<string, RegExp>> = {
   'raftchart recover --data ./left': /ended with 1: [^]*raftchart: nothing was changed/u,
   'raftchart mapreduce cancel 0a1b2c3d4e5f --cluster 127.0.0.1:7301':
     /ended with 1: raftchart: there is no job 0a1b2c3d4e5f: "mapreduce status" names/u,
 };
 
 const blocks = documentBlocks().filter(({ language }) => language === 'sh');
-const pageOf = ({ place }: Block) => place.split(':')[0]!;
+const pageOf = ({ location: place }: Block) => place.split(':')[0]!;
 
-/** Why they cannot be typed here; undefined if they can. */
-async function obstacle(): Promise<string | undefined> {
-  if (process.platform !== 'linux') return 'only Linux has the addresses 127.0.1.N from the start';
+/** Returns the reason why the commands cannot run on this machine, or undefined if they can. */
+async function skipReason(): Promise<string | undefined> {
+  if (process.platform !== 'linux') return 'only Linux has the addresses 127.0.1.N by default';
   for (const port of ports) {
-    if (!(await isFree(port))) return `something is heard at port ${port}: stop it`;
+    if (!(await isFree(port))) return `port ${port} is in use: stop the process that listens on it`;
   }
   try {
     execFileSync('redis-cli', ['--version']);
@@ -64,40 +65,47 @@ describe('commands that take minutes', () => {
   const { scripts } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as {
     readonly scripts: Readonly<Record<string, string>>;
   };
-  const long = blocks.filter(({ checkedOnly }) => checkedOnly !== undefined);
+  const slowBlocks = blocks.filter(({ checkedOnly }) => checkedOnly !== undefined);
 
-  it.each(long.flatMap(({ text }) => linesOf(text)))('%s: there is such a one', (line) => {
-    const [, name] = /^npm (?:run )?(\S+)(?: -- .+)?$/u.exec(line)!;
-    expect(Object.keys(scripts)).toContain(name);
-  });
+  it.each(slowBlocks.flatMap(({ text }) => commandsOf(text)))(
+    '%s: the npm script exists',
+    (line) => {
+      const [, name] = /^npm (?:run )?(\S+)(?: -- .+)?$/u.exec(line)!;
+      expect(Object.keys(scripts)).toContain(name);
+    },
+  );
 });
 
-const typed = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);
-const pages = new Set(typed.map(pageOf));
+const runnableBlocks = blocks.filter(({ checkedOnly }) => checkedOnly === undefined);
+const pages = new Set(runnableBlocks.map(pageOf));
 for (const name of triesAll ? pages : ['README.md'])
   describe(name, () => {
     let page: ShellPage | undefined;
     let reason: string | undefined;
 
     beforeAll(async () => {
-      reason = await obstacle();
+      reason = await skipReason();
       if (reason !== undefined) return;
       page = new ShellPage();
       if (name === 'README.md') page.checkOut();
     });
     afterAll(() => page?.leave());
 
-    for (const { place, text, beginsWith } of typed.filter((block) => pageOf(block) === name)) {
-      const before = linesOf(beginsWith);
-      linesOf(text).forEach((line, i) => {
+    for (const { location: place, text, beginsWith } of runnableBlocks.filter(
+      (block) => pageOf(block) === name,
+    )) {
+      const setupCommands = commandsOf(beginsWith);
+      commandsOf(text).forEach((line, i) => {
         it(`${place}: ${line}`, async (test) => {
           if (page === undefined) return test.skip(reason);
-          if (i === 0) for (const one of before) await page.type(one);
-          const refusal = refused[line];
-          if (refusal !== undefined) return expect(page.type(line)).rejects.toThrow(refusal);
+          if (i === 0) for (const command of setupCommands) await page.type(command);
+          const expectedError = expectedErrors[line];
+          if (expectedError !== undefined)
+            return expect(page.type(line)).rejects.toThrow(expectedError);
           const reader = page;
-          const ask = async () => expect(await reader.type(line)).toMatch(printed[line] ?? /^/u);
-          return asksCluster.test(line) ? eventually(ask) : ask();
+          const runAndCheck = async () =>
+            expect(await reader.type(line)).toMatch(expectedOutputs[line] ?? /^/u);
+          return queriesCluster.test(line) ? eventually(runAndCheck) : runAndCheck();
         });
       });
     }

@@ -1,19 +1,21 @@
-/** The machine on which a reader runs the programs of a document: a folder with certificates. */
+/** The working directory for the programs of the manual: a folder with TLS certificates. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { authority } from '../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 
 const ca = authority('servers');
 const clientCa = authority('clients');
 
-/** Makes a folder with `ca.pem`, `clients.pem`, and what names a server: `own.pem`, `own.key`. */
-export function machine(folder: string, server: string): string {
+/**
+ * Creates a folder with the CAs `ca.pem` and `clients.pem`, and `own.pem`, `own.key` for `server`.
+ */
+export function createCertificateFolder(folder: string, server: string): string {
   mkdirSync(folder);
-  const own = ca.issue({ uris: [`raftchart://${server}`] });
+  const serverCertificate = ca.issue({ uris: [`raftchart://${server}`] });
   const files = {
     'ca.pem': ca.cert,
     'clients.pem': clientCa.cert,
-    'own.pem': own.cert,
-    'own.key': own.key,
+    'own.pem': serverCertificate.cert,
+    'own.key': serverCertificate.key,
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(`${folder}/${name}`, text);
   return folder;

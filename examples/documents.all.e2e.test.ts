@@ -1,6 +1,6 @@
 /**
- * The programs and files in the README and the documents: programs fit the types, and run where
- * they can; files are taken by our readers. `documentCommands.all.e2e.test.ts` has the commands.
+ * Type-checks and runs the programs in the README and the manual, and parses their JSON files.
+ * `documentCommands.all.e2e.test.ts` runs the shell commands.
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,35 +11,39 @@ import { freePorts } from '../actors/transport/nodeFreePorts.fixture.js';
 import { sampleOf } from '../properties/support/extent.js';
 import { parseHistory } from '../sim/format/historyFormat.js';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
-import { type Block, documentBlocks, promisedWords } from './documentBlocks.fixture.js';
-import { machine } from './documentMachines.fixture.js';
+import { type Block, documentBlocks, expectedOutput } from './documentBlocks.fixture.js';
+import { createCertificateFolder } from './documentMachines.fixture.js';
 
 const run = promisify(execFile);
-/** In place of the port 8080, on which anybody may listen. */
-const web = String((await freePorts(1))[0]);
+/** A free port that replaces the documented 8080. */
+const httpPort = String((await freePorts(1))[0]);
 const root = fileURLToPath(new URL('..', import.meta.url));
 const blocks = documentBlocks();
-const of = (...languages: readonly string[]) =>
+const blocksIn = (...languages: readonly string[]) =>
   blocks.filter(({ language }) => languages.includes(language));
-const named = (some: readonly Block[]) => some.map((block) => [block.place, block] as const);
+const withLocations = (selected: readonly Block[]) =>
+  selected.map((block) => [block.location, block] as const);
 
 describe('the programs of the documents', () => {
-  // In the project, so that they find it by its own name.
+  // The folder is inside the project, so that the programs can import `raftchart` by name.
   const folder = mkdtempSync(`${root}.documents-`);
-  const fileOf = ({ place }: Block) => `${folder}/${place.replaceAll(/\W/gu, '_')}`;
+  const fileOf = ({ location: place }: Block) => `${folder}/${place.replaceAll(/\W/gu, '_')}`;
   const builtOf = (block: Block) => `${fileOf(block).replace(folder, `${folder}/built`)}.js`;
-  const programs = of('ts', 'js');
+  const programs = blocksIn('ts', 'js');
   const runnable = programs.filter(({ checkedOnly }) => checkedOnly === undefined);
   const tests = runnable.filter(({ isTest }) => isTest);
-  // What is saved as a file is run by the commands of its page.
-  const alone = runnable.filter(({ isTest, file }) => !isTest && file === undefined);
+  // A block with a file name is run by the shell commands of its page.
+  const standalone = runnable.filter(({ isTest, file }) => !isTest && file === undefined);
   mkdirSync(`${folder}/built`);
   for (const block of programs) {
-    const end = alone.includes(block) ? 'process.exit();\n' : '';
-    const text = `${block.beginsWith}\n${block.text}\n${end}export {};\n`.replaceAll('8080', web);
+    const end = standalone.includes(block) ? 'process.exit();\n' : '';
+    const text = `${block.beginsWith}\n${block.text}\n${end}export {};\n`.replaceAll(
+      '8080',
+      httpPort,
+    );
     writeFileSync(block.language === 'ts' ? `${fileOf(block)}.ts` : builtOf(block), text);
   }
-  const here = machine(`${folder}/here`, 'north/a');
+  const workingFolder = createCertificateFolder(`${folder}/here`, 'north/a');
 
   const compilerOptions = {
     target: 'es2023',
@@ -56,20 +60,23 @@ describe('the programs of the documents', () => {
 
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('fit the types', async () => {
+  it('pass the type checker', async () => {
     const tsc = `${root}node_modules/typescript/bin/tsc`;
     const compiling = run(process.execPath, [tsc, '-p', folder], { cwd: root });
     const { stdout } = await compiling.catch((error: { readonly stdout: string }) => error);
     expect(stdout).toBe('');
   });
 
-  it.each(named(sampleOf(alone, 5)))('run as %s says, and print what it says', async (_, block) => {
-    const { stdout } = await run(process.execPath, [builtOf(block)], { cwd: here });
-    const lines = stdout.split('\n');
-    for (const word of promisedWords(block.text)) expect(lines.shift()).toContain(word);
-  });
+  it.each(withLocations(sampleOf(standalone, 5)))(
+    'run, and print the documented output: %s',
+    async (_, block) => {
+      const { stdout } = await run(process.execPath, [builtOf(block)], { cwd: workingFolder });
+      const lines = stdout.split('\n');
+      for (const word of expectedOutput(block.text)) expect(lines.shift()).toContain(word);
+    },
+  );
 
-  describe.each(named(tests))('pass as tests: %s', async (_, block) => {
+  describe.each(withLocations(tests))('pass as tests: %s', async (_, block) => {
     await import(`${fileOf(block)}.ts`);
   });
 });
@@ -83,8 +90,11 @@ describe('the files of the documents', () => {
     [/"outcome":"done"/u, (text, place) => parseHistory(text, 'kv', place)],
   ];
 
-  it.each(named(of('json')))('%s is taken by its reader', (_, { text, place }) => {
-    const reader = readers.find(([begins]) => begins.test(text))![1];
-    expect(reader(text, place)).toBeTruthy();
-  });
+  it.each(withLocations(blocksIn('json')))(
+    '%s is accepted by its parser',
+    (_, { text, location: place }) => {
+      const reader = readers.find(([pattern]) => pattern.test(text))![1];
+      expect(reader(text, place)).toBeTruthy();
+    },
+  );
 });

@@ -1,11 +1,11 @@
 /**
- * A document's commands, typed one after the other by a reader who has nothing but a shell: for a
- * test. What a line says is what runs, but for what a test cannot wait for or does not own:
+ * Runs the commands of one manual page in a shell, as a reader would. Commands run as written, with
+ * these substitutions:
  *
- * - runs, futures and seconds of a search are fewer
- * - `10.0.0.N` is an address of this machine, and `/var/lib/raftchart` a folder of the test's own
- * - what is said of `s1` is done for `s2` and `s3`, too
- * - of all tests one file is run
+ * - searches use fewer runs, futures and seconds
+ * - `10.0.0.N` becomes a loopback address, and `/var/lib/raftchart` a temporary folder
+ * - a command for `s1` also runs for `s2` and `s3`
+ * - `npm test` runs one test file
  */
 import { chmodSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -17,11 +17,11 @@ import { documentBlocks } from './documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const ids = ['s1', 's2', 's3'] as const;
-/** Added to them later. */
-const newcomer = 's4';
+/** The server that the manual adds to the cluster. */
+const joiningId = 's4';
 
-/** What goes on until it is told to stop, and what it says once it is there. */
-const staying: readonly (readonly [RegExp, RegExp])[] = [
+/** Long-running commands, each with the output that shows that it is ready. */
+const longRunning: readonly (readonly [RegExp, RegExp])[] = [
   [/^(?:npm ci && npm|npx raftchart|raftchart) start(?: --groups \d)?$/u, /leads .*in term/u],
   [/^node server\.js /u, / is up/u],
   [/^raftchart (?:mapreduce )?serve /u, /: up; /u],
@@ -35,7 +35,7 @@ export class ShellPage {
   readonly #env: NodeJS.ProcessEnv;
 
   constructor() {
-    const bin = this.#at('bin');
+    const bin = this.#pathOf('bin');
     mkdirSync(bin);
     const script = (name: string, text: string) => {
       writeFileSync(path.join(bin, name), `#!/bin/sh\n${text}\n`);
@@ -46,49 +46,55 @@ export class ShellPage {
     const paths = [bin, path.join(root, 'node_modules/.bin'), process.env['PATH']];
     this.#env = { PATH: paths.join(':'), RAFTCHART: root };
     for (const { file, text } of documentBlocks()) {
-      if (file !== undefined) writeFileSync(this.#at(file), `${text}\n`);
+      if (file !== undefined) writeFileSync(this.#pathOf(file), `${text}\n`);
     }
-    this.#certify();
+    this.#writeCertificates();
     this.#install();
   }
 
   /**
-   * Answers what the line prints, once it is done; where it stays, once it is there. Rejects if it
-   * ends otherwise than with exit code 0, and with what it said then.
+   * Runs a command and returns its output: after it exits, or once it is ready if it keeps running.
+   * Rejects with the output if the exit code is not 0.
    */
   async type(line: string): Promise<string> {
-    const lines = /\bs1\b(?!=)/u.test(line) ? ids.map((id) => lineOf(line, id)) : [adapted(line)];
-    const isUp = staying.find(([pattern]) => pattern.test(line))?.[1];
-    const runs = lines.map((one) => {
-      // In place of its shell, so that what ends it is what it says itself.
-      const typed = isUp === undefined ? one : one.replace(/^(?:.* && )?/u, '$&exec ');
-      return [one, this.#place.runLine(typed, this.#env)] as const;
+    const lines = /\bs1\b(?!=)/u.test(line)
+      ? ids.map((id) => commandForServer(line, id))
+      : [adaptCommand(line)];
+    const readyPattern = longRunning.find(([pattern]) => pattern.test(line))?.[1];
+    const runs = lines.map((command) => {
+      // `exec` replaces the shell, so signals and the exit code are those of the command.
+      const typed =
+        readyPattern === undefined ? command : command.replace(/^(?:.* && )?/u, '$&exec ');
+      return [command, this.#place.runLine(typed, this.#env)] as const;
     });
-    for (const [one, run] of runs) {
-      if (isUp !== undefined) {
-        await run.printed(isUp);
+    for (const [command, run] of runs) {
+      if (readyPattern !== undefined) {
+        await run.printed(readyPattern);
         if (!line.includes('--watch')) this.#running.push([line, run]);
-        else await stop(one, run);
+        else await stop(command, run);
         continue;
       }
       const code = await run.ended;
-      if (code !== 0) throw new Error(`${one}: ended with ${code}: ${run.stdout}${run.stderr}`);
+      if (code !== 0) throw new Error(`${command}: ended with ${code}: ${run.stdout}${run.stderr}`);
     }
     return runs.map(([, { stdout }]) => stdout).join('');
   }
 
-  /** Makes the folder a checkout, as it is when somebody has cloned it. */
+  /** Copies the repository into the folder, like a fresh clone. */
   checkOut(): void {
-    const others = new Set(['node_modules', '.git', 'data']);
+    const excluded = new Set(['node_modules', '.git', 'data']);
     for (const name of readdirSync(root)) {
-      if (others.has(name) || name.startsWith('.documents-')) continue;
-      cpSync(path.join(root, name), this.#at(name), { recursive: true, preserveTimestamps: true });
+      if (excluded.has(name) || name.startsWith('.documents-')) continue;
+      cpSync(path.join(root, name), this.#pathOf(name), {
+        recursive: true,
+        preserveTimestamps: true,
+      });
     }
-    // What is built is that of these sources, though all of them are new here.
-    writeFileSync(this.#at('dist/.built'), String(Date.now() + 1));
+    // Mark the build as current, although the copied folders have new timestamps.
+    writeFileSync(this.#pathOf('dist/.built'), String(Date.now() + 1));
   }
 
-  /** Ctrl-C for all that is still there, the latest first. Rejects if one does not end well. */
+  /** Sends Ctrl-C to the running commands, newest first. Rejects if one exits with an error. */
   async leave(): Promise<void> {
     try {
       for (const [line, run] of this.#running.toReversed()) await stop(line, run);
@@ -97,23 +103,23 @@ export class ShellPage {
     }
   }
 
-  #at(name: string): string {
+  #pathOf(name: string): string {
     return path.join(this.#place.folder, name);
   }
 
-  #certify(): void {
+  #writeCertificates(): void {
     const servers = authority('servers');
-    writeFileSync(this.#at('ca.pem'), servers.cert);
-    for (const id of [...ids, newcomer]) {
+    writeFileSync(this.#pathOf('ca.pem'), servers.cert);
+    for (const id of [...ids, joiningId]) {
       const { cert, key } = servers.issue({ uris: [`raftchart://north/${id}`] });
-      writeFileSync(this.#at(`${id}.pem`), cert);
-      writeFileSync(this.#at(`${id}.key`), key);
+      writeFileSync(this.#pathOf(`${id}.pem`), cert);
+      writeFileSync(this.#pathOf(`${id}.key`), key);
     }
   }
 
-  /** The packages of the project, and the project itself, as in a folder that depends on it. */
+  /** Links the project and its dependencies into `node_modules`, as if they were installed. */
   #install(): void {
-    const modules = this.#at('node_modules');
+    const modules = this.#pathOf('node_modules');
     mkdirSync(modules);
     for (const name of readdirSync(path.join(root, 'node_modules'))) {
       if (name !== 'raftchart')
@@ -126,15 +132,15 @@ export class ShellPage {
 async function stop(line: string, run: CommandRun): Promise<void> {
   run.signalGroup('SIGINT');
   const code = await run.ended;
-  // npm ends by the signal itself, once what it started has ended.
+  // npm exits with the signal itself after its child has exited.
   if (code === 0 || (line.startsWith('npm ') && code === 'SIGINT')) return;
   throw new Error(`${line}: ended with ${code}: ${run.stdout}${run.stderr}`);
 }
 
-function adapted(line: string): string {
+function adaptCommand(line: string): string {
   return line
     .replaceAll('10.0.0.', '127.0.1.')
-    .replace('/var/lib/raftchart', `./${newcomer}-of-north`)
+    .replace('/var/lib/raftchart', `./${joiningId}-of-north`)
     .replace('npm ci', 'npm ci --dry-run --offline')
     .replace(/npm test$/u, '$& -- machines/quorum.test.ts')
     .replace(/--runs \d+/u, '--runs 4')
@@ -143,11 +149,11 @@ function adapted(line: string): string {
     .replace(/explore --servers 3$/u, '$& --seconds 2');
 }
 
-/** The same for another server. */
-function lineOf(line: string, id: string): string {
-  const own = line
+/** Rewrites a command for `s1` to apply to the server `id`. */
+function commandForServer(line: string, id: string): string {
+  const rewritten = line
     .replaceAll(/\bs1\b(?!=)/gu, id)
     .replace('--redis 10.0.0.1', `--redis 10.0.0.${id.slice(1)}`)
     .replace('/var/lib/raftchart', `./${id}-of-north`);
-  return adapted(own);
+  return adaptCommand(rewritten);
 }

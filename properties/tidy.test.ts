@@ -1,28 +1,28 @@
-/** The project's rules of style and structure, as far as a machine can check them. */
+/** Checks the project's rules on imports, determinism and tests. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { basename, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const notOurs = new Set(['.git', 'node_modules', 'dist', 'data', 'coverage']);
+const ignoredFolders = new Set(['.git', 'node_modules', 'dist', 'data', 'coverage']);
 
 interface File {
   readonly path: string;
-  /** The first folder of its path, or nothing for a file of the project folder. */
+  /** The top-level folder, or '' for a file in the project root. */
   readonly folder: string;
   readonly text: string;
-  /** The text without comments and without what is in quotes. */
+  /** The text with comments and string literals blanked out. */
   readonly code: string;
-  /** Whether it exists for tests only. */
+  /** Whether the file exists only for tests. */
   readonly isTest: boolean;
 }
 
 /**
- * Comments, and what stands in quotes of each kind; a quote in a regular expression ends with its
- * line.
+ * Matches comments and string literals. Quoted strings end at the line's end, so a quote inside a
+ * regular expression affects one line at most.
  */
-const notCode = new RegExp(
+const commentsAndStrings = new RegExp(
   [
     /\/\*[\s\S]*?\*\//u,
     /\/\/[^\n]*/u,
@@ -43,7 +43,6 @@ const files = filesBelow(root).map((path): File => {
 });
 const sources = files.filter(({ path }) => /\.(ts|js)$/u.test(path) && !path.endsWith('.d.ts'));
 const shipped = sources.filter(({ isTest }) => !isTest);
-const byPath = new Map(sources.map((source) => [source.path, source]));
 
 function folderOf(path: string): string {
   return path.includes('/') ? path.slice(0, path.indexOf('/')) : '';
@@ -52,26 +51,48 @@ function folderOf(path: string): string {
 function filesBelow(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
-    if (notOurs.has(entry.name)) return [];
+    if (ignoredFolders.has(entry.name)) return [];
     return entry.isDirectory() ? filesBelow(path) : [relative(root, path)];
   });
 }
 
 function codeOf(text: string): string {
-  return text.replaceAll(notCode, (part) => part.replaceAll(/[^\n]/gu, ' '));
+  return text.replaceAll(commentsAndStrings, (part) => part.replaceAll(/[^\n]/gu, ' '));
 }
 
-/** A line for each place in `files` where `pattern` matches. */
-function places(where: readonly File[], pattern: RegExp, part: 'text' | 'code' = 'text'): string[] {
-  return where.flatMap((file) =>
+/** Returns `path:line: text` for each line of the files that matches `pattern`. */
+function matchingLines(
+  sourceFiles: readonly File[],
+  pattern: RegExp,
+  part: 'text' | 'code' = 'text',
+): string[] {
+  return sourceFiles.flatMap((file) =>
     file[part]
       .split('\n')
       .flatMap((line, i) => (pattern.test(line) ? `${file.path}:${i + 1}: ${line.trim()}` : [])),
   );
 }
 
+/** Returns the paths of the project's files that `file` imports. */
+function localImports({ path, text }: File): string[] {
+  const statements = text.matchAll(/^(?:import|export)\b[^;'"]*? from '(\.[^']+)'/gmu);
+  return [...statements].map(([, name = '']) => join(path, '..', name).replace(/\.js$/u, '.ts'));
+}
+
+/** Returns the cycles of a directed graph, each as `a > b > a`. */
+function cyclesIn(graph: ReadonlyMap<string, Iterable<string>>): string[] {
+  const visited = new Set<string>();
+  const visit = (node: string, chain: readonly string[]): string[] => {
+    if (chain.includes(node)) return [[...chain.slice(chain.indexOf(node)), node].join(' > ')];
+    if (visited.has(node)) return [];
+    visited.add(node);
+    return [...(graph.get(node) ?? [])].flatMap((next) => visit(next, [...chain, node]));
+  };
+  return [...graph.keys()].flatMap((node) => visit(node, []));
+}
+
 describe('imports', () => {
-  /** From each folder, the folders and packages that it may import besides itself. */
+  /** For each top-level folder, the other folders and the packages that it may import. */
   const parts = ['machines', 'actors', 'services', 'testing', 'sim', 'properties'];
   const allowed: Readonly<Record<string, readonly string[]>> = {
     machines: ['xstate'],
@@ -89,7 +110,7 @@ describe('imports', () => {
     tools: [...parts, 'cli', 'diagram', 'commander', '@microsoft/api-extractor'],
     '': ['machines', 'actors', 'services', 'tools', 'vitest'],
   };
-  /** What is there for tests, and may be imported by tests of any folder. */
+  /** Packages that the tests of any folder may import. */
   const forTests = ['vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];
   const caches = ['keyv', '@keyv/redis', 'cache-manager', 'connect-redis'];
   const clients = ['redis', 'ioredis', ...caches, 'vite', 'playwright-core'];
@@ -105,17 +126,18 @@ describe('imports', () => {
   }
 
   it('go one way', () => {
-    const wrong = sources.flatMap((file) => {
-      const may = new Set([file.folder, ...(allowed[file.folder] ?? [])]);
-      if (file.isTest) for (const name of [...forTests, ...clients, ...testFolders]) may.add(name);
-      const found = importsOf(file).filter((name) => !may.has(name));
+    const violations = sources.flatMap((file) => {
+      const allowedImports = new Set([file.folder, ...(allowed[file.folder] ?? [])]);
+      if (file.isTest)
+        for (const name of [...forTests, ...clients, ...testFolders]) allowedImports.add(name);
+      const found = importsOf(file).filter((name) => !allowedImports.has(name));
       return found.map((name) => `${file.path} imports ${name || 'a file of the project folder'}`);
     });
-    expect(wrong).toEqual([]);
+    expect(violations).toEqual([]);
   });
 
-  it('go one way within the actors, too', () => {
-    const below: Readonly<Record<string, readonly string[]>> = {
+  it('go one way between the folders of actors', () => {
+    const allowedByFolder: Readonly<Record<string, readonly string[]>> = {
       wire: [],
       store: ['wire'],
       time: [''],
@@ -139,7 +161,7 @@ describe('imports', () => {
         '',
       ],
     };
-    const wrong = shipped.flatMap(({ path, text }) => {
+    const violations = shipped.flatMap(({ path, text }) => {
       const [, folder] = /^actors\/(\w+)\//u.exec(path) ?? [];
       if (folder === undefined) return [];
       const imports = [...text.matchAll(/from '(\.[^']+)'/gu)].map(([, name = '']) =>
@@ -150,45 +172,41 @@ describe('imports', () => {
           /^actors\/(?:(\w+)\/)?/u.exec(name)?.[1] ?? (name.startsWith('actors/') ? '' : []),
       );
       return found
-        .filter((other) => other !== folder && !below[folder]!.includes(other))
+        .filter((other) => other !== folder && !allowedByFolder[folder]!.includes(other))
         .map((other) => [path, other]);
     });
-    expect(wrong).toEqual([]);
+    expect(violations).toEqual([]);
   });
 
-  it('of what ships are never of tests', () => {
+  it('go one way between the folders of services, at every depth', () => {
+    const graph = new Map<string, Set<string>>();
+    for (const file of shipped.filter(({ folder }) => folder === 'services')) {
+      for (const target of localImports(file).filter((path) => path.startsWith('services/'))) {
+        const [from, to] = [dirname(file.path).split('/'), dirname(target).split('/')];
+        const depth = from.findIndex((name, i) => name !== to[i]) + 1;
+        // Imports between a folder and its own subfolders are internal to that folder.
+        if (depth === 0 || depth > to.length) continue;
+        const [importer, imported] = [from.slice(0, depth).join('/'), to.slice(0, depth).join('/')];
+        graph.set(importer, (graph.get(importer) ?? new Set<string>()).add(imported));
+      }
+    }
+    expect([...graph.get('services/kv/redis')!]).toContain('services/kv/store');
+    expect(cyclesIn(graph)).toEqual([]);
+  });
+
+  it('of shipped code never refer to test code', () => {
     expect(
-      places(shipped, /from '.*(\.(test|contract|fixture)\.js|properties\/support\/)/u),
+      matchingLines(shipped, /from '.*(\.(test|contract|fixture)\.js|properties\/support\/)/u),
     ).toEqual([]);
   });
 
-  it('never lead back to where they began', () => {
-    const open = new Set<string>();
-    const known = new Set<string>();
-    const circles: string[] = [];
-    const follow = ({ path, text }: File): void => {
-      if (open.has(path)) {
-        const way = [...open];
-        circles.push([...way.slice(way.indexOf(path)), path].join(' > '));
-      }
-      if (known.has(path)) return;
-      known.add(path);
-      open.add(path);
-      for (const [, name = ''] of text.matchAll(
-        /^(?:import|export)\b[^;'"]*? from '(\.[^']+)'/gmu,
-      )) {
-        const source = byPath.get(join(path, '..', name).replace(/\.js$/u, '.ts'));
-        if (source !== undefined) follow(source);
-      }
-      open.delete(path);
-    };
-    for (const source of sources) follow(source);
-    expect(circles).toEqual([]);
+  it('have no cycles between files', () => {
+    expect(cyclesIn(new Map(sources.map((file) => [file.path, localImports(file)])))).toEqual([]);
   });
 
-  /** The files and packages that are read before the program in this one does anything. */
-  function readFor(path: string, found = new Set<string>()): Set<string> {
-    const file = sources.find((one) => one.path === path);
+  /** Returns the files and packages that Node loads before the program at `path` starts. */
+  function eagerImports(path: string, found = new Set<string>()): Set<string> {
+    const file = sources.find((item) => item.path === path);
     const statements = file?.text.matchAll(
       /^(?:import|export) (?!type\b)(?:[^;'"]*? from )?'([^']+)'/gmu,
     );
@@ -196,42 +214,42 @@ describe('imports', () => {
       const next = name.startsWith('.') ? join(path, '..', name).replace(/\.js$/u, '.ts') : name;
       if (found.has(next)) continue;
       found.add(next);
-      readFor(next, found);
+      eagerImports(next, found);
     }
     return found;
   }
 
-  it('of what is to be there at once are few', () => {
-    // Every command begins with the first, and every task of MapReduce waits for the second.
+  it('are few in programs that must start quickly', () => {
+    // Every CLI command loads the first, and every MapReduce task waits for the second.
     for (const path of ['cli/program.ts', 'services/mapReduce/node/nodeTaskProgram.ts']) {
-      const names = [...readFor(path)];
+      const names = [...eagerImports(path)];
       expect(names.length, path).toBeGreaterThan(20);
       expect(names.length, path).toBeLessThan(60);
       expect(names.filter((name) => /^(?:xstate|rxjs)/u.test(name))).toEqual([]);
     }
-    expect([...readFor('actors/server.ts')]).not.toContain('rxjs');
+    expect([...eagerImports('actors/server.ts')]).not.toContain('rxjs');
   });
 
-  it('of the platform are only in files that are named for it', () => {
+  it('of Node modules occur only in files named node*', () => {
     const portable = shipped.filter(
       ({ path, folder }) =>
         !['cli', 'tools', 'bench', 'examples', 'fixtures', ''].includes(folder) &&
         !basename(path).startsWith('node') &&
         path !== 'exports/node.ts',
     );
-    expect(places(portable, /from 'node:/u)).toEqual([]);
+    expect(matchingLines(portable, /from 'node:/u)).toEqual([]);
   });
 });
 
-describe('time, chance and the world', () => {
+describe('time, randomness and I/O', () => {
   const names = [
     'Date|performance|setTimeout|setInterval|setImmediate|clearTimeout|queueMicrotask',
-    // Those of Math that engines compute differently are as bad as chance.
+    // Math functions whose results differ between engines are nondeterministic too.
     'crypto|Math\\.(?:random|log\\w*|exp\\w*|pow|sin|cos|tan)',
     'console|process|Buffer|fetch|require|globalThis',
   ];
   const platform = new RegExp(`(?<![.\\w#])(?:${names.join('|')})\\b(?!:)`, 'u');
-  /** The ports through which a server meets them. */
+  /** The adapters through which portable code reaches the platform. */
   const ports = new Set([
     'actors/time/clock.ts',
     'actors/time/cpuLoad.ts',
@@ -241,111 +259,112 @@ describe('time, chance and the world', () => {
 
   it('do not exist in machines and sim', () => {
     const pure = shipped.filter(({ folder }) => folder === 'machines' || folder === 'sim');
-    expect(places(pure, platform, 'code')).toEqual([]);
+    expect(matchingLines(pure, platform, 'code')).toEqual([]);
   });
 
-  it('are elsewhere only in the ports to them, and in files named for the platform', () => {
+  it('occur elsewhere only in their adapters and in files named node*', () => {
     const portable = shipped.filter(
       ({ path, folder }) =>
         ['actors', 'services', 'properties', 'diagram', 'exports'].includes(folder) &&
         !basename(path).startsWith('node') &&
         !ports.has(path),
     );
-    expect(places(portable, platform, 'code')).toEqual([]);
+    expect(matchingLines(portable, platform, 'code')).toEqual([]);
   });
 });
 
-describe('the inside of XState', () => {
+describe('the internals of XState', () => {
   const names = [
     /\b_(?:nodes|transitions)\b/u,
-    // Where it is no comment.
+    // Comment lines are exempt.
     /^(?! *\*).*['"`]xstate\.(?:after|invoke|promise)\./u,
     /['"`]xstate\.(?:assign|cancel|emit|enqueueActions|log|raise|sendTo|spawnChild|stopChild)\b/u,
     /\.implementations(?:\.\w+)? as\b|\.(?:historyValue|observers)\b/u,
   ];
 
-  it('is known in one file alone', () => {
-    const knowing = new Set([
+  it('are used in one file only', () => {
+    const exempt = new Set([
       'machines/xstateInternals.ts',
-      'actors/observing/inspectFeed.ts', // tells inspectors what XState tells them
+      'actors/observing/inspectFeed.ts', // emits events in XState's inspection format
     ]);
-    const others = shipped.filter(({ path }) => !knowing.has(path));
-    const known = shipped.filter(({ path }) => path === 'machines/xstateInternals.ts');
+    const others = shipped.filter(({ path }) => !exempt.has(path));
+    const visited = shipped.filter(({ path }) => path === 'machines/xstateInternals.ts');
     for (const name of names) {
-      expect(places(others, name)).toEqual([]);
-      expect(places(known, name), String(name)).not.toEqual([]);
+      expect(matchingLines(others, name)).toEqual([]);
+      expect(matchingLines(visited, name), String(name)).not.toEqual([]);
     }
   });
 });
 
 describe('a file', () => {
   it('opens with a doc comment that says what it is for', () => {
-    const wrong = shipped.filter(({ text }) => !/^(#![^\n]*\n)?\/\*\*\s/u.test(text));
-    expect(wrong.map(({ path }) => path)).toEqual([]);
+    const violations = shipped.filter(({ text }) => !/^(#![^\n]*\n)?\/\*\*\s/u.test(text));
+    expect(violations.map(({ path }) => path)).toEqual([]);
   });
 
   it('has lines of at most 100 columns', () => {
-    const wrong = sources.flatMap(({ path, text }) =>
+    const violations = sources.flatMap(({ path, text }) =>
       text
         .split('\n')
         .flatMap((line, i) => (line.length > 100 ? `${path}:${i + 1}: ${line.length}` : [])),
     );
-    expect(wrong).toEqual([]);
+    expect(violations).toEqual([]);
   });
 
-  it('leaves nothing to be done, and names no machine of ours', () => {
-    // Put together here, or this file would be the first to break the rule.
+  it('has no unfinished-work markers and no absolute local paths', () => {
+    // The pattern is assembled from parts so that this file does not match it.
     const unfinished = new RegExp(`\\b(${['TO', 'DO|FIX', 'ME|X', 'XX'].join('')})\\b`, 'u');
-    expect(places(files, unfinished)).toEqual([]);
+    expect(matchingLines(files, unfinished)).toEqual([]);
     const folders = ['work', 'root', 'tmp', 'home'].join('|');
-    expect(places(files, new RegExp(`(?<![\\w.])/(${folders})/`, 'u'))).toEqual([]);
+    expect(matchingLines(files, new RegExp(`(?<![\\w.])/(${folders})/`, 'u'))).toEqual([]);
   });
 });
 
-describe('tests that share their modules with those of other files', () => {
-  it('stand in for none of them: what is compiled would not notice', () => {
-    const sharing = files.filter(({ path }) => path.endsWith('.test.ts'));
-    expect(places(sharing, /^\s*vi\.(?:mock|doMock)\(/u)).toEqual([]);
+describe('tests that share a process', () => {
+  it('mock no modules, since compiled modules would ignore the mock', () => {
+    const testFiles = files.filter(({ path }) => path.endsWith('.test.ts'));
+    expect(matchingLines(testFiles, /^\s*vi\.(?:mock|doMock)\(/u)).toEqual([]);
   });
 });
 
-describe('tests, which pass on a busy machine, too,', () => {
+describe('tests must pass on a busy machine, so they', () => {
   const tests = files.filter(({ path, isTest }) => isTest && path !== 'properties/tidy.test.ts');
   const isIn = (...paths: readonly string[]) => {
-    const some = new Set(paths);
-    return ({ path }: File) => some.has(path);
+    const pathSet = new Set(paths);
+    return ({ path }: File) => pathSet.has(path);
   };
-  const except = (isFine: (file: File) => boolean) => tests.filter((file) => !isFine(file));
+  const except = (isExempt: (file: File) => boolean) => tests.filter((file) => !isExempt(file));
 
   it('measure no time: benchmarks do that', () => {
-    const isFine = isIn(
-      'actors/transport/tcp/nodeTcpClient.e2e.test.ts', // a pause that may not be too short
-      'examples/fastify.e2e.test.ts', // what is known for too long is asked again
-      'services/replicated/validation/platformTraps.test.ts', // a machine may not ask
+    const isExempt = isIn(
+      'actors/transport/tcp/nodeTcpClient.e2e.test.ts', // checks a minimum backoff
+      'examples/fastify.e2e.test.ts', // retries after a cache entry expires
+      // checks that machines cannot read the clock
+      'services/replicated/validation/platformTraps.test.ts',
     );
-    expect(places(except(isFine), /\bperformance\.now\(/u, 'code')).toEqual([]);
+    expect(matchingLines(except(isExempt), /\bperformance\.now\(/u, 'code')).toEqual([]);
   });
 
-  it('have the patience of all, and wait for what is to happen, not for so long', () => {
-    const isFine = isIn('properties/support/eventually.ts');
-    const own = [
-      /\bvi\.wait(?:For|Until)\(/u, // a second, by default
-      /^\s*\}, \d+_\d{3}\);$/u, // the time-out of a test
+  it('use the shared timeouts, and wait for conditions instead of sleeping', () => {
+    const isExempt = isIn('properties/support/eventually.ts');
+    const forbidden = [
+      /\bvi\.wait(?:For|Until)\(/u, // its default timeout is one second
+      /^\s*\}, \d+_\d{3}\);$/u, // a per-test timeout
       /\btimeout: ?\d/u,
       /\bawait new Promise\(.*\bsetTimeout\(/u,
     ];
-    for (const one of own) expect(places(except(isFine), one, 'code')).toEqual([]);
+    for (const item of forbidden) expect(matchingLines(except(isExempt), item, 'code')).toEqual([]);
   });
 
-  it('listen on ports that nobody else has', () => {
+  it('listen on free ports, never on fixed ones', () => {
     const fixed = /\.listen\((?:\{ port: )?[1-9]|'--port(?:=|', ')[1-9]/u;
-    expect(places(tests, fixed)).toEqual([]);
+    expect(matchingLines(tests, fixed)).toEqual([]);
   });
 
-  it('import no others that run in the same process: those would have no tests left', () => {
+  it('import no other test file, whose tests would then be registered only once', () => {
     const others = tests.filter(({ path }) => !path.startsWith('properties/'));
-    expect(places(others, /from '.*\.test\.js'/u)).toEqual([]);
-    expect(places(tests, /from '\.\/.*\.test\.js'/u)).toEqual([]);
+    expect(matchingLines(others, /from '.*\.test\.js'/u)).toEqual([]);
+    expect(matchingLines(tests, /from '\.\/.*\.test\.js'/u)).toEqual([]);
   });
 });
 
@@ -353,6 +372,6 @@ describe('the lock file', () => {
   const lock = files.filter(({ path }) => path === 'package-lock.json');
 
   it('names no registry', () => {
-    expect(places(lock, /"resolved"|registry\.|npmjs|verdaccio|artifactory/iu)).toEqual([]);
+    expect(matchingLines(lock, /"resolved"|registry\.|npmjs|verdaccio|artifactory/iu)).toEqual([]);
   });
 });
