@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { commandBytes } from './commandBytes.js';
 
-describe('commandBytes', () => {
-  it('gives memory that is zero and that nobody else has, at any length', () => {
+describe('allocateCommand', () => {
+  it('returns zeroed buffers that do not overlap, at any length', () => {
     const given: Uint8Array[] = [];
     for (let n = 0; n < 2000; n++) {
       const bytes = commandBytes((n * 37) % 5000);

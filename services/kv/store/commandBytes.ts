@@ -1,20 +1,20 @@
 /**
- * Memory for encoded commands. Those of middling size are cut from a slab: an array of its own
- * costs several times as much above the size that the engine keeps on its heap. A slab lives as
- * long as the last of its commands, and commands leave the log about as they entered it, so that
- * little is held in vain.
+ * Allocates buffers for encoded commands. Medium-sized buffers come from a slab, because a separate
+ * array costs several times as much once it is too large for V8's heap. A slab lives as long as its
+ * last command. Commands leave the log roughly in the order they entered it, so little memory is
+ * wasted.
  */
 
 const slabBytes = 32 * 1024;
-/** The engine allocates arrays up to this size on its own heap, faster than a slab is cut. */
+/** V8 allocates arrays up to this size on its heap, which is faster than using the slab. */
 const onHeapBytes = 64;
-/** Above, the cost of an allocation does not show beside that of the copy. */
+/** Above this size, the cost of an allocation is negligible next to that of the copy. */
 const slabShareMax = 4 * 1024;
 
 let slab = new Uint8Array(0);
 let used = 0;
 
-/** Zeroed memory that nobody else uses. */
+/** Returns `length` zeroed bytes for the caller's exclusive use. */
 export function commandBytes(length: number): Uint8Array {
   if (length <= onHeapBytes || length > slabShareMax) return new Uint8Array(length);
   if (used + length > slab.length) {

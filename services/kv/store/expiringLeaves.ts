@@ -1,6 +1,6 @@
 /**
- * Leaves with keys that expire, the first by their bound on the earliest of these. Bounds are made
- * exact when they come to the front, and not whenever a key is overwritten.
+ * The leaves that have expiring keys, ordered by a lower bound on their earliest expiry. A bound is
+ * made exact only when its leaf reaches the front of the queue, so overwriting a key is cheap.
  */
 import { ExpiryQueue } from './expiryQueue.js';
 import type { Leaf } from './leaf.js';
@@ -9,7 +9,7 @@ import { never } from './record.js';
 export class ExpiringLeaves {
   readonly #queue = new ExpiryQueue<Leaf>();
 
-  /** Whether a key may be due at `now`, ms. */
+  /** Whether a key may have expired by `now`, in ms. */
   mayBeDue(now: number): boolean {
     return (this.#queue.earliest?.expiresAt ?? never) <= now;
   }
@@ -24,7 +24,7 @@ export class ExpiringLeaves {
     }
   }
 
-  /** What expires in a leaf may have changed. */
+  /** Requeues a leaf whose earliest expiry may have changed. */
   note(leaf: Leaf): void {
     if (leaf.expiresAt === leaf.earliest) return;
     this.remove(leaf);
@@ -36,7 +36,7 @@ export class ExpiringLeaves {
     if (leaf.expiresAt !== never) this.#queue.remove(leaf);
   }
 
-  /** A copy takes the place of a leaf, before anything has changed in it. */
+  /** Replaces a leaf with its copy. Must be called before the copy is modified. */
   replace(leaf: Leaf, by: Leaf): void {
     if (leaf.expiresAt !== never) this.#queue.replace(leaf, by);
     by.expiresAt = leaf.expiresAt;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type Expiring, ExpiryQueue } from './expiryQueue.js';
 
 describe('ExpiryQueue', () => {
-  it('has the earliest first, whatever was added and removed', () => {
+  it('keeps the earliest member first after any additions and removals', () => {
     const step = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 200 }) }),
       fc.record({ remove: fc.nat(50) }),
@@ -34,7 +34,7 @@ describe('ExpiryQueue', () => {
     );
   });
 
-  it('lets another stand in for a member', () => {
+  it('replaces a member with another of the same expiry', () => {
     const queue = new ExpiryQueue<Expiring>();
     const members = [5, 3, 9, 3, 7].map((expiresAt) => ({ expiresAt, place: 0 }));
     for (const member of members) queue.add(member);

@@ -1,12 +1,9 @@
 /**
- * The expiry queue: what expires, the earliest first. A binary heap whose members know their place,
- * so that one that is overwritten leaves at once, and the queue is never longer than the keys that
- * expire.
+ * A priority queue ordered by expiry time. It is a binary min-heap whose members store their own
+ * index, so any member can be removed immediately and no stale entries accumulate.
  */
 
-/**
- * A member: when it expires (ms), and where it stands in the queue, which keeps that up to date.
- */
+/** A queue member. `expiresAt` is in ms; the queue maintains `heapIndex`. */
 export interface Expiring {
   readonly expiresAt: number;
   place: number;
@@ -28,7 +25,7 @@ export class ExpiryQueue<T extends Expiring> {
     this.#moveUp(member, this.#heap.length - 1);
   }
 
-  /** Takes out a member that was added. */
+  /** Removes a member, which must be in the queue. */
   remove(member: T): void {
     const last = this.#heap.pop()!;
     if (last === member) return;
@@ -36,12 +33,12 @@ export class ExpiryQueue<T extends Expiring> {
     else this.#moveDown(last, member.place);
   }
 
-  /** Puts a member in the place of another that expires at the same time. */
+  /** Replaces a member with one that has the same expiry time. */
   replace(member: T, by: T): void {
     this.#put(by, member.place);
   }
 
-  /** Finds the place for `member` at `from` or nearer to the front. */
+  /** Moves `member` from index `from` towards the root until the heap is ordered. */
   #moveUp(member: T, from: number): void {
     let place = from;
     while (place > 0) {
@@ -54,7 +51,7 @@ export class ExpiryQueue<T extends Expiring> {
     this.#put(member, place);
   }
 
-  /** Finds the place for `member` at `from` or further back. */
+  /** Moves `member` from index `from` towards the leaves until the heap is ordered. */
   #moveDown(member: T, from: number): void {
     let place = from;
     for (;;) {

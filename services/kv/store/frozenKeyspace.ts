@@ -1,12 +1,12 @@
-/** What a snapshot is made of, while the keyspace goes on. */
+/** The input to a snapshot. */
 import type { Region } from './region.js';
 
-/** A keyspace as it was at an instant. */
+/** An immutable point-in-time view of a keyspace, from which snapshots are written. */
 export interface FrozenKeyspace {
   /** Log time, ms. */
   readonly now: number;
-  /** How many keys there are. */
+  /** Number of keys. */
   readonly size: number;
-  /** In the order of their places; those without keys are undefined. */
+  /** In hash order. Empty regions are undefined. */
   readonly regions: readonly (Region | undefined)[];
 }

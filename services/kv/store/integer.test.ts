@@ -7,7 +7,7 @@ const parse = (text: string) => parseInteger(latin1Bytes(text));
 const anyInteger = fc.bigInt({ min: integerMin, max: integerMax });
 
 describe('parseInteger', () => {
-  it('reads every integer of 64 bits exactly', () => {
+  it('parses every 64-bit integer exactly', () => {
     const check = (value: bigint) => {
       expect(BigInt(parse(String(value))!)).toBe(value);
     };
@@ -15,12 +15,12 @@ describe('parseInteger', () => {
     fc.assert(fc.property(anyInteger, check), { seed: 1, numRuns: 500 });
   });
 
-  it('is a number wherever a double is exact', () => {
+  it('returns a number within the safe range of a double, and a bigint beyond', () => {
     expect(parse('9007199254740991')).toBe(Number.MAX_SAFE_INTEGER);
     expect(parse('9007199254740992')).toBe(2n ** 53n);
   });
 
-  it('takes nothing that Redis does not take', () => {
+  it('rejects the formats that Redis rejects', () => {
     const others = [
       '',
       '-',
@@ -42,7 +42,7 @@ describe('parseInteger', () => {
 });
 
 describe('addIntegers', () => {
-  it('adds exactly, or says that the sum leaves 64 bits', () => {
+  it('adds exactly, or reports 64-bit overflow', () => {
     fc.assert(
       fc.property(anyInteger, anyInteger, (left, right) => {
         const [a, b] = [parse(String(left))!, parse(String(right))!];

@@ -1,7 +1,6 @@
 /**
- * Whole numbers of 64 bits as decimal digits, read as strictly as Redis reads them: no plus sign,
- * no leading zero, no space, nothing beyond the range. A number that a double cannot hold exactly
- * is a bigint.
+ * Parses and adds signed 64-bit decimal integers. Parsing is as strict as in Redis: no plus sign,
+ * leading zeros, whitespace or overflow. Values beyond the safe range of a double are bigints.
  */
 import { latin1 } from './latin1.js';
 
@@ -11,11 +10,11 @@ export const integerMin = -(2n ** 63n);
 const zero = 0x30;
 const nine = 0x39;
 const minus = 0x2d;
-/** So many digits always fit a double; one more may not fit 64 bits. */
+/** A double holds any 15 digits exactly. Numbers with more than 19 digits exceed 64 bits. */
 const exactDigits = 15;
 const digitsMax = 19;
 
-/** The number whose digits stand from `start` to `end`, or undefined where they are none. */
+/** Parses the bytes from `start` to `end`. Returns undefined if they are not a valid integer. */
 export function parseInteger(
   bytes: Uint8Array,
   start = 0,
@@ -37,7 +36,7 @@ export function parseInteger(
   return exact > integerMax || exact < integerMin ? undefined : narrowed(exact);
 }
 
-/** The sum, or undefined where it leaves 64 bits. */
+/** Returns the sum, or undefined on 64-bit overflow. */
 export function addIntegers(
   left: number | bigint,
   right: number | bigint,

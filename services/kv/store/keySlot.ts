@@ -1,10 +1,9 @@
 /**
- * The slot of a key: one of 16,384, as Redis Cluster computes it. A slot is what shards are made
- * of, what a frozen view can be cut by, and how the keyspace is divided.
+ * Maps a key to one of 16,384 hash slots, as Redis Cluster does. Slots are the unit of sharding.
  *
- * It is CRC-16 (XMODEM: polynomial 0x1021, from 0, the highest bit first) of the key. Where a key
- * has a `{` and, behind at least one byte, a `}`, only what stands between the first `{` and the
- * next `}` counts: the hash tag, by which users put keys together.
+ * The slot is the key's CRC-16 (XMODEM: polynomial 0x1021, initial value 0, most significant bit
+ * first) modulo 16,384. If at least one byte lies between the first `{` and the next `}`, only
+ * those bytes are hashed. This is the hash tag, which lets users put related keys in one slot.
  */
 export const slotCount = 16_384;
 
@@ -21,7 +20,7 @@ const table = Uint16Array.from({ length: 256 }, (_, byte) => {
   return remainder;
 });
 
-/** The slot, from 0 to 16,383, of the key from `start` to `end`. */
+/** Returns the slot, from 0 to 16,383, of the key from `start` to `end`. */
 export function keySlot(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let crc = 0;
   for (let at = start; at < end; at++) {
@@ -32,7 +31,7 @@ export function keySlot(bytes: Uint8Array, start = 0, end = bytes.length): numbe
   return crc & (slotCount - 1);
 }
 
-/** The same for a key whose first `{` stands before `tagStart`. */
+/** Returns the slot of a key whose first `{` is immediately before `tagStart`. */
 function taggedSlot(bytes: Uint8Array, tagStart: number, start: number, end: number): number {
   let tagEnd = tagStart;
   while (tagEnd < end && bytes[tagEnd] !== close) tagEnd++;

@@ -18,8 +18,8 @@ const leafBytes = (keyspace: Keyspace) =>
     .regions.flatMap((region) => region?.leaves ?? [])
     .reduce((sum, leaf) => sum + leaf.heldBytes, 0);
 
-describe('the memory that a keyspace holds', () => {
-  it('is that of its leaves, however they were split, copied, emptied and let go', () => {
+describe('memory accounting of a keyspace', () => {
+  it('equals the sum over its leaves after any splits, copies and removals', () => {
     const step = fc.record({
       what: fc.constantFrom(
         ...(['put', 'put', 'put', 'remove', 'advance', 'freeze', 'clear'] as const),
@@ -41,7 +41,7 @@ describe('the memory that a keyspace holds', () => {
           if (what === 'removePlaces') keyspace.removePlaces(from, from + count * 1_000_000);
           if (what === 'advance') keyspace.advance(version);
           for (let n = key; n < key + count; n++) {
-            // One hash tag for half of them, so that leaves are split.
+            // Half of the keys share a hash tag, so that leaves are split.
             const name = span(n % 2 === 0 ? `{a}${n}` : `${n}`);
             const value = span('x'.repeat(size));
             if (what === 'put') keyspace.put(name, value, version, 20 + (n % 50));
@@ -56,7 +56,7 @@ describe('the memory that a keyspace holds', () => {
     );
   });
 
-  it('has what a view holds alone, once, and only while somebody reads it', () => {
+  it('counts data that only a view retains once, and only while the view is read', () => {
     const keyspace = new Keyspace();
     keyspace.put(span('a'), large, 1);
     const held = () => Math.round(keyspace.heldBytes / mebibyte);
@@ -69,7 +69,7 @@ describe('the memory that a keyspace holds', () => {
     expect(held()).toBe(1);
   });
 
-  it('has what is cleared while a view of it is read', () => {
+  it('counts cleared data while a view of it is read', () => {
     const keyspace = new Keyspace();
     keyspace.put(span('a'), large, 1);
     keyspace.freeze();

@@ -1,11 +1,11 @@
 /**
- * The keyspace: keys with their values, versions and expiries, as of log time. It knows neither
- * commands nor clocks.
+ * The keyspace: keys with their values, versions and expiry times, as of the current log time. It
+ * is independent of commands and clocks.
  *
- * Its keys are in the order of their places, divided into regions of sixteen slots each, and these
- * into leaves. A frozen view is a copy of the list of regions, made in constant time; it begins a
- * new generation, and what is of an earlier one is copied, a leaf at a time, before it is changed.
- * A view that nobody holds any more is the collector's.
+ * Keys are sorted by hash and divided into regions of 16 slots, which are divided into leaves.
+ * Snapshots use copy-on-write: `freeze` copies the fixed-size list of regions and starts a new
+ * generation, and a region or leaf of an older generation is copied before it is modified. Unused
+ * views are garbage-collected.
  */
 import { ExpiringLeaves } from './expiringLeaves.js';
 import type { FrozenKeyspace } from './frozenKeyspace.js';
@@ -23,7 +23,7 @@ export class Keyspace {
   #size = 0;
   #expiringSize = 0;
   #leafBytes = 0;
-  /** What only frozen views hold, while somebody reads them. */
+  /** Memory that only frozen views retain. Counted while a view is being read. */
   #viewBytes = 0;
   #readers = 0;
 
@@ -32,19 +32,19 @@ export class Keyspace {
     return this.#now;
   }
 
-  /** How many keys there are. */
+  /** Number of keys. */
   get size(): number {
     return this.#size;
   }
 
-  /** How many of them expire. */
+  /** Number of keys with an expiry. */
   get expiringSize(): number {
     return this.#expiringSize;
   }
 
   /**
-   * Bytes of memory that keys and values take, with room to spare, and with what was replaced but
-   * is still held by a view that is read: at most so many, since a value may have moved on whole.
+   * Memory used by keys and values, in bytes. Includes spare capacity, and replaced data that a
+   * view being read still retains. It is an upper bound, because a value may be shared with a view.
    */
   get heldBytes(): number {
     return this.#leafBytes + this.#viewBytes;
@@ -64,7 +64,7 @@ export class Keyspace {
     return index < 0 ? undefined : leaf.item(index);
   }
 
-  /** Sets a key; one that would already have expired is removed instead. */
+  /** Sets a key. If the expiry has already passed, removes the key instead. */
   put(key: Span, value: Value, version: number, expiresAt = never): void {
     if (expiresAt <= this.#now) {
       this.remove(key);
@@ -79,7 +79,7 @@ export class Keyspace {
     this.#countOrSplit(region, at, leaf);
   }
 
-  /** Sets the keys of records. Those that come in order are put a leaf at a time. */
+  /** Inserts migrated records. Sorted runs are copied into each leaf in bulk. */
   putRecords(records: PlacedRecords): void {
     for (let from = 0; from < records.size; ) {
       const place = records.placeAt(from);
@@ -92,11 +92,11 @@ export class Keyspace {
       from = leaf.putRecords(records, from, end);
       this.#countOrSplit(region, at, leaf);
     }
-    // Some may have expired on their way.
+    // Some records may have expired during the migration.
     this.advance(this.#now);
   }
 
-  /** Whether there was such a key. */
+  /** Removes a key. Returns whether it existed. */
   remove(key: Span): boolean {
     const place = placeOf(key);
     const number = regionOf(place);
@@ -109,10 +109,10 @@ export class Keyspace {
     return true;
   }
 
-  /** Removes the keys of all places from `begin` on, and before `end`. */
+  /** Removes all keys with a hash in `[begin, end)`. */
   removePlaces(begin: number, end: number): void {
     for (let number = regionOf(begin); regionBegin(number) < end; number++) {
-      // From the last leaf on: what is empty leaves the region.
+      // Iterate backwards, because emptied leaves are removed from the region.
       for (let at = (this.#regions[number]?.leaves.length ?? 0) - 1; at >= 0; at--) {
         const leaf = this.#regions[number]!.leaves[at]!;
         const [first, behind] = [leaf.indexOf(begin), leaf.indexOf(end)];
@@ -123,14 +123,14 @@ export class Keyspace {
   }
 
   /**
-   * Gives `take` the keys from a place on, in order, for as long as it answers true; nothing may be
-   * changed meanwhile. Answers the place of the key at which it stopped, or undefined at the end.
+   * Calls `visitor` for each key from hash `from` on, in order, until it returns false. The visitor
+   * must not modify the keyspace. Returns the hash at which it stopped, or undefined at the end.
    */
   visit(from: number, take: (key: Span, place: number) => boolean): number | undefined {
     return this.visitRecords(from, (leaf, index, place) => take(leaf.keyAt(index), place));
   }
 
-  /** The same with their records, as they are in leaves. */
+  /** Like `visit`, but passes the leaf and the index of each record. */
   visitRecords(
     from: number,
     take: (leaf: Leaf, index: number, place: number) => boolean,
@@ -145,8 +145,8 @@ export class Keyspace {
   }
 
   /**
-   * Gives `take` the leaves from a place on, each with where its keys begin to count, until it
-   * answers something.
+   * Calls `visitor` for each leaf from hash `from` on, with the index of the leaf's first key at or
+   * after that hash. Returns the visitor's first result that is not undefined.
    */
   visitLeaves<T>(from: number, take: (leaf: Leaf, first: number) => T | undefined): T | undefined {
     for (let number = regionOf(from); number < regionCount; number++) {
@@ -171,8 +171,8 @@ export class Keyspace {
   }
 
   /**
-   * Log time comes to `at`, and what is due goes: `expired` is given the places between which it
-   * was. Log time never goes back.
+   * Advances log time to `timeMs` and removes expired keys. `onExpired` receives each hash range
+   * that lost keys. Log time never goes back.
    */
   advance(at: number, expired?: (begin: number, end: number) => void): void {
     if (at > this.#now) this.#now = at;
@@ -185,13 +185,13 @@ export class Keyspace {
     }
   }
 
-  /** The keyspace as it is now, whatever becomes of it. Constant time. */
+  /** Returns a view that later writes do not affect. Takes constant time. */
   freeze(): FrozenKeyspace {
     this.#generation++;
     return { now: this.#now, size: this.#size, regions: this.#regions.slice() };
   }
 
-  /** Somebody begins to read a view, and holds it until `endReading`. */
+  /** Registers a reader of a frozen view until `endReading`, for memory accounting. */
   beginReading(): void {
     this.#readers++;
   }
@@ -201,7 +201,7 @@ export class Keyspace {
     if (this.#readers === 0) this.#viewBytes = 0;
   }
 
-  /** Becomes what `other` is, which must not be used any more. Constant time. */
+  /** Takes over the contents of `other`, which must not be used again. Takes constant time. */
   become(other: Keyspace): void {
     this.#leave(this.#leafBytes);
     this.#leafBytes = other.#leafBytes;
@@ -213,7 +213,7 @@ export class Keyspace {
     this.#expiringSize = other.#expiringSize;
   }
 
-  /** After something was put into a leaf: its keys count again, and a full one is split. */
+  /** Adds a leaf back to the totals after an insertion, and splits it if it is full. */
   #countOrSplit(region: Region, at: number, leaf: Leaf): void {
     const upper = leaf.isFull ? leaf.split() : undefined;
     this.#count(leaf);
@@ -222,7 +222,7 @@ export class Keyspace {
     this.#count(upper);
   }
 
-  /** Has something removed from a leaf, and lets go of what is empty then. */
+  /** Applies a removal to a leaf, and drops the leaf if it becomes empty. */
   #shrink(number: number, at: number, change: (leaf: Leaf) => void): void {
     const region = this.#ownRegion(number);
     const leaf = this.#ownLeaf(region, at);
@@ -232,7 +232,7 @@ export class Keyspace {
     if (leaf.size === 0) this.#removeLeaf(number, at);
   }
 
-  /** Removes a leaf with all that is in it. */
+  /** Removes a leaf and all its keys. */
   #removeLeaf(number: number, at: number): void {
     const region = this.#ownRegion(number);
     const leaf = region.leaves[at]!;
@@ -243,7 +243,7 @@ export class Keyspace {
     if (region.leaves.length === 0) this.#regions[number] = undefined;
   }
 
-  /** The region, of this generation. */
+  /** Returns the region, copying it first if it belongs to an older generation. */
   #ownRegion(number: number): Region {
     const region = this.#regions[number];
     if (region?.generation === this.#generation) return region;
@@ -258,7 +258,7 @@ export class Keyspace {
     return new Region(this.#generation, [leaf], [0]);
   }
 
-  /** A leaf of `region`, of this generation as the region is. */
+  /** Returns a leaf of a writable region, copying it first if it belongs to an older generation. */
   #ownLeaf(region: Region, at: number): Leaf {
     const leaf = region.leaves[at]!;
     if (leaf.generation === this.#generation) return leaf;
@@ -269,14 +269,14 @@ export class Keyspace {
     return own;
   }
 
-  /** Before a leaf is changed: its keys do not count. */
+  /** Subtracts a leaf from the totals. Called before the leaf is modified. */
   #uncount(leaf: Leaf): void {
     this.#size -= leaf.size;
     this.#expiringSize -= leaf.expiringSize;
     this.#leafBytes -= leaf.heldBytes;
   }
 
-  /** After a leaf was changed: its keys count again, and are queued to expire. */
+  /** Adds a modified leaf back to the totals and updates the expiry queue. */
   #count(leaf: Leaf): void {
     this.#size += leaf.size;
     this.#expiringSize += leaf.expiringSize;
@@ -285,7 +285,7 @@ export class Keyspace {
     this.#expiring.note(leaf);
   }
 
-  /** So much is let go of here, and is held by a view if one is read. */
+  /** Counts released memory as retained by views, if any view is being read. */
   #leave(bytes: number): void {
     if (this.#readers > 0) this.#viewBytes += bytes;
   }

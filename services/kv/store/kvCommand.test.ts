@@ -7,7 +7,7 @@ import { latin1Bytes } from './latin1.js';
 const encode = (words: readonly string[]) =>
   `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 
-/** A parser that was given these requests in chunks of a socket, and has read the first. */
+/** Feeds the requests to a parser in socket-sized chunks until the first one is parsed. */
 function parserOf(...requests: readonly (readonly string[])[]): RequestParser {
   const parser = new RequestParser(defaultLimits);
   parser.isTrusted = true;
@@ -20,13 +20,13 @@ function parserOf(...requests: readonly (readonly string[])[]): RequestParser {
   return parser;
 }
 
-/** Not by `toBe` or `toEqual`, which would print megabytes. */
+/** Avoids `toBe` and `toEqual`, which would print megabytes on failure. */
 const isSame = (one: Uint8Array, other: Uint8Array) => Buffer.compare(one, other) === 0;
 
-describe('a request that becomes a command', () => {
+describe('commandFromRequest', () => {
   const long = 'v'.repeat(3_000_000);
 
-  it('stays where its bytes are if it is long, and leaves the next request as it is', () => {
+  it('encodes a long request in place without damaging the next request', () => {
     const parser = parserOf(['SET', 'key', long], ['SET', 'next', 'short']);
     const { buffer } = parser.bytes;
     const command = encodeRequest(operation.set, 0, parser);
@@ -39,7 +39,7 @@ describe('a request that becomes a command', () => {
     expect(isSame(command, encodeCommand(operation.set, 0, key, value))).toBe(true);
   });
 
-  it('takes all of its arguments with it, whatever their lengths', () => {
+  it('keeps all arguments, whatever their lengths', () => {
     const words = ['MSET', '', 'a'.repeat(200), 'b', '', 'c'.repeat(20_000), long];
     const parser = parserOf(words);
     const command = encodeRequest(operation.setAll, 0, parser);
@@ -47,7 +47,7 @@ describe('a request that becomes a command', () => {
     expect(isSame(command, encodeCommand(operation.setAll, 0, ...pieces))).toBe(true);
   });
 
-  it('is copied where it would keep other bytes in memory', () => {
+  it('copies a request if encoding in place would retain too much other memory', () => {
     const parser = parserOf(['MSET', 'a', long, 'b', long]);
     const { buffer } = parser.bytes;
     expect(encodeRequest(operation.setAll, 0, parser).buffer === buffer).toBe(false);

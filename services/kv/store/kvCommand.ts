@@ -1,9 +1,9 @@
 /**
- * Commands and queries of the key-value service as bytes: what stands in the log, and what is asked
- * of the state.
+ * Binary encoding of the store's commands, which are written to the log, and of its queries.
  *
- * A code, a byte of flags, and the arguments as pieces. Codes and flags are never given another
- * meaning: old logs hold them. Numbers are decimal digits, as clients send them.
+ * Layout: an opcode byte, a flags byte, then the arguments as length-prefixed fields. Numeric
+ * arguments are decimal digits, as clients send them. Opcodes and flags must never be reused,
+ * because old logs contain them.
  */
 
 import type { Request } from '../redis/request.js';
@@ -19,11 +19,12 @@ import {
 } from './pieces.js';
 
 /**
- * What a command does; those from 128 on only read.
+ * Opcodes, each with its arguments. Those from 128 on are read-only. A new opcode must also differ
+ * from those in `reservedOpcodes`.
  *
- * The first release knows those up to `clear` and to `count`. What it does not know it answers with
- * an error, and goes on: so commands that change something and are newer, see `isNewer`, go into
- * the log as entries of a kind that it does not know either, and refuses.
+ * The first release supports the writes up to `clear` and the reads up to `count`. It would answer
+ * a newer write with an error and diverge, so newer writes (see `isNewerCommand`) are logged under
+ * an entry kind that it rejects.
  */
 export const operation = {
   set: 1, //       key, value, and with an expiry its ms
@@ -35,57 +36,58 @@ export const operation = {
   persist: 7, //   key
   take: 8, //      key
   clear: 9,
-  transaction: 10, //      watched keys and their versions, commands: see `TransactionBytes`
+  transaction: 10, // watched keys and versions, commands: see `TransactionEncoder`
   setAllIfAbsent: 11, //   key, value, key, value, ...
   incrementDecimal: 12, // key, amount
   setRange: 13, //         key, offset, value
-  rename: 14, //           key, its new name
-  copy: 15, //             key, that of the copy
+  rename: 14, // key, new name
+  copy: 15, // source key, destination key
   getAndExpire: 16, //     key, and with an expiry its ms; flags of `set`
-  clearSlots: 17, //       the first and the last of some slots, of others, ...
-  row: 18, //              commands: see `row`
+  clearSlots: 17, // slot ranges: first, last, first, last, ...
+  row: 18, // commands: see `batch`
   get: 128, //     key
   length: 129, //  key
   exists: 130, //  keys
   getAll: 131, //  keys
-  expiry: 132, //  key, the asker's wall clock in ms
+  expiry: 132, // key, the caller's wall clock in ms
   type: 133, //    key
   count: 134,
   versions: 135, //  keys
   getRange: 136, //  key, first, last
-  scan: 137, //      place, how many, pattern, and of some slots only the last of them
-  keys: 138, //      pattern, and of some slots only these, as of `clearSlots`
-  randomKey: 139, // a number below 2^32, and likewise
-  countSlots: 140, // as `clearSlots`
+  scan: 137, // cursor, count, pattern, optionally the last slot to scan
+  keys: 138, // pattern, optionally slot ranges
+  randomKey: 139, // a number below 2^32, optionally slot ranges
+  countSlots: 140, // slot ranges
 } as const;
 
 export const firstQuery = 128;
 
 /**
- * Asked of the leader's process, not of the state: whose data takes more memory than it may. The
- * asker's id; flag 1: it is one of them. See `MemoryLimit`.
+ * Opcode of the query for the servers that exceed their memory limit. The leader's process answers
+ * it, not the state machine. Its argument is the sender's id; flag 1 means that the sender is full.
+ * See `MemoryLimit`.
  */
 export const fullServersQuery = 160;
 
-/** Whether a command changes something in a way that the first release does not know. */
+/** Whether the command is a write that the first release does not support. */
 export function isNewer(command: Uint8Array): boolean {
   return command[0]! > operation.clear && command[0]! < firstQuery;
 }
 
-/** Longer queries name many keys, whose values every server would put together for nothing. */
+/** Longer queries name many keys, whose values every server would collect needlessly. */
 const loggedQueryBytesMax = 256;
 
 /**
- * Whether a query may stand in the log as an entry that changes nothing, so that it is answered in
- * the order of the writes around it: it is short, and takes little time.
+ * Whether a query is short and cheap enough to go through the log as a no-op entry, which orders it
+ * with the surrounding writes.
  */
 export function mayBeLogged(query: Uint8Array): boolean {
   return query[0]! < operation.count && query.length <= loggedQueryBytesMax;
 }
 
 /**
- * Whether a command is on its way alone among the writes of its connection: all keys may be in
- * several logs, and none of them has an order with what is in the others.
+ * Whether a command must be its connection's only write in flight. Clearing keys can span several
+ * groups, whose logs are not ordered relative to each other.
  */
 export const goesAlone = (command: Uint8Array) =>
   command[0] === operation.clear || command[0] === operation.clearSlots;
@@ -100,13 +102,13 @@ export const setFlag = {
   expiresAt: 16,
   /** The expiry is relative to log time. */
   expiresIn: 32,
-  /** Answers 1 or 0, as SETNX does. */
+  /** Reply with 1 or 0, as SETNX does. */
   answerNumber: 64,
 } as const;
 
 /**
- * Flag of `scan`: ranges of slots follow the pattern, as of `clearSlots`. Only whoever has several
- * groups behind it is asked so; a group looks at some of its slots that follow one another.
+ * Flag of `scan`: slot ranges follow the pattern. Only the multi-group router accepts this form; a
+ * single group scans one contiguous range of its slots.
  */
 export const scanFlag = { ranges: 1 } as const;
 
@@ -119,26 +121,26 @@ export const expireFlag = {
   relative: 16,
 } as const;
 
-/** Flags of `rename`, and of `copy`. */
+/** Flags of `rename` and `copy`. */
 export const renameFlag = { ifAbsent: 1 } as const;
 export const copyFlag = { replace: 1 } as const;
 
 /** Flags of `expiry`. */
 export const expiryFlag = {
   seconds: 1,
-  /** Answers the point in time, not what is left. */
+  /** Return the expiry time instead of the remaining time. */
   absolute: 2,
 } as const;
 
 export const headBytes = 2;
 
-/** From this length on, an argument is worth a look at where it is. */
+/** Arguments longer than this may be encoded in place instead of being copied. */
 const longBytesMin = 64 * 1024;
 
 /**
- * A command with the arguments from `from` up to `to` of a request: one copy, straight from the
- * socket's bytes. Where the last argument is nearly all that is in memory there, it is not even
- * copied: the rest moves next to it, and the request is of no use any more.
+ * Encodes a command from the request's arguments `[from, to)`, with one copy from the receive
+ * buffer. If the last argument fills nearly the whole buffer, the command is built in place
+ * instead, which overwrites the request.
  */
 export function encodeRequest(
   code: number,
@@ -168,7 +170,10 @@ function isNearlyAll({ bytes, starts, ends }: Request, index: number): boolean {
   return length > longBytesMin && 8 * length > 7 * bytes.buffer.byteLength;
 }
 
-/** What stands before an argument in a request takes no less than what does in a command. */
+/**
+ * Builds the command inside the request's buffer. It fits because a RESP length header is never
+ * shorter than a field's length prefix.
+ */
 function commandInPlace(
   code: number,
   flags: number,
@@ -188,7 +193,7 @@ function commandInPlace(
   return bytes.subarray(at - headBytes, ends[to - 1]);
 }
 
-/** A command with these arguments, for those that are not what the client sent. */
+/** Encodes a command from explicit arguments. */
 export function encodeCommand(
   code: number,
   flags: number,
@@ -204,7 +209,7 @@ export function encodeCommand(
   return command;
 }
 
-/** One command in place of several of the same kind, with the arguments of all of them. */
+/** Merges commands with the same opcode and flags into one that has all their arguments. */
 export function withAllArguments(commands: readonly Uint8Array[]): Uint8Array {
   const size = commands.reduce((sum, { length }) => sum + length - headBytes, headBytes);
   const whole = commandBytes(size);
@@ -214,14 +219,14 @@ export function withAllArguments(commands: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** Reads a command; every method throws `MalformedPieces` where the bytes are none. */
+/** Decodes a command. Every method throws `MalformedDataError` on invalid input. */
 export class CommandReader extends PieceReader {
   readonly code: number;
   readonly flags: number;
 
   constructor(command: Uint8Array) {
     super(command, headBytes);
-    if (command.length < headBytes) throw new MalformedPieces('a command is cut off');
+    if (command.length < headBytes) throw new MalformedPieces('the command header is truncated');
     this.code = command[0]!;
     this.flags = command[1]!;
   }
@@ -233,7 +238,7 @@ export class CommandReader extends PieceReader {
   integer(): number | bigint {
     this.next();
     const value = parseInteger(this.bytes, this.start, this.end);
-    if (value === undefined) throw new MalformedPieces('an argument is no number');
+    if (value === undefined) throw new MalformedPieces('an argument is not an integer');
     return value;
   }
 }

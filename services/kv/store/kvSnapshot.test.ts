@@ -14,7 +14,7 @@ const entry = (index: number, at = 1) => ({ index, term: 1, at, random: () => 0 
 
 const bytesOf = (slices: Iterable<Uint8Array>) => Buffer.concat([...slices]);
 
-/** What stands in the store, in the simplest words. */
+/** Reference model of the store's contents. */
 type Held = Map<string, { value: string; expiresAt: number }>;
 
 const key = fc.constantFrom(
@@ -48,11 +48,11 @@ const look = fc.oneof(
   fc.record({ type: fc.constant('drop' as const), view: fc.nat(9) }),
 );
 
-/** `{tag}` keys, all of one slot, from a number on: more than fit one leaf. */
+/** Consecutively numbered `{tag}` keys. They share a slot and can overflow a leaf. */
 const tagged = (from: number, count: number) =>
   Array.from({ length: count }, (_, n) => `{tag}${from + n}`);
 
-/** A change as commands, and what it does to the model. */
+/** Applies a change to the model and returns the equivalent commands. */
 function commandsOf(one: Change, held: Held, now: number): Uint8Array[] {
   const set = (name: string, value: string, expiresAt = Number.POSITIVE_INFINITY) => {
     if (expiresAt > now) held.set(name, { value, expiresAt });
@@ -100,7 +100,7 @@ function commandsOf(one: Change, held: Held, now: number): Uint8Array[] {
   }
 }
 
-/** A store that is restored from `bytes` holds what the model holds. */
+/** Asserts that a store restored from `bytes` matches the model. */
 function expectHeld(bytes: Uint8Array, held: Held): void {
   const store = kvStateMachine();
   store.restore([bytes]);
@@ -114,7 +114,7 @@ function expectHeld(bytes: Uint8Array, held: Held): void {
 }
 
 describe('a frozen view', () => {
-  it('is the state at its instant, the same bytes however slices and writes interleave', () => {
+  it('yields the state at its creation, however reads of slices and writes interleave', () => {
     fc.assert(
       fc.property(fc.array(fc.oneof(change, look), { maxLength: 40, size: 'max' }), (steps) => {
         const store = kvStateMachine();
@@ -161,7 +161,7 @@ describe('a frozen view', () => {
     );
   });
 
-  it('does not tell how its state came about', () => {
+  it('depends only on the state, not on the order of the writes', () => {
     const grown = kvStateMachine();
     const other = kvStateMachine();
     const put = (store: KvStateMachine, name: string, index: number) =>
@@ -173,13 +173,13 @@ describe('a frozen view', () => {
     expect(bytesOf(grown.snapshot()).equals(bytesOf(other.snapshot()))).toBe(true);
   });
 
-  it('can be pulled again', () => {
+  it('can be iterated twice', () => {
     const view = filled(1000).snapshot();
     expect(bytesOf(view).equals(bytesOf(view))).toBe(true);
   });
 });
 
-/** A store with so many keys: every tenth expires, and every hundredth is long. */
+/** A store with `count` keys. Every tenth key expires and every hundredth has a long value. */
 function filled(count: number): KvStateMachine {
   const store = kvStateMachine();
   for (let n = 1; n <= count; n++) {
@@ -192,8 +192,8 @@ function filled(count: number): KvStateMachine {
   return store;
 }
 
-describe('a restore in steps', () => {
-  it('takes pieces of any size, each of which may change afterwards', () => {
+describe('an incremental restore', () => {
+  it('accepts chunks of any size and does not retain them', () => {
     const whole = bytesOf(filled(300).snapshot());
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3000 }), { minLength: 1 }), (sizes) => {
@@ -225,21 +225,21 @@ describe('a restore in steps', () => {
     expect(store.dueMs()).toBe(11);
   });
 
-  it('leaves the old state where a piece or the end is wrong, whatever is called then', () => {
+  it('keeps the old state and keeps throwing after an invalid chunk or truncation', () => {
     const whole = bytesOf(filled(50).snapshot());
     const store = filled(10);
     const cut = store.beginRestore();
     cut.push(whole.subarray(0, -1));
-    expect(() => cut.finish()).toThrow(/its end is missing/);
-    expect(() => cut.finish()).toThrow(/its end is missing/);
+    expect(() => cut.finish()).toThrow(/it is truncated/);
+    expect(() => cut.finish()).toThrow(/it is truncated/);
     const foreign = store.beginRestore();
-    expect(() => foreign.push(latin1Bytes('\0\0\0\x05other'))).toThrow(/none of this service/);
-    expect(() => foreign.push(whole)).toThrow(/none of this service/);
-    expect(() => foreign.finish()).toThrow(/none of this service/);
+    expect(() => foreign.push(latin1Bytes('\0\0\0\x05other'))).toThrow(/not written by this service/);
+    expect(() => foreign.push(whole)).toThrow(/not written by this service/);
+    expect(() => foreign.finish()).toThrow(/not written by this service/);
     expect(store.counts().keys).toBe(10);
   });
 
-  it('goes on while earlier views of the old state are pulled', () => {
+  it('does not affect views of the old state that are still being read', () => {
     const store = filled(2000);
     const expected = bytesOf(store.snapshot());
     const view = store.snapshot()[Symbol.iterator]();
@@ -249,16 +249,16 @@ describe('a restore in steps', () => {
     expect(Buffer.concat(pulled).equals(expected)).toBe(true);
   });
 
-  it('refuses a value of a type that this release does not know', () => {
+  it('rejects a value of an unknown type', () => {
     const store = kvStateMachine();
     store.apply(encode(operation.set, 0, 'a', 'b'), entry(1, 0));
     const bytes = bytesOf(store.snapshot());
     const foreign = Buffer.from(bytes);
     foreign[foreign.length - 2] = 0x2a;
-    expect(() => store.restore([foreign])).toThrow(/a value is none that this release knows/);
+    expect(() => store.restore([foreign])).toThrow(/a value has an unknown type/);
     const longer = Buffer.concat([bytes, Buffer.from([0])]);
     longer[bytes.length - 'AaVEL$b'.length - 1]!++; // the last byte of the record's length
-    expect(() => store.restore([longer])).toThrow(/longer than what it holds/);
+    expect(() => store.restore([longer])).toThrow(/has trailing bytes/);
     expect(ask(store, operation.get, 0, 'a')).toBe('$b');
   });
 });

@@ -1,10 +1,10 @@
 /**
- * Snapshots of a keyspace: the same bytes on every server that has applied the same entries, in
- * slices of about 64 KiB.
+ * The snapshot format of a keyspace. Servers that have applied the same entries write identical
+ * bytes, in slices of about 64 KiB.
  *
- * Frames, each behind its length (four bytes, the highest first). The first says `KV`, the version
- * of this format, the log time and the number of keys; then comes a frame a key, its record, in the
- * order of the keys' places.
+ * A snapshot is a sequence of frames, each prefixed with its length as a big-endian u32. The header
+ * frame holds `KV`, the format version, the log time and the number of keys. One frame per record
+ * follows, in hash order.
  */
 import type { Restoring } from '../../../actors/applying/stateMachine.js';
 import { IncomingBytes } from '../redis/incomingBytes.js';
@@ -20,9 +20,8 @@ const mark = [0x4b, 0x56] as const; // KV
 const formatVersion = 1;
 
 /**
- * A snapshot, made as its slices are pulled. A slice is longer where a single record is: a long
- * value is a slice of its own, the very bytes of the store. The view does not change, and can be
- * pulled more than once.
+ * Returns a snapshot whose slices are encoded lazily. It can be iterated more than once. A record
+ * larger than a slice gets a longer one, and a large value is yielded without being copied.
  */
 export function writeSnapshot(view: FrozenKeyspace): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => slices(view) };
@@ -75,20 +74,19 @@ function putLength(target: Uint8Array, at: number, length: number): number {
 }
 
 /**
- * Makes a keyspace from the chunks of a snapshot, however they are cut. A chunk is only read while
- * it is pushed. Errors say what is wrong; after one, each further call throws it again, and after
- * `finish` there is none.
+ * Builds a keyspace from snapshot chunks of any size. A chunk is not retained after `push`. After
+ * an error, every further call throws it again; after `finish`, every call throws.
  */
 export class SnapshotReader implements Restoring {
   readonly #finish: (keyspace: Keyspace) => void;
   readonly #keyspace = new Keyspace();
   readonly #incoming = new IncomingBytes();
   #at = 0;
-  /** How many keys there must be; undefined before the first frame. */
+  /** Expected number of keys. Undefined until the header has been read. */
   #size: number | undefined;
   #error: Error | undefined;
 
-  /** `finish` is given the keyspace once it is whole. */
+  /** `onFinish` receives the complete keyspace. */
   constructor(finish: (keyspace: Keyspace) => void) {
     this.#finish = finish;
   }
@@ -105,7 +103,7 @@ export class SnapshotReader implements Restoring {
 
   finish(): void {
     this.#orFail(() => {
-      if (this.#at < this.#incoming.end) throw new MalformedPieces('its end is missing');
+      if (this.#at < this.#incoming.end) throw new MalformedPieces('it is truncated');
       if (this.#size === undefined) throw new MalformedPieces('it is empty');
       const { size } = this.#keyspace;
       if (size !== this.#size) {
@@ -128,7 +126,7 @@ export class SnapshotReader implements Restoring {
     }
   }
 
-  /** Where the frame at hand ends; beyond all that has come if its length has not. */
+  /** Returns the end offset of the current frame, or infinity if its length is incomplete. */
   #frameEnd(): number {
     const { bytes, end } = this.#incoming;
     const at = this.#at;
@@ -145,7 +143,7 @@ export class SnapshotReader implements Restoring {
 
   #readHead(frame: Uint8Array): void {
     if (frame[0] !== mark[0] || frame[1] !== mark[1]) {
-      throw new MalformedPieces('it is none of this service');
+      throw new MalformedPieces('it was not written by this service');
     }
     if (frame[2] !== formatVersion) {
       throw new MalformedPieces(
@@ -161,7 +159,7 @@ export class SnapshotReader implements Restoring {
 function putRecord(keyspace: Keyspace, frame: Uint8Array): void {
   const reader = new RecordReader(frame);
   readValue(reader);
-  if (reader.hasMore) throw new MalformedPieces('a record is longer than what it holds');
+  if (reader.hasMore) throw new MalformedPieces('a record has trailing bytes');
   const key = { bytes: frame, start: reader.keyStart, end: reader.keyEnd };
   keyspace.put(key, reader, reader.version, reader.expiresAt);
 }

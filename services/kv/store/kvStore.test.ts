@@ -9,7 +9,7 @@ const text = (...parts: readonly (string | number)[]) =>
 const encode = (code: number, flags: number, ...parts: readonly (string | number)[]) =>
   encodeCommand(code, flags, ...text(...parts));
 
-/** A store, and a log of its own: each command is an entry, at a time that the test says. */
+/** Wraps a store so that each command is applied as the next log entry, at a given time. */
 function hosted(store: KvStateMachine = kvStateMachine('s1'), index = 0) {
   let last = index;
   return {
@@ -26,7 +26,7 @@ function hosted(store: KvStateMachine = kvStateMachine('s1'), index = 0) {
   };
 }
 
-/** The same service in the simplest words: texts in a map, looked through for what is due. */
+/** Reference model: a map of strings that is scanned for expired keys. */
 class Model {
   readonly keys = new Map<string, { value: string; expiresAt: number }>();
   now = 0;
@@ -187,7 +187,7 @@ function* cut(bytes: Uint8Array, length: number): Generator<Uint8Array> {
 }
 
 describe('kvStateMachine', () => {
-  it('answers as the model does, and is the same on servers that restart from snapshots', () => {
+  it('matches the model, also on servers that restart from snapshots', () => {
     fc.assert(
       fc.property(steps, (all) => {
         const model = new Model();
@@ -223,7 +223,7 @@ describe('kvStateMachine', () => {
     );
   });
 
-  it('expires by log time alone: at the stamp of an entry or a tick, and no query removes', () => {
+  it('expires keys only when an entry or a tick advances log time, never in a query', () => {
     const { store, apply, query } = hosted();
     apply(1000, operation.set, setFlag.expiresIn, 'a', '1', 50);
     expect(store.dueMs()).toBe(1050);
@@ -236,14 +236,14 @@ describe('kvStateMachine', () => {
     expect(store.dueMs()).toBeUndefined();
   });
 
-  it('removes at once what would have expired already', () => {
+  it('removes a key immediately if its new expiry has passed', () => {
     const { apply, query } = hosted();
     apply(1000, operation.set, 0, 'a', '1');
     expect(apply(1000, operation.expire, expireFlag.relative, 'a', 0)).toBe(':1');
     expect(query(operation.get, 0, 'a')).toBe('_');
   });
 
-  it('removes what is due before it applies an entry', () => {
+  it('removes expired keys before it applies an entry', () => {
     const { apply } = hosted();
     apply(1000, operation.set, setFlag.expiresIn, 'a', '1', 50);
     expect(apply(1050, operation.set, setFlag.ifAbsent, 'a', '2')).toBe('+OK');
@@ -257,7 +257,7 @@ describe('kvStateMachine', () => {
     expect(query(operation.expiry, expiryFlag.absolute, 'b', 0)).toBe(':1050');
   });
 
-  it("counts what is left of an expiry from the later of log time and the asker's clock", () => {
+  it("computes the time to live from the later of log time and the caller's clock", () => {
     const { apply, query } = hosted();
     apply(1000, operation.set, setFlag.expiresIn, 'a', '1', 10_000);
     expect(query(operation.expiry, 0, 'a', 4000)).toBe(':7000');
@@ -266,7 +266,7 @@ describe('kvStateMachine', () => {
     expect(query(operation.expiry, expiryFlag.absolute, 'a', 4000)).toBe(':11000');
   });
 
-  it('keeps what was answered, whatever is appended afterwards', () => {
+  it('does not modify earlier replies on APPEND', () => {
     const { store, apply } = hosted();
     apply(1, operation.set, 0, 'a', 'begin');
     const kept: Uint8Array[] = [];
@@ -281,7 +281,7 @@ describe('kvStateMachine', () => {
     expect(new Set(kept.map((one) => one.length)).size).toBe(200);
   });
 
-  it('leaves a long value in the bytes of its command, which nobody changes', () => {
+  it('references a long value inside its command, and never modifies the command', () => {
     const store = kvStateMachine();
     const long = 'v'.repeat(100_000);
     const command = encode(operation.set, 0, 'a', long);
@@ -304,7 +304,7 @@ describe('kvStateMachine', () => {
     expect(Buffer.compare(command, before)).toBe(0);
   });
 
-  it('appends ten thousand times to a long string in a moment', () => {
+  it('appends 10,000 times to a long string quickly', () => {
     const { apply } = hosted();
     apply(1, operation.set, 0, 'a', 'x'.repeat(1_000_000));
     let last = '';
@@ -312,7 +312,7 @@ describe('kvStateMachine', () => {
     expect(last).toBe(':1010000');
   });
 
-  it('owns its values: the bytes of a command may change afterwards', () => {
+  it("copies short values, so the command's buffer can be reused", () => {
     const store = kvStateMachine('s1');
     const command = encode(operation.set, 0, 'a', 'value');
     store.apply(command, { index: 1, term: 1, at: 1, random: () => 0 });
@@ -320,7 +320,7 @@ describe('kvStateMachine', () => {
     expect(latin1(store.query(encode(operation.get, 0, 'a')))).toBe('$value');
   });
 
-  it('makes no string longer than 8 MiB', () => {
+  it('rejects a string longer than 8 MiB', () => {
     const { apply, query } = hosted();
     apply(1, operation.set, 0, 'a', 'x'.repeat(8 * 2 ** 20));
     const refusal = '-ERR string exceeds maximum allowed size (proto-max-bulk-len)';
@@ -328,7 +328,7 @@ describe('kvStateMachine', () => {
     expect(query(operation.length, 0, 'a')).toBe(`:${8 * 2 ** 20}`);
   });
 
-  it('makes no reply longer than 64 MiB', () => {
+  it('rejects an MGET whose reply would be too long', () => {
     const { apply, query } = hosted();
     apply(1, operation.set, 0, 'a', 'x'.repeat(8 * 2 ** 20));
     const keys = Array.from({ length: 8 }, () => 'a');
@@ -336,7 +336,7 @@ describe('kvStateMachine', () => {
     expect(query(operation.get, 0, 'a').length).toBe(8 * 2 ** 20 + 1);
   });
 
-  it('changes nothing where a command is malformed', () => {
+  it('changes nothing if a command is malformed', () => {
     const { store, apply } = hosted();
     apply(1, operation.set, 0, 'a', '1');
     const before = snapshotBytes(store);
@@ -365,13 +365,13 @@ describe('kvStateMachine', () => {
     kvStateMachine('s2').restore(store.snapshot());
   });
 
-  it('runs no command that writes as a query', () => {
+  it('rejects a write that is sent as a query', () => {
     const { store, query } = hosted();
     expect(query(operation.set, 0, 'a', '1')).toMatch(/^-ERR/);
     expect(store.counts().keys).toBe(0);
   });
 
-  it('takes bytes as commands, and says so of anything else', () => {
+  it('has a codec that accepts only bytes', () => {
     const bytes = encode(operation.get, 0, 'a');
     expect(bytesCodec.decode(bytesCodec.encode(bytes))).toBe(bytes);
     expect(() => bytesCodec.encode('text')).toThrow(/Uint8Array/);
@@ -379,7 +379,7 @@ describe('kvStateMachine', () => {
 });
 
 describe('a snapshot of the store', () => {
-  it('is frozen: what happens while its slices are taken is not in it', () => {
+  it('is not affected by writes made while it is read', () => {
     const { store, apply } = hosted();
     for (let n = 0; n < 3000; n++) apply(1, operation.set, 0, `key ${n}`, 'x'.repeat(100));
     const expected = snapshotBytes(store);
@@ -397,7 +397,7 @@ describe('a snapshot of the store', () => {
     expect(isSame(snapshotBytes(restored), expected)).toBe(true);
   });
 
-  it('keeps log time, so that a server which starts from it does not go back', () => {
+  it('preserves log time across a restore', () => {
     const { store, apply } = hosted();
     apply(5000, operation.set, 0, 'a', '1');
     const restored = hosted(kvStateMachine('s2'), 1);
@@ -406,7 +406,7 @@ describe('a snapshot of the store', () => {
     expect(restored.query(operation.expiry, expiryFlag.absolute, 'b', 0)).toBe(':5100');
   });
 
-  it('replaces all that was there', () => {
+  it('replaces the previous contents on restore', () => {
     const { store } = hosted();
     const other = hosted();
     other.apply(1, operation.set, setFlag.expiresIn, 'old', '1', 100);
@@ -415,7 +415,7 @@ describe('a snapshot of the store', () => {
     expect(other.store.dueMs()).toBeUndefined();
   });
 
-  it('is refused with a reason where it is damaged, and then nothing is replaced', () => {
+  it('is rejected with a reason if it is corrupt, and the state is kept', () => {
     const { store, apply, query } = hosted();
     apply(1, operation.set, 0, 'a', '1');
     const whole = snapshotBytes(store);
@@ -425,10 +425,10 @@ describe('a snapshot of the store', () => {
     foreign[4] = 0;
     const cases: readonly (readonly [Uint8Array, RegExp])[] = [
       [new Uint8Array(0), /it is empty/],
-      [whole.slice(0, -1), /end is missing/],
-      [whole.slice(0, 9), /end is missing|0 keys where 1/],
+      [whole.slice(0, -1), /it is truncated/],
+      [whole.slice(0, 9), /it is truncated|0 keys where 1/],
       [newer, /format is 9, and this release reads 1/],
-      [foreign, /none of this service/],
+      [foreign, /not written by this service/],
     ];
     for (const [bytes, reason] of cases) {
       expect(() => store.restore([bytes])).toThrow(reason);

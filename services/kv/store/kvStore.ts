@@ -1,10 +1,33 @@
 /**
- * The key-value store: the state machine behind the Redis front, whose commands and answers are
- * bytes.
+ * The key-value store: a deterministic state machine for Redis strings. Commands and results are
+ * byte arrays, so they pass between socket, log and peers without being re-encoded.
  *
- * Time is log time. Before an entry is applied, what is due at its stamp is removed; a query
- * removes nothing, and whoever hosts the store has a tick committed first when `dueMs` has come by
- * its wall clock.
+ * Commands:
+ * - `kvCommand.ts` defines opcodes and their encoding, `transactionEncoder.ts` that of EXEC.
+ * - `operations/` has one function per opcode; `runOperation.ts` dispatches to them.
+ * - `../protocol/` has the reply encoding, which the Redis front end shares.
+ *
+ * Data structure, a shallow copy-on-write tree sorted by key hash (`keySlot.ts`):
+ * - `keyspace.ts` is the root: 1,024 regions (`region.ts`) of 16 Redis Cluster slots each.
+ * - `leaf.ts` holds about 512 keys or 64 KiB at most, as an append-only buffer of records
+ *   (`recordLog.ts`, `record.ts`) and a sorted index (`leafKeys.ts`). No object exists per key.
+ * - `expiryQueue.ts` orders the leaves by their earliest expiry.
+ * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
+ *
+ * Sharding: a shard is a slot. `slots.ts` finds the slots of a command, and exports, imports and
+ * drops slot ranges when they migrate between groups.
+ *
+ * Invariants:
+ * - Servers that have applied the same entries produce identical snapshots.
+ * - Time is log time: the timestamp of the latest entry or tick. It never goes back.
+ * - Expired keys are removed before an entry is applied. A query never changes the state, so the
+ *   host commits a tick before a read once its wall clock has reached `dueMs`.
+ * - A key's version is the index of the entry that last wrote it, plus an offset for each group.
+ *   WATCH compares versions.
+ * - A malformed command returns an error reply and changes nothing.
+ *
+ * Limits: strings are the only data type, and all data is in memory. A value has at most 8 MiB, and
+ * the reply to MGET, KEYS or EXEC about 15 MiB. Keys are never evicted.
  */
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -21,8 +44,8 @@ import { slotOfPlace } from './slotRanges.js';
 import { dropSlots, fitSlots, giveSlots, slotRefusal, slotsOf, takeSlots } from './slots.js';
 
 /**
- * Commands as `kvCommand` encodes them, answers as `reply` does. No method throws but those that
- * restore.
+ * The key-value state machine. Commands are encoded by `kvCommand.ts` and results by `reply.ts`.
+ * Only the restore methods throw.
  */
 export interface KvStateMachine
   extends Required<
@@ -31,24 +54,24 @@ export interface KvStateMachine
       'apply' | 'query' | 'isNewer' | 'tick' | 'dueMs' | 'snapshot' | 'restore' | 'beginRestore'
     >
   > {
-  /** How many keys there are, and how many of them expire. */
+  /** The number of keys, and the number of keys with an expiry. */
   counts(): { readonly keys: number; readonly expires: number };
-  /** Bytes of memory that they take, with what a snapshot under way holds besides. */
+  /** Memory used by the data, in bytes, including data retained for a snapshot in progress. */
   heldBytes(): number;
 }
 
-/** An empty store. It needs no name: it is the same on every server. */
+/** Creates an empty store. The server id is unused, since the store is the same on every server. */
 export function kvStateMachine(_id?: ServerId): KvStateMachine {
   return kvStateMachineOn(new Keyspace());
 }
 
 /**
- * Versions of keys in the second group begin here, in the third at twice this, and so on: a key
- * that came from another group never has a version that it had there.
+ * Size of each group's range of key versions. The ranges are disjoint, so a migrated key never gets
+ * a version that it had in another group.
  */
 const versionsOfGroup = 2 ** 45;
 
-/** The same, whose keys are divided among groups, of which it is this one, from 1 on. */
+/** Creates an empty store for one group of a sharded cluster. Groups are numbered from 1. */
 export function shardableKvStateMachine(
   group = 1,
 ): KvStateMachine & Shardable<Uint8Array, Reply, Uint8Array, Reply> {
@@ -73,8 +96,8 @@ export function shardableKvStateMachine(
 }
 
 /**
- * The entry at an index makes the version that is so much higher than `before`. `expired` is told
- * as `advance` has it.
+ * The entry at `index` writes version `versionBase + index`. For `onExpired`, see
+ * `Keyspace.advance`.
  */
 function kvStateMachineOn(
   keyspace: Keyspace,
@@ -103,7 +126,7 @@ function kvStateMachineOn(
   };
 }
 
-/** The slices of a view of the keyspace, which is told while somebody reads them. */
+/** Wraps a snapshot so that the keyspace accounts for the view's memory while it is being read. */
 function countedWhileRead(keyspace: Keyspace, view: Iterable<Uint8Array>): Iterable<Uint8Array> {
   return {
     *[Symbol.iterator]() {
@@ -117,11 +140,11 @@ function countedWhileRead(keyspace: Keyspace, view: Iterable<Uint8Array>): Itera
   };
 }
 
-/** Commands, queries and answers are bytes already, and cross between servers as they are. */
+/** Identity codec: the store's commands, queries and results are already bytes. */
 export const bytesCodec: Codec = {
   encode(value) {
     if (value instanceof Uint8Array) return value;
-    throw new TypeError('A command of the key-value service is a Uint8Array.');
+    throw new TypeError('A command of the key-value service must be a Uint8Array.');
   },
   decode: (bytes) => bytes,
 };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from './latin1.js';
 
 describe('latin1', () => {
-  it('keeps every byte, at any length', () => {
+  it('round-trips any bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 70 }), (bytes) => {
         expect(latin1Bytes(latin1(bytes))).toEqual(bytes);
@@ -12,7 +12,7 @@ describe('latin1', () => {
     );
   });
 
-  it('is the text of a part', () => {
+  it('decodes a subrange', () => {
     const bytes = latin1Bytes('abcdefghijklmnopqrstuvwxyz');
     expect(latin1(bytes, 1, 25)).toBe('bcdefghijklmnopqrstuvwxy');
     expect(latin1(bytes, 3, 3)).toBe('');

@@ -1,14 +1,14 @@
 /**
- * Bytes as text and back, one character a byte: the form in which keys are looked up. It keeps
- * every byte, where UTF-8 would merge those that it cannot read.
+ * Converts between bytes and strings with one character per byte. Unlike UTF-8, this is lossless
+ * for arbitrary bytes, so it is used wherever a key is needed as a string.
  */
 
-/** The text whose characters are the bytes from `start` to `end`. */
+/** Decodes the bytes from `start` to `end`. */
 export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string {
   let text = '';
   let at = start;
-  // Sixteen, then four characters a call: keys of the usual length become flat strings, which a map
-  // hashes two to three times as fast as those that were put together from single characters.
+  // Convert 16, then 4 bytes per call. Typical keys then become flat strings, which a Map hashes
+  // two to three times as fast as strings concatenated from single characters.
   for (; at + 16 <= end; at += 16) text += sixteen(bytes, at);
   for (; at + 4 <= end; at += 4) {
     text += String.fromCharCode(bytes[at]!, bytes[at + 1]!, bytes[at + 2]!, bytes[at + 3]!);
@@ -38,15 +38,13 @@ function sixteen(bytes: Uint8Array, at: number): string {
   );
 }
 
-/**
- * Writes the characters of `text`, all below 256, at `at`, and answers the position behind them.
- */
+/** Writes `text`, whose characters must be below 256, at `offset`. Returns the end offset. */
 export function putLatin1(target: Uint8Array, at: number, text: string): number {
   for (let index = 0; index < text.length; index++) target[at + index] = text.charCodeAt(index);
   return at + text.length;
 }
 
-/** The bytes of a text whose characters are all below 256. */
+/** Encodes a string whose characters are all below 256. */
 export function latin1Bytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   putLatin1(bytes, 0, text);

@@ -14,7 +14,7 @@ function valueOf(leaf: Leaf, place: number, key: string): string | undefined {
 }
 
 describe('Leaf', () => {
-  it('finds keys by place and bytes, and says where others belong', () => {
+  it('finds keys by hash and bytes, and returns the insertion point of absent keys', () => {
     const leaf = new Leaf(0, 0);
     for (const key of ['b', 'ab', '\xff', 'x'.repeat(200), 'a']) put(leaf, 5, key, key);
     put(leaf, 4, 'z', 'z');
@@ -30,7 +30,7 @@ describe('Leaf', () => {
     expect(leaf.find(9, span('a'))).toBe(~6);
   });
 
-  it('leaves alone what was handed out, whatever is written afterwards', () => {
+  it('does not modify a returned value on later writes', () => {
     const leaf = new Leaf(0, 0);
     put(leaf, 1, 'a', 'first');
     const first = leaf.item(0).value;
@@ -39,7 +39,7 @@ describe('Leaf', () => {
     expect(latin1(first)).toBe('$first');
   });
 
-  it('keeps a copy as it was when the other goes on', () => {
+  it('is not affected by changes to its copy', () => {
     const before = new Leaf(0, 0);
     for (let n = 0; n < 20; n++) put(before, n, `key ${n}`, 'x'.repeat(n === 7 ? 9000 : 10));
     const after = before.copy(1);
@@ -52,7 +52,7 @@ describe('Leaf', () => {
     }
   });
 
-  it('is split between two places, and halves know what expires in them', () => {
+  it('splits at a hash boundary and recomputes the expiry of both halves', () => {
     const leaf = new Leaf(0, 0);
     for (let n = 0; n < 514; n++) put(leaf, n, `key ${n}`, `${n}`, n % 10 === 3 ? 1000 - n : never);
     expect(leaf.isFull).toBe(true);
@@ -65,7 +65,7 @@ describe('Leaf', () => {
     }
   });
 
-  it('keeps the keys of one place together, however many there are', () => {
+  it('never splits keys with the same hash', () => {
     const leaf = new Leaf(0, 0);
     for (let n = 0; n < 600; n++) put(leaf, 5, `key ${n}`, `${n}`);
     expect(leaf.split()).toBeUndefined();
@@ -75,7 +75,7 @@ describe('Leaf', () => {
     expect(valueOf(upper, 5, 'key 599')).toBe('$599');
   });
 
-  it('is full with more than 64 KiB of several keys, and never with one', () => {
+  it('is full above 64 KiB only if it has several keys', () => {
     const leaf = new Leaf(0, 0);
     put(leaf, 1, 'x'.repeat(70_000), '');
     expect(leaf.isFull).toBe(false);
@@ -83,7 +83,7 @@ describe('Leaf', () => {
     expect(leaf.isFull).toBe(true);
   });
 
-  it('knows the earliest expiry when it has settled, and a bound before', () => {
+  it('keeps a lower bound on the earliest expiry until it is recomputed', () => {
     const leaf = new Leaf(0, 0);
     put(leaf, 1, 'a', '', 100);
     put(leaf, 2, 'b', '', 200);

@@ -1,9 +1,9 @@
 /**
- * A leaf: keys with neighbouring places, in order, with what they hold.
+ * A leaf of the keyspace: a sorted run of keys with their values.
  *
- * It is a small database of its own: a log of records, and a list that says, key by key, its place
- * and where its newest record is. A million keys cost the collector a few objects a leaf, instead
- * of several a key; and a frozen leaf is copied by copying the list.
+ * A leaf consists of an append-only log of records, and an index with each key's hash and the
+ * offset of its latest record. The garbage collector therefore sees a few objects per leaf instead
+ * of several per key, and copy-on-write only has to copy the index.
  */
 import type { Expiring } from './expiryQueue.js';
 import { LeafKeys } from './leafKeys.js';
@@ -12,28 +12,28 @@ import { type Item, never, type Span, type Value } from './record.js';
 import { RecordLog } from './recordLog.js';
 
 /**
- * With more keys, or more bytes, a leaf is split. The fewer leaves, the fewer cache misses: a
- * million keys are set in three quarters of the time that leaves of 128 keys take.
+ * A leaf is split when it exceeds either limit. Large leaves mean fewer cache misses: setting a
+ * million keys takes 25% less time than with 128 keys per leaf.
  */
 const keysMax = 512;
 const bytesMax = 64 * 1024;
 
-/** It comes before every other key of its place. */
+/** Sorts before every other key with the same hash. */
 const emptyKey: Span = { bytes: new Uint8Array(0), start: 0, end: 0 };
 
 export class Leaf implements Expiring {
-  /** Which region it is of. */
+  /** Index of the region that contains this leaf. */
   readonly region: number;
-  /** It may be changed in this generation alone; views hold it in later ones. */
+  /** The only generation in which this leaf may be modified. Frozen views share it afterwards. */
   readonly generation: number;
-  /** When it is queued to expire; kept by whoever queues it, and `never` where it is not queued. */
+  /** Priority in the expiry queue, maintained by `ExpiringLeaves`; `noExpiry` if not queued. */
   expiresAt = never;
   place = 0;
-  /** No key expires earlier; `never` if none expires. */
+  /** Lower bound on the expiry times of the keys; `noExpiry` if no key expires. */
   earliest = never;
-  /** Whether a key expires at `earliest`. */
+  /** Whether some key expires exactly at `earliestExpiry`. */
   isExact = true;
-  /** How many keys expire. */
+  /** Number of keys with an expiry. */
   expiringSize = 0;
   #log = new RecordLog();
   #keys = new LeafKeys();
@@ -43,7 +43,7 @@ export class Leaf implements Expiring {
     this.generation = generation;
   }
 
-  /** How many keys there are. */
+  /** Number of keys. */
   get size(): number {
     return this.#keys.size;
   }
@@ -52,27 +52,27 @@ export class Leaf implements Expiring {
     return this.size > keysMax || (this.#log.livingBytes > bytesMax && this.size > 1);
   }
 
-  /** About the bytes of its records in snapshots. */
+  /** Approximate size of the records in a snapshot, in bytes. */
   get contentBytes(): number {
     return this.#log.contentBytes;
   }
 
-  /** Bytes of memory that it holds. */
+  /** Memory used, in bytes. */
   get heldBytes(): number {
     return this.#log.heldBytes + this.#keys.heldBytes;
   }
 
-  /** Bytes that it has let go of since this was last asked, and that the leaf it copies holds. */
+  /** Returns and resets the number of released bytes that a frozen leaf still retains. */
   takeLeftBytes(): number {
     return this.#log.takeLeftBytes();
   }
 
-  /** The place of the first key. */
+  /** Hash of the first key. */
   get begin(): number {
     return this.#keys.placeAt(0);
   }
 
-  /** Where the key is, or, if it is not there, `~` of where it belongs. */
+  /** Binary search. Returns the key's index or, if it is absent, `~` of its insertion point. */
   find(place: number, key: Span): number {
     const keys = this.#keys;
     let low = 0;
@@ -92,7 +92,7 @@ export class Leaf implements Expiring {
     return this.#keys.placeAt(index);
   }
 
-  /** Where the keys of a place begin, and those behind it. */
+  /** Returns the index of the first key whose hash is at least `hash`. */
   indexOf(place: number): number {
     const found = this.find(place, emptyKey);
     return found < 0 ? ~found : found;
@@ -106,7 +106,6 @@ export class Leaf implements Expiring {
     return this.#log.item(this.#keys.offsetAt(index));
   }
 
-  /** Sets a key. */
   put(place: number, key: Span, value: Value, version: number, expiresAt: number): void {
     const offset = this.#log.append(this.#keys, key, value, version, expiresAt);
     const found = this.#keys.isBehindAll(place) ? ~this.size : this.find(place, key);
@@ -128,8 +127,8 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Sets the keys of records from `from` on that have places before `end`, as many as go in at a
-   * stretch; answers where the rest begins.
+   * Inserts records from index `from` on whose hashes are below `end`, as many as one bulk copy
+   * allows. Returns the index of the first record that was not inserted.
    */
   putRecords(records: PlacedRecords, from: number, end: number): number {
     const keys = this.#keys;
@@ -150,14 +149,14 @@ export class Leaf implements Expiring {
     return to;
   }
 
-  /** Removes the keys from `index` on, and before `end`. */
+  /** Removes the keys at indexes `[index, end)`. */
   remove(index: number, end = index + 1): void {
     for (let at = index; at < end; at++) this.#bury(this.#keys.offsetAt(at));
     this.#keys.remove(index, end);
     this.#log.reclaim(this.#keys);
   }
 
-  /** Removes what is due at `now`, ms, and makes `earliest` exact. */
+  /** Removes the keys that have expired by `now`, in ms, and makes `earliestExpiry` exact. */
   removeDue(now: number): void {
     let earliest = never;
     this.#keys.keep((offset) => {
@@ -175,7 +174,7 @@ export class Leaf implements Expiring {
     this.#log.reclaim(this.#keys);
   }
 
-  /** The record at `offset` is not its key's newest any more. */
+  /** Marks the record at `offset` as overwritten or removed, and updates the expiry bound. */
   #bury(offset: number): void {
     const expiresAt = this.expiringSize === 0 ? never : this.#log.expiresAt(offset);
     this.#log.bury(offset);
@@ -189,7 +188,7 @@ export class Leaf implements Expiring {
     }
   }
 
-  /** Counts what expires, and makes `earliest` exact. */
+  /** Recomputes `expiringCount` and the exact `earliestExpiry`. */
   settle(): void {
     this.earliest = never;
     this.expiringSize = 0;
@@ -201,7 +200,7 @@ export class Leaf implements Expiring {
     this.isExact = true;
   }
 
-  /** The same keys, to be changed in another generation. It is not queued. */
+  /** Returns a copy that may be modified in `generation`. The copy is not in the expiry queue. */
   copy(generation: number): Leaf {
     const copy = new Leaf(this.region, generation);
     copy.earliest = this.earliest;
@@ -213,8 +212,8 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Gives about half of its keys, the upper ones, to a leaf of its own; undefined where all share a
-   * place, at which no leaf is split.
+   * Moves the upper half of the keys to a new leaf and returns it. Keys with equal hashes stay
+   * together, so it returns undefined if all keys have the same hash.
    */
   split(): Leaf | undefined {
     const half = this.#splitIndex();
@@ -230,7 +229,7 @@ export class Leaf implements Expiring {
     return upper;
   }
 
-  /** The first index from the middle on where another place begins, else the last before; or 0. */
+  /** Returns the first hash boundary from the middle on, else the last one before it, else 0. */
   #splitIndex(): number {
     const keys = this.#keys;
     const { size } = keys;
@@ -243,22 +242,22 @@ export class Leaf implements Expiring {
     return index;
   }
 
-  /** Bytes of the record at `index` in snapshots. */
+  /** Size of the record at `index` in a snapshot, in bytes. */
   recordSize(index: number): number {
     return this.#log.sizeOf(this.#keys.offsetAt(index));
   }
 
-  /** Writes the record at `index`, of this size, and answers the position behind it. */
+  /** Writes the record at `index`, which has `size` bytes, to `target`. Returns the end offset. */
   putRecord(index: number, size: number, target: Uint8Array, at: number): number {
     return this.#log.write(this.#keys.offsetAt(index), size, target, at);
   }
 
-  /** The value of the record at `index`, if it is held apart. */
+  /** The value of the record at `index`, if it is stored out of line. */
   valueApart(index: number): Span | undefined {
     return this.#log.valueApart(this.#keys.offsetAt(index));
   }
 
-  /** As `putRecord`, but of a value that is held apart without its own bytes, which come next. */
+  /** Like `putRecord` for an out-of-line value, but omits the value's bytes, which must follow. */
   putRecordHead(index: number, target: Uint8Array, at: number): number {
     return this.#log.writeHead(this.#keys.offsetAt(index), target, at);
   }

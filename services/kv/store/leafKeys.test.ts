@@ -22,7 +22,7 @@ const change = fc.record({
 });
 
 describe('LeafKeys', () => {
-  it('holds what a plain list of pairs holds after the same changes', () => {
+  it('matches an array of pairs after any sequence of changes', () => {
     const isEven = (offset: number) => offset % 2 === 0;
     const run = fc.property(fc.array(change, { maxLength: 200, size: 'max' }), (changes) => {
       const keys = new LeafKeys();
@@ -50,13 +50,13 @@ describe('LeafKeys', () => {
     fc.assert(run, { seed: 1, numRuns: 50 });
   });
 
-  it('holds the largest place and offset that fit into 32 bits', () => {
+  it('stores the largest 32-bit hash and offset', () => {
     const keys = new LeafKeys();
     keys.insert(0, 2 ** 32 - 1, 2 ** 32 - 1);
     expect(pairsOf(keys)).toEqual([[2 ** 32 - 1, 2 ** 32 - 1]]);
   });
 
-  it('asks of every key once whether it is kept, in order', () => {
+  it('calls the predicate of retain once per key, in order', () => {
     const asked: number[] = [];
     filled(4).keep((offset) => {
       asked.push(offset);
@@ -65,7 +65,7 @@ describe('LeafKeys', () => {
     expect(asked).toEqual([0, 10, 20, 30]);
   });
 
-  it('leaves a copy as it was, and is left alone by what becomes of the copy', () => {
+  it('is independent of its copy', () => {
     const keys = filled(40);
     const copy = keys.copy();
     const before = pairsOf(keys);

@@ -1,28 +1,28 @@
 /**
- * The keys of a leaf, in order: of each its place, and the offset of its record.
+ * The sorted index of a leaf: the hash and the record offset of each key.
  *
- * Bare numbers in one buffer, a pair a key: to find a key, and to make room for another, touches
- * few lines of the processor's cache, and the collector has nothing to look through.
+ * The pairs are stored in one typed array, so searches and insertions touch few cache lines and the
+ * garbage collector has nothing to scan.
  */
 
-/** There is room for so many keys at least. */
+/** Minimum capacity, in keys. */
 const roomMin = 16;
 
 const none: Uint32Array = new Uint32Array(0);
 
-/** Room for half as many keys again as `size`. */
+/** Allocates an array for `size` keys plus 50% spare capacity. */
 const pairsFor = (size: number) => new Uint32Array(2 * Math.max(roomMin, size + (size >>> 1)));
 
 export class LeafKeys {
   #pairs = none;
   #size = 0;
 
-  /** How many keys there are. */
+  /** Number of keys. */
   get size(): number {
     return this.#size;
   }
 
-  /** Bytes of memory that it holds. */
+  /** Memory used, in bytes. */
   get heldBytes(): number {
     return this.#pairs.length * Uint32Array.BYTES_PER_ELEMENT;
   }
@@ -39,17 +39,17 @@ export class LeafKeys {
     this.#pairs[2 * index + 1] = offset;
   }
 
-  /** Whether every key has an earlier place. */
+  /** Whether `hash` is greater than the hash of every key. */
   isBehindAll(place: number): boolean {
     return this.#size === 0 || this.#pairs[2 * this.#size - 2]! < place;
   }
 
-  /** Has room for so many keys more. */
+  /** Ensures capacity for `count` more keys. */
   makeRoom(count: number): void {
     if (2 * (this.#size + count) > this.#pairs.length) this.#grow(count);
   }
 
-  /** Puts a key before the one at `index`. */
+  /** Inserts a key at `index`. */
   insert(index: number, place: number, offset: number): void {
     this.makeRoom(1);
     const pairs = this.#pairs;
@@ -59,13 +59,13 @@ export class LeafKeys {
     this.#size++;
   }
 
-  /** Removes the keys from `index` on, and before `end`. */
+  /** Removes the keys at indexes `[index, end)`. */
   remove(index: number, end = index + 1): void {
     this.#pairs.copyWithin(2 * index, 2 * end, 2 * this.#size);
     this.#size -= end - index;
   }
 
-  /** Removes every key but those for whose offset `isKept` says so. */
+  /** Keeps only the keys whose offset satisfies `isKept`. */
   keep(isKept: (offset: number) => boolean): void {
     const pairs = this.#pairs;
     let kept = 0;
@@ -80,12 +80,12 @@ export class LeafKeys {
     this.#size = kept;
   }
 
-  /** The same keys, which stay as they are whatever becomes of these. */
+  /** Returns an independent copy. */
   copy(): LeafKeys {
     return this.#part(0, this.#size);
   }
 
-  /** Gives the keys from `index` on to a list of their own. */
+  /** Moves the keys from `index` on to a new list and returns it. */
   splitAt(index: number): LeafKeys {
     const upper = this.#part(index, this.#size);
     this.#pairs = this.#part(0, index).#pairs;

@@ -9,8 +9,8 @@ import {
   putPiece,
 } from './pieces.js';
 
-describe('pieces', () => {
-  it('read as they were written', () => {
+describe('fields and varints', () => {
+  it('round-trip any byte strings', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (pieces) => {
         const size = pieces.reduce((sum, piece) => sum + pieceSize(piece.length), 0);
@@ -26,7 +26,7 @@ describe('pieces', () => {
     );
   });
 
-  it('hold any whole number that a double holds exactly', () => {
+  it('round-trip any non-negative safe integer', () => {
     const check = (value: number) => {
       const bytes = new Uint8Array(numberSize(value));
       expect(putNumber(bytes, 0, value)).toBe(bytes.length);
@@ -36,16 +36,16 @@ describe('pieces', () => {
     fc.assert(fc.property(fc.maxSafeNat(), check), { seed: 1, numRuns: 500 });
   });
 
-  it('refuse a length that reaches beyond the end', () => {
+  it('reject a length that exceeds the buffer', () => {
     expect(() => new PieceReader(new Uint8Array([5, 1, 2])).next()).toThrow(MalformedPieces);
   });
 
-  it('refuse a number that is cut off or larger than any that is written', () => {
+  it('reject a truncated or oversized varint', () => {
     expect(() => new PieceReader(new Uint8Array([0x80])).number()).toThrow(MalformedPieces);
     expect(() => new PieceReader(new Uint8Array(9).fill(0xff)).number()).toThrow(MalformedPieces);
   });
 
-  it('never read beyond the end, whatever the bytes', () => {
+  it('are never read past the end of the buffer', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         const reader = new PieceReader(bytes);

@@ -1,39 +1,45 @@
 /**
- * Pieces: byte strings one after another, each behind its length. Commands, replies and snapshots
- * of the key-value service are laid out this way.
+ * Varints and length-prefixed fields, the building blocks of the store's commands, replies and
+ * snapshots.
  *
- * A length, or any other whole number from 0 to 2^53 - 1, is written seven bits a byte, the lowest
- * first; the top bit says that another byte follows.
+ * A varint is an unsigned LEB128 integer up to 2^53 - 1: seven bits per byte, least significant
+ * first, with the top bit set if another byte follows. A field is a varint length and that many
+ * bytes.
  */
 
 /** Below this many bytes a loop copies faster than `set` with a `subarray`. */
 const shortCopyBytes = 32;
 
-/** Bytes that {@link putNumber} takes for `value`. */
+/** Encoded size of `value`, in bytes. */
 export function numberSize(value: number): number {
   let size = 1;
   for (let bound = 0x80; value >= bound; bound *= 0x80) size++;
   return size;
 }
 
-/** Writes `value` at `at`, and answers the position behind it. */
+/** Writes `value` as a varint at `offset`. Returns the end offset. */
 export function putNumber(target: Uint8Array, at: number, value: number): number {
   let rest = value;
   let position = at;
-  // The lowest bits of any whole number survive `&`; `%` takes long for those above 2^31.
+  // `&` preserves the low bits of any safe integer, and `%` is slow above 2^31.
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) target[position++] = (rest & 0x7f) | 0x80;
   target[position++] = rest;
   return position;
 }
 
-/** The position behind the number at `at`; behind all bytes where it is cut off. */
+/**
+ * Returns the end offset of the varint at `offset`, which exceeds the buffer if it is truncated.
+ */
 export function numberEnd(bytes: Uint8Array, at: number): number {
   let last = at;
   while (bytes[last]! >= 0x80) last++;
   return last + 1;
 }
 
-/** The position behind the piece at `at`. Throws {@link MalformedPieces} for a long one in part. */
+/**
+ * Returns the end offset of the field at `offset`. Only fields with a length prefix of three or
+ * more bytes are checked for truncation, which throws {@link MalformedDataError}.
+ */
 export function pieceEnd(bytes: Uint8Array, at: number): number {
   const first = bytes[at]!;
   if (first < 0x80) return at + 1 + first;
@@ -44,7 +50,7 @@ export function pieceEnd(bytes: Uint8Array, at: number): number {
   return reader.end;
 }
 
-/** Copies `source` from `start` to `end` to `at`, and answers the position behind it. */
+/** Copies `source[start, end)` to `target` at `offset`. Returns the end offset. */
 export function putBytes(
   target: Uint8Array,
   at: number,
@@ -61,12 +67,12 @@ export function putBytes(
   return at + length;
 }
 
-/** Bytes that {@link putPiece} takes for a piece of `length` bytes. */
+/** Encoded size of a field with `length` bytes of content. */
 export function pieceSize(length: number): number {
   return numberSize(length) + length;
 }
 
-/** Writes `source` from `start` to `end` as a piece at `at`, and answers the position behind it. */
+/** Writes `source[start, end)` as a field at `offset`. Returns the end offset. */
 export function putPiece(
   target: Uint8Array,
   at: number,
@@ -77,22 +83,23 @@ export function putPiece(
   return putBytes(target, putNumber(target, at, end - start), source, start, end);
 }
 
-/** Bytes that no version of this layout has written. */
+/** Thrown when bytes are not a valid encoding. */
 export class MalformedPieces extends Error {
   constructor(what: string) {
     super(what);
-    this.name = 'MalformedPieces';
+    this.name = 'MalformedDataError';
   }
 }
 
 /**
- * Reads pieces in order. Every method throws {@link MalformedPieces} rather than read past the end.
+ * Reads varints and fields sequentially. Every method throws {@link MalformedDataError} instead of
+ * reading past the end.
  */
 export class PieceReader {
   bytes: Uint8Array;
-  /** Position of what is read next. */
+  /** Offset of the next read. */
   at: number;
-  /** Where the piece that was read last begins and ends. */
+  /** Bounds of the content of the field that was read last. */
   start = 0;
   end = 0;
 
@@ -113,20 +120,20 @@ export class PieceReader {
       if (value > Number.MAX_SAFE_INTEGER) break;
       if (byte < 0x80) return value;
     }
-    throw new MalformedPieces('a number is cut off, or too large');
+    throw new MalformedPieces('a number is truncated or too large');
   }
 
-  /** Moves `start` and `end` to the next piece. */
+  /** Advances to the next field and sets `start` and `end`. */
   next(): void {
     const length = this.number();
-    if (length > this.bytes.length - this.at) throw new MalformedPieces('a piece is cut off');
+    if (length > this.bytes.length - this.at) throw new MalformedPieces('a field is truncated');
     this.start = this.at;
-    // As an integer: what was once a float makes each position an object of its own.
+    // Coerce to an integer: once V8 has seen a float here, it boxes every offset.
     this.at += length >>> 0;
     this.end = this.at;
   }
 
-  /** A view of the next piece. */
+  /** Reads the next field and returns a view of its content. */
   piece(): Uint8Array {
     this.next();
     return this.bytes.subarray(this.start, this.end);

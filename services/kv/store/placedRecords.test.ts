@@ -21,7 +21,7 @@ interface Some {
 
 const some: fc.Arbitrary<Some> = fc.record({
   first: fc.nat(5_000),
-  // Of one slot for some, so that leaves are split.
+  // Some keys share a slot, so that leaves are split.
   tag: fc.constantFrom('', '{a}', '{b}'),
   count: fc.constantFrom(1, 30, 900),
   size: fc.constantFrom(0, 100, 5_000),
@@ -38,7 +38,7 @@ function put(keyspaces: readonly Keyspace[], groups: readonly Some[]) {
   }
 }
 
-it('are put as each of them would be, among what is there', () => {
+it('imports migrated records as if each were put individually', () => {
   const run = fc.property(
     fc.array(some, { maxLength: 4 }),
     fc.array(some, { maxLength: 4 }),
@@ -77,7 +77,7 @@ it('are put as each of them would be, among what is there', () => {
 
 const all = { first: 0, last: slotCount - 1 };
 
-it('are refused if they are cut off anywhere, and change nothing then', () => {
+it('rejects a truncated chunk without changing the keyspace', () => {
   const [giver, taker] = [new Keyspace(), new Keyspace()];
   giver.put(span('key'), span('x'.repeat(200)), 7, 1_000);
   const { piece } = giveSlots(giver, all, undefined, 1_000);
@@ -88,7 +88,7 @@ it('are refused if they are cut off anywhere, and change nothing then', () => {
   expect(taker.size).toBe(0);
 });
 
-it.each([100, 5_000])('of %i bytes are fitted to about as much as was asked for', (size) => {
+it.each([100, 5_000])('fits a range of slots with %i-byte values to the requested size', (size) => {
   const giver = new Keyspace();
   put([giver], [{ first: 0, tag: '', count: 5_000, size, expiresAt: never }]);
   const last = fitSlots(giver, { ...all, first: 5 }, 200_000);

@@ -1,36 +1,36 @@
 /**
- * Records that have come from another group, each a piece. One pass finds the places of their keys
- * and lays them out as leaves have them, with the version that they get here: so those that come in
- * order are put a leaf at a time, by one copy.
+ * Decodes a chunk of records that migrated from another group. One pass computes the key hashes and
+ * rewrites the records in leaf layout with their new version, so that sorted runs can be inserted
+ * into a leaf with one copy.
  */
 import { replyType } from '../redis/reply.js';
 import { keyPlace } from './keyPlace.js';
 import { MalformedPieces, numberEnd, numberSize, pieceEnd, putBytes, putNumber } from './pieces.js';
 import { apartBytesMin, RecordReader, readValue, type Span } from './record.js';
 
-/** What a leaf can take: places before `end`, and so many keys and bytes. */
+/** What a leaf can still accept: hashes below `end`, and at most `keys` keys and `bytes` bytes. */
 interface Room {
   readonly end: number;
   readonly keys: number;
   readonly bytes: number;
 }
 
-/** Where records are laid out, one piece after another: new memory for each would be slow. */
+/** Scratch buffer that is reused across chunks, because allocating one per chunk is slow. */
 let workspace = new Uint8Array(0);
-/** A larger one is not kept, bytes. */
+/** Size of the scratch buffer. Larger chunks get a temporary buffer. */
 const workspaceBytesMax = 1024 * 1024;
 
-/** To be used at once: the next ones may take their memory. */
+/** Must be consumed immediately: the next instance may reuse its buffer. */
 export class PlacedRecords {
   readonly version: number;
-  /** Whether any of them expires. */
+  /** Whether any record has an expiry. */
   isExpiring = false;
   readonly #bytes: Uint8Array;
   readonly #places: number[] = [];
-  /** Where each begins, and where the last one ends. */
+  /** Start offset of each record, followed by the end offset of the last. */
   readonly #offsets = [0];
 
-  /** Throws `MalformedPieces`. */
+  /** Throws `MalformedDataError` if the chunk is invalid. */
   constructor(piece: Uint8Array, version: number) {
     this.version = version;
     const stamp = new Uint8Array(numberSize(version));
@@ -42,8 +42,9 @@ export class PlacedRecords {
   }
 
   /**
-   * Lays out the record at `at` of the piece, and answers where the next one is. It is taken from
-   * a copy that lies so much `ahead`, since `set` would need a new view for each part.
+   * Rewrites the record at `offset` of the chunk, and returns the offset of the next one. It copies
+   * within `#bytes`, which holds the chunk at `shift`, because `set` would need a new view per
+   * part.
    */
   #layOut(piece: Uint8Array, at: number, ahead: number, stamp: Uint8Array): number {
     const bytes = this.#bytes;
@@ -74,14 +75,14 @@ export class PlacedRecords {
     return this.#offsets[index]!;
   }
 
-  /** The records from `from` on, and before `to`. */
+  /** The bytes of the records `[from, to)`. */
   bytesOf(from: number, to: number): Uint8Array {
     return this.#bytes.subarray(this.offsetAt(from), this.offsetAt(to));
   }
 
   /**
-   * The first record from `from` on that finds no room, has no later place than the one before it,
-   * or is so long that its value may be held apart.
+   * Returns the end of the run from `from` that can be copied in bulk. The run stops at a record
+   * that does not fit, is not in strictly ascending hash order, or may need out-of-line storage.
    */
   endOfRun(from: number, { end, keys, bytes }: Room): number {
     const places = this.#places;
@@ -96,7 +97,7 @@ export class PlacedRecords {
     return to;
   }
 
-  /** One record by itself. */
+  /** Decodes a single record. */
   read(index: number): { readonly key: Span; readonly value: RecordReader } {
     const value = new RecordReader(this.#bytes, this.offsetAt(index));
     readValue(value);
@@ -116,9 +117,9 @@ function countPieces(bytes: Uint8Array): number {
   return count;
 }
 
-/** The rest of a record, from `at` to `end`, is a value. */
+/** Throws unless the bytes from `offset` to `end` are exactly one string value. */
 function assertValue(bytes: Uint8Array, at: number, end: number): void {
   const typeAt = numberEnd(bytes, at);
   if (pieceEnd(bytes, at) === end && typeAt < end && bytes[typeAt] === replyType.bulk) return;
-  throw new MalformedPieces('a record is none that this release knows; use a newer release');
+  throw new MalformedPieces('a record has an unknown format; use a newer release');
 }

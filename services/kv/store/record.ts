@@ -1,9 +1,9 @@
 /**
- * Records: how a key and what it holds are laid out in memory, and in snapshots.
+ * The record format: how a key and its value are laid out in memory and in snapshots.
  *
- * The key as a piece, the version and the expiry (ms; 0: none) as numbers, and the value as a
- * piece: the reply that GET gives, whose first byte is its type. A long value is held apart, in
- * storage of its own; in memory its piece is then empty, which no reply is.
+ * A record has the key as a field, the version and the expiry time (ms, 0 for none) as varints, and
+ * the value as a field. The value is stored as the reply to GET, including the type byte. Long
+ * values are stored out of line; in memory their field is empty, which a reply never is.
  */
 
 import { type Reply, replyType } from '../redis/reply.js';
@@ -18,36 +18,37 @@ import {
   putNumber,
 } from './pieces.js';
 
-/** The expiry of what does not expire. */
+/** Expiry time of a key that does not expire. */
 export const never = Number.POSITIVE_INFINITY;
 
-/** From this length on a value is held apart: moving it would cost more than a memory block. */
+/** Values of at least this size get their own buffer, which is cheaper than moving them. */
 export const apartBytesMin = 4 * 1024;
 
-/** Bytes from `start` to `end`, to be read at once and not kept. */
+/** A transient view of `bytes[start, end)`. It must not be retained. */
 export interface Span {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
 }
 
-/** A byte string to be put. */
+/** A value to be stored. */
 export interface Value extends Span {
   /**
-   * The type byte stands before `start`, which is 1, and the bytes may be kept: nothing before
-   * `end` will change. They may be longer, for APPEND to go on in.
+   * Whether the value has its own buffer, which the store may retain. If so, `start` is 1, the type
+   * byte precedes it, and the bytes before `end` never change. APPEND uses the capacity after
+   * `end`.
    */
   readonly isApart?: boolean;
-  /** A long one that stays where it is. */
+  /** Set if the value is borrowed from a command's buffer. */
   readonly kept?: KeptValue | undefined;
 }
 
-/** From this length on a value is kept in the bytes of the command that brought it; */
+/** Values of at least this size are borrowed from their command's buffer instead of copied. */
 const keptBytesMin = 64 * 1024;
-/** but not where they are a small part of what would stay in memory with it. */
+/** A value is not borrowed if more than this fraction of the buffer is other data. */
 const otherBytesMax = 1 / 8;
 
-/** `value`, which is part of a command: nobody changes its bytes any more. */
+/** Prepares a command's argument for storage. The command's bytes must not change afterwards. */
 export function ofCommand(value: Span): Value {
   const length = value.end - value.start;
   if (length < keptBytesMin) return value;
@@ -56,8 +57,8 @@ export function ofCommand(value: Span): Value {
 }
 
 /**
- * A long value that stays where it came. To copy megabytes takes long, most of all into memory that
- * was never used, so that is left to the first who wants it as a reply.
+ * A long value that still lives in its command's buffer. Copying megabytes is slow, especially into
+ * fresh memory, so the copy is deferred until the value is first needed as a reply.
  */
 export class KeptValue implements Value {
   bytes: Uint8Array;
@@ -77,7 +78,7 @@ export class KeptValue implements Value {
 
   get reply(): Reply {
     if (!this.isApart) {
-      // As long as before: so much is counted as held.
+      // Allocate the same length as before, because memory accounting has counted that length.
       const bytes = new Uint8Array(this.bytes.length);
       bytes[0] = replyType.bulk;
       bytes.set(this.bytes.subarray(this.start, this.end), 1);
@@ -90,15 +91,15 @@ export class KeptValue implements Value {
   }
 }
 
-/** What a key holds. Its bytes do not change, whatever becomes of the key. */
+/** A key's value, version and expiry. Later writes to the key do not change its bytes. */
 export class Item implements Value {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
   readonly isApart: boolean;
-  /** Index of the entry that changed the key last. */
+  /** Index of the entry that last wrote the key. */
   readonly version: number;
-  /** Log time in ms, or `never`. */
+  /** Log time in ms, or `noExpiry`. */
   readonly expiresAt: number;
   readonly kept: KeptValue | undefined;
 
@@ -112,20 +113,20 @@ export class Item implements Value {
     this.kept = kept;
   }
 
-  /** The reply that GET gives, to be written out and let go: it holds its neighbours in memory. */
+  /** The reply to GET, as a view. It retains the leaf's buffer, so it must not be kept for long. */
   get value(): Reply {
     return this.kept?.reply ?? this.bytes.subarray(this.start - 1, this.end);
   }
 
-  /** The same for an answer that may be remembered. */
+  /** Like `value`, but safe to keep, for example as the cached result of a write. */
   get ownValue(): Reply {
     return this.isApart || this.kept !== undefined ? this.value : this.value.slice();
   }
 }
 
 /**
- * How the key of the record at `offset` compares with `key`, byte by byte: below, above or 0. The
- * beginning of a key comes before it.
+ * Compares the key of the record at `offset` with `key` lexicographically. Returns a negative
+ * number, zero or a positive number.
  */
 export function recordKeyOrder(bytes: Uint8Array, offset: number, key: Span): number {
   let start = offset + 1;
@@ -145,7 +146,7 @@ export function recordKeyOrder(bytes: Uint8Array, offset: number, key: Span): nu
   return length - keyLength;
 }
 
-/** The position behind the record at `offset`, which must be whole. */
+/** Returns the end offset of the record at `offset`, which must be complete. */
 export function recordEnd(bytes: Uint8Array, offset: number): number {
   const expiryAt = numberEnd(bytes, pieceEnd(bytes, offset));
   return pieceEnd(bytes, numberEnd(bytes, expiryAt));
@@ -156,12 +157,12 @@ export class RecordReader extends PieceReader {
   keyStart = 0;
   keyEnd = 0;
   version = 0;
-  /** Log time in ms, or `never`. */
+  /** Log time in ms, or `noExpiry`. */
   expiresAt = never;
 
   /**
-   * Reads the next record; `start` and `end` are then those of the value's piece, which is empty
-   * where the value is held apart. Throws `MalformedPieces`.
+   * Reads the next record. `start` and `end` then delimit the value's field, which is empty for an
+   * out-of-line value. Throws `MalformedDataError`.
    */
   record(): void {
     this.next();
@@ -174,22 +175,22 @@ export class RecordReader extends PieceReader {
   }
 }
 
-/** Reads a record, and moves past the type byte of its value. Throws `MalformedPieces`. */
+/** Reads a record and skips the type byte of its value. Throws `MalformedDataError`. */
 export function readValue(record: RecordReader): void {
   record.record();
   if (record.start === record.end || record.bytes[record.start] !== replyType.bulk) {
-    throw new MalformedPieces('a value is none that this release knows; use a newer release');
+    throw new MalformedPieces('a value has an unknown type; use a newer release');
   }
-  record.start++; // past the type byte
+  record.start++;
 }
 
-/** Bytes of the record without its value. */
+/** Size of a record without its value, in bytes. */
 export function headSize(key: Span, version: number, expiresAt: number): number {
   const numbers = numberSize(version) + numberSize(writtenExpiry(expiresAt));
   return pieceSize(key.end - key.start) + numbers;
 }
 
-/** Writes the record without its value, and answers the position behind it. */
+/** Writes a record without its value. Returns the end offset. */
 export function putHead(
   target: Uint8Array,
   from: number,
@@ -203,16 +204,16 @@ export function putHead(
   return putNumber(target, at, writtenExpiry(expiresAt));
 }
 
-/** Bytes that {@link putValue} takes. */
+/** Number of bytes that {@link putValue} writes. */
 export const valueSize = (value: Span) => pieceSize(1 + value.end - value.start);
 
-/** Writes a value as a piece, and answers the position behind it. */
+/** Writes a value as a field. Returns the end offset. */
 export function putValue(target: Uint8Array, from: number, value: Span): number {
   const at = putValueHead(target, from, value);
   return putBytes(target, at, value.bytes, value.start, value.end);
 }
 
-/** Writes what stands before the value's own bytes, and answers where they go. */
+/** Writes a value's length prefix and type byte. Returns the offset for its content. */
 export function putValueHead(target: Uint8Array, from: number, value: Span): number {
   const at = putNumber(target, from, 1 + value.end - value.start);
   target[at] = replyType.bulk;

@@ -1,10 +1,10 @@
 /**
- * A log of records in one buffer, which is only ever appended to. So whoever holds a view of it (an
- * earlier reply, a frozen leaf) sees it unchanged. Records that are nobody's newest any more are
- * dead; when the buffer is full, or half dead, the living move to another.
+ * An append-only log of records in one buffer. Written bytes never change, so earlier replies and
+ * frozen leaves can share the buffer. Overwritten and removed records are dead. When the buffer is
+ * full or more than half dead, the live records are compacted into a new one.
  *
- * Which are alive its user knows: it keeps the list of their keys with their offsets, and gives it
- * where they may move.
+ * The log does not know which records are live. Methods that may compact take the leaf's index, and
+ * update its offsets.
  */
 
 import { replyType } from '../redis/reply.js';
@@ -26,8 +26,8 @@ import {
 } from './record.js';
 
 /**
- * A new buffer has room for half as much again as it needs, and for so much at least: leaves fill
- * up once more after they were split, and should not move often meanwhile.
+ * Minimum spare capacity of a new buffer, which otherwise gets 50% extra. Leaves keep growing after
+ * a split and should not be reallocated often.
  */
 const spareBytesMin = 512;
 
@@ -37,39 +37,39 @@ export class RecordLog {
   #bytes = none;
   #used = 0;
   #dead = 0;
-  /** Values held apart, by the offset of their record. */
+  /** Out-of-line values, by the offset of their record. */
   #apart: Map<number, Value> | undefined;
   #apartBytes = 0;
-  /** The newest version in it. */
+  /** Highest version of any record. */
   #version = 0;
-  /** Whether a frozen leaf has the same buffer, and up to which version the same values. */
+  /** Whether a frozen leaf shares the buffer, and up to which version it shares the values. */
   #isShared = false;
   #sharedVersion = -1;
   #leftBytes = 0;
 
-  /** How many bytes are not dead. */
+  /** Size of the live records, in bytes. */
   get livingBytes(): number {
     return this.#used - this.#dead;
   }
 
-  /** The same with the values that are held apart. */
+  /** `liveBytes` plus the out-of-line values. */
   get contentBytes(): number {
     return this.livingBytes + this.#apartBytes;
   }
 
-  /** Bytes of memory that it holds: with the dead, and with room to spare. */
+  /** Memory used, in bytes, including dead records and spare capacity. */
   get heldBytes(): number {
     return this.#bytes.length + this.#apartBytes;
   }
 
-  /** Bytes that it has let go of since this was last asked, and that a frozen leaf still holds. */
+  /** Returns and resets the number of released bytes that a frozen leaf still retains. */
   takeLeftBytes(): number {
     const left = this.#leftBytes;
     this.#leftBytes = 0;
     return left;
   }
 
-  /** Appends a record, and answers its offset. Those of `keys` change if the living must move. */
+  /** Appends a record and returns its offset. May compact, which updates the offsets in `keys`. */
   append(keys: LeafKeys, key: Span, value: Value, version: number, expiresAt: number): number {
     const apart = heldApart(value);
     const size = headSize(key, version, expiresAt) + (apart === undefined ? valueSize(value) : 1);
@@ -83,7 +83,7 @@ export class RecordLog {
     return offset;
   }
 
-  /** The same for whole records of one version, with no value that is to be held apart. */
+  /** Like `append`, for encoded records of one version that have no out-of-line values. */
   appendAll(keys: LeafKeys, records: Uint8Array, version: number): number {
     this.#makeRoom(keys, records.length);
     const offset = this.#used;
@@ -93,12 +93,12 @@ export class RecordLog {
     return offset;
   }
 
-  /** Has room for so many bytes more. The offsets of `keys` may change. */
+  /** Ensures capacity for `size` more bytes. May update the offsets in `keys`. */
   #makeRoom(keys: LeafKeys, size: number): void {
     if (this.#used + size > this.#bytes.length) this.#move(keys, size);
   }
 
-  /** Counts the record at `offset` as dead. */
+  /** Marks the record at `offset` as dead. */
   bury(offset: number): void {
     this.#dead += this.#end(offset) - offset;
     const apart = this.#apart?.get(offset);
@@ -109,12 +109,12 @@ export class RecordLog {
     if (version <= this.#sharedVersion) this.#leftBytes += apart.bytes.length;
   }
 
-  /** Lets go of what is dead, if that is more than half. The offsets of `keys` change. */
+  /** Compacts the log if more than half of it is dead, and updates the offsets in `keys`. */
   reclaim(keys: LeafKeys): void {
     if (2 * this.#dead > this.#used) this.#move(keys, 0);
   }
 
-  /** A log that goes on from here, while this one stays as it is. */
+  /** Returns a writable log that shares this buffer. This log must not be modified afterwards. */
   copy(): RecordLog {
     const copy = this.#twin();
     copy.#isShared = true;
@@ -122,10 +122,10 @@ export class RecordLog {
     return copy;
   }
 
-  /** A log of the records of `keys` alone. Their offsets change. */
+  /** Returns a new log with only the records in `keys`, and updates their offsets. */
   part(keys: LeafKeys): RecordLog {
     const part = this.#twin();
-    // What this log leaves behind is counted once, by the first of its parts.
+    // Only the first extracted log counts the memory that this one releases.
     part.#isShared = this.#isShared;
     part.#leftBytes = this.takeLeftBytes();
     part.#sharedVersion = this.#sharedVersion;
@@ -140,19 +140,18 @@ export class RecordLog {
     return part;
   }
 
-  /** How the key of a record compares with `key`: below, above or 0. */
+  /** Compares the key of a record with `key`; see `compareRecordKey`. */
   keyOrder(offset: number, key: Span): number {
     return recordKeyOrder(this.#bytes, offset, key);
   }
 
-  /** The key of a record. */
   key(offset: number): Span {
     const reader = new PieceReader(this.#bytes, offset);
     reader.next();
     return reader;
   }
 
-  /** When the record's key expires; `never` if it does not. */
+  /** The record's expiry time, or `noExpiry`. */
   expiresAt(offset: number): number {
     return this.#read(offset).expiresAt;
   }
@@ -164,18 +163,18 @@ export class RecordLog {
       const apart = this.#apart!.get(offset)!;
       return new Item(apart, apart.isApart === true, version, expiresAt, apart.kept);
     }
-    reader.start++; // past the type byte
+    reader.start++; // skip the type byte
     return new Item(reader, false, version, expiresAt);
   }
 
-  /** Bytes of a record in snapshots: its value is in it, wherever it is held here. */
+  /** Size of a record in a snapshot, where its value is always inline. */
   sizeOf(offset: number): number {
     const size = this.#end(offset) - offset;
     const apart = this.#apart?.get(offset);
     return apart === undefined ? size : size - 1 + valueSize(apart);
   }
 
-  /** Writes a record of this size as snapshots have it, and answers the position behind it. */
+  /** Writes a record of `size` bytes in snapshot format. Returns the end offset. */
   write(offset: number, size: number, target: Uint8Array, at: number): number {
     const apart = this.#apart?.get(offset);
     if (apart === undefined) return copyBytes(this.#bytes, offset, offset + size, target, at);
@@ -183,15 +182,15 @@ export class RecordLog {
     return putValue(target, copyBytes(this.#bytes, offset, head, target, at), apart);
   }
 
-  /** The value of the record at `offset`, if it is held apart. */
+  /** The value of the record at `offset`, if it is stored out of line. */
   valueApart(offset: number): Span | undefined {
     return this.#apart?.get(offset);
   }
 
-  /** As `write`, but of a value that is held apart without its own bytes, which come next. */
+  /** Like `write` for an out-of-line value, but omits the value's bytes, which must follow. */
   writeHead(offset: number, target: Uint8Array, at: number): number {
     const apart = this.#apart!.get(offset)!;
-    // The empty piece of the value is one byte.
+    // The empty value field takes one byte.
     const head = this.#end(offset) - 1;
     return putValueHead(target, copyBytes(this.#bytes, offset, head, target, at), apart);
   }
@@ -222,7 +221,7 @@ export class RecordLog {
     return recordEnd(this.#bytes, offset);
   }
 
-  /** Moves to a buffer with room for `size` bytes, and some to spare. */
+  /** Moves the live records to a new buffer with capacity for at least `size` more bytes. */
   #move(keys: LeafKeys, size: number): void {
     const needed = this.livingBytes + size;
     const spare = Math.max(needed >>> 1, spareBytesMin);
@@ -234,7 +233,7 @@ export class RecordLog {
     this.#bytes = bytes;
   }
 
-  /** In the order of `keys`, in which most neighbours were moved before: a run at a time. */
+  /** Copies the live records in key order, with one copy for each run of adjacent records. */
   #moveLiving(keys: LeafKeys, bytes: Uint8Array): void {
     const before = this.#apart;
     this.#apart = undefined;
@@ -269,7 +268,7 @@ function copyBytes(
   return at + end - start;
 }
 
-/** The value in storage of its own, or undefined where it is too short for that. */
+/** Returns the value in out-of-line form, or undefined if it is short enough to be inline. */
 function heldApart(value: Value): Value | undefined {
   if (value.isApart === true) return value.kept ?? value;
   const length = value.end - value.start;

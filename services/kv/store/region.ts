@@ -1,6 +1,6 @@
 /**
- * A region of the keyspace: the leaves of a range of places, in order. A few keys share one leaf;
- * many, even if a hash tag has put them all together, fill as many as they need.
+ * A region of the keyspace: the sorted leaves for a fixed range of hashes. The number of leaves
+ * grows with the number of keys, even if a hash tag puts them all in one slot.
  */
 import { placeCount } from './keyPlace.js';
 import type { Leaf } from './leaf.js';
@@ -8,17 +8,17 @@ import type { Leaf } from './leaf.js';
 export const regionCount = 1024;
 const regionSize = placeCount / regionCount;
 
-/** The number of the region that a place is in, and the first place of a region. */
+/** Converts a hash to its region's index, and a region's index to its first hash. */
 export const regionOf = (place: number) => Math.floor(place / regionSize);
 export const regionBegin = (number: number) => number * regionSize;
 
 export const noRegions = () => Array.from<Region | undefined>({ length: regionCount });
 
 export class Region {
-  /** It may be changed in this generation alone; views hold it in later ones. */
+  /** The only generation in which this region may be modified. Frozen views share it afterwards. */
   readonly generation: number;
   readonly #leaves: Leaf[];
-  /** By leaf, where it begins: beside each other, since leaves are far apart in memory. */
+  /** The lowest hash of each leaf, stored contiguously so that a search is cache-friendly. */
   readonly #begins: number[];
 
   constructor(generation: number, leaves: Leaf[], begins: number[]) {
@@ -27,12 +27,12 @@ export class Region {
     this.#begins = begins;
   }
 
-  /** None is empty, but a first one that was just made. */
+  /** No leaf is empty, except the first leaf of a new region. */
   get leaves(): readonly Leaf[] {
     return this.#leaves;
   }
 
-  /** Which of the leaves has the keys of `place`. */
+  /** Returns the index of the leaf that covers `hash`. */
   indexOf(place: number): number {
     let low = 0;
     let high = this.#begins.length - 1;
@@ -44,12 +44,12 @@ export class Region {
     return low;
   }
 
-  /** Where the leaf at `index` begins; undefined behind the last. */
+  /** The lowest hash that the leaf at `index` covers; undefined past the last leaf. */
   beginOf(index: number): number | undefined {
     return this.#begins[index];
   }
 
-  /** The same leaves, to be changed in another generation. */
+  /** Returns a shallow copy that may be modified in `generation`. */
   copy(generation: number): Region {
     return new Region(generation, this.#leaves.slice(), this.#begins.slice());
   }
@@ -58,7 +58,7 @@ export class Region {
     this.#leaves[index] = leaf;
   }
 
-  /** Adds the upper half of the leaf at `index`. */
+  /** Inserts the upper half that was split from the leaf at `index`. */
   addUpper(index: number, upper: Leaf): void {
     this.#leaves.splice(index + 1, 0, upper);
     this.#begins.splice(index + 1, 0, upper.begin);

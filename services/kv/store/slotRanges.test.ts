@@ -13,7 +13,7 @@ const command = (code: number, ...words: readonly (string | number)[]) =>
 const names = Array.from({ length: 3_000 }, (_, n) => `k${n}`);
 const slotOf = (name: string) => keySlot(latin1Bytes(name));
 
-/** A store with three thousand keys, some slots of which have several. */
+/** A store with 3,000 keys. Some slots have several. */
 function filled() {
   const store = kvStateMachine();
   let index = 0;
@@ -27,8 +27,8 @@ function filled() {
 const within = (first: number, last: number) =>
   names.filter((name) => first <= slotOf(name) && slotOf(name) <= last);
 
-describe('operations on some slots', () => {
-  it('count, find and scan the keys of these alone', () => {
+describe('operations restricted to slot ranges', () => {
+  it('count, list and scan only the keys in the ranges', () => {
     const { ask } = filled();
     const { countSlots, keys, scan } = operation;
     expect(ask(countSlots, 0, 99, 16_000, 16_383)).toBe(
@@ -45,7 +45,7 @@ describe('operations on some slots', () => {
     expect(scanned.slice(0, 4)).toBe('*\x02$0');
   });
 
-  it('choose a key at any part of the way', () => {
+  it('pick a random key from anywhere in the ranges', () => {
     const { ask } = filled();
     const own = within(3_000, 3_100);
     const chosen = [0, 0.3, 0.6, 0.999].map((part) =>
@@ -59,7 +59,7 @@ describe('operations on some slots', () => {
     expect(ask(operation.randomKey, 5, empty, empty)).toBe('_');
   });
 
-  it('empty these, and the whole store where there is nothing else', () => {
+  it('clear only the given ranges', () => {
     const { apply, ask, store } = filled();
     expect(apply(command(operation.clearSlots, 0, 8_000))).toBe('+OK');
     expect(store.counts().keys).toBe(within(8_001, 16_383).length);
@@ -68,7 +68,7 @@ describe('operations on some slots', () => {
     expect(store.counts().keys).toBe(0);
   });
 
-  it('are about these slots', () => {
+  it('report the slots of their ranges', () => {
     const { clearSlots, countSlots, keys, randomKey, scan } = operation;
     for (const bytes of [
       command(clearSlots, 1, 3),
@@ -90,10 +90,10 @@ describe('operations on some slots', () => {
   });
 });
 
-describe('a row of commands', () => {
+describe('a batch of commands', () => {
   const row = (...commands: readonly Uint8Array[]) => encodeCommand(operation.row, 0, ...commands);
 
-  it('answers each, and lets one fail alone', () => {
+  it('returns a reply for each command, and continues after an error', () => {
     const { apply } = filled();
     const { append, get, increment } = operation;
     const commands = [command(append, 'k1', '!'), command(increment, 'k1', 1), command(get, 'k1')];
@@ -103,7 +103,7 @@ describe('a row of commands', () => {
     expect(reply).toContain('$k1!');
   });
 
-  it('ends before the answer that would make it too long, and does nothing of the rest', () => {
+  it('stops before the command whose reply would make it too long', () => {
     const { store, ask } = filled();
     const at = { index: 10_000, term: 1, at: 0, random: () => 0 };
     const long = new Uint8Array(7 * 1024 * 1024);
@@ -115,7 +115,7 @@ describe('a row of commands', () => {
   });
 });
 
-it('says where a slot is, and reads it again', () => {
+it('round-trips MOVED and TRYAGAIN replies', () => {
   for (const why of ['busy', 'moved'] as const) {
     const refusal = slotRefusal(why, 12_182, 'main/2');
     expect(readSlotRefusal(refusal)).toEqual({ why, shard: 12_182, to: 'main/2' });
@@ -126,7 +126,7 @@ it('says where a slot is, and reads it again', () => {
   }
 });
 
-it('gives no key a version that it had in another group', () => {
+it('never gives a migrated key a version that it had in another group', () => {
   const [first, second] = [shardableKvStateMachine(1), shardableKvStateMachine(2)];
   const at = (index: number) => ({ index, term: 1, at: 0, random: () => 0 });
   const version = (store: typeof first) => latin1(store.query(command(operation.versions, 'a')));

@@ -1,4 +1,4 @@
-/** Ranges of slots as arguments, and the keys that a keyspace has in them. */
+/** Encodes slot ranges as command arguments, and finds the keys in slot ranges. */
 import type { Shards } from '../../shards/shardRanges.js';
 import { placeCount } from './keyPlace.js';
 import { slotCount } from './keySlot.js';
@@ -10,20 +10,22 @@ import type { Span } from './record.js';
 
 const placesOfSlot = placeCount / slotCount;
 
-/** Where the keys of these slots begin, and the place behind them. */
+/** The hash range `[begin, end)` of a range of slots. */
 export const placesOf = ({ first, last }: Shards) => ({
   begin: first * placesOfSlot,
   end: (last + 1) * placesOfSlot,
 });
 
-/** The slot of the keys at a place. */
+/** The slot that a hash belongs to. */
 export const slotOfPlace = (place: number) => Math.floor(place / placesOfSlot);
 
-/** Ranges as the last arguments of a command. */
+/** Encodes ranges as the trailing arguments of a command. */
 export const rangeArguments = (ranges: readonly Shards[]): readonly Uint8Array[] =>
   ranges.flatMap(({ first, last }) => [latin1Bytes(String(first)), latin1Bytes(String(last))]);
 
-/** Reads them; undefined where there are none, which stands for all slots. */
+/**
+ * Reads the remaining arguments as ranges. Returns undefined, meaning all slots, if none remain.
+ */
 export function rangesLeft(command: CommandReader): readonly Shards[] | undefined {
   if (!command.hasMore) return undefined;
   const ranges: Shards[] = [];
@@ -33,7 +35,7 @@ export function rangesLeft(command: CommandReader): readonly Shards[] | undefine
   return ranges;
 }
 
-/** How many keys these slots have. */
+/** Counts the keys in the ranges. */
 export function countIn(keyspace: Keyspace, ranges: readonly Shards[]): number {
   let count = 0;
   for (const range of ranges) {
@@ -47,7 +49,7 @@ export function countIn(keyspace: Keyspace, ranges: readonly Shards[]): number {
   return count;
 }
 
-/** The key that has so many of these slots before it, in the order of places. */
+/** Returns the key at zero-based position `rank` within the ranges, in hash order. */
 export function keyIn(
   keyspace: Keyspace,
   ranges: readonly Shards[],
@@ -67,7 +69,7 @@ export function keyIn(
   return undefined;
 }
 
-/** How many keys of a leaf are before a place. */
+/** Counts the keys of a leaf whose hash is below `end`. */
 function endIn(leaf: Leaf, end: number): number {
   return leaf.size === 0 || leaf.placeAt(leaf.size - 1) < end ? leaf.size : leaf.indexOf(end);
 }

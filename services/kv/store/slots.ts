@@ -1,6 +1,6 @@
 /**
- * The shards of the key-value store: the slots of Redis Cluster. Which of them a command is about,
- * and what they hold, in pieces for another group.
+ * Sharding support for the key-value store, whose shards are the slots of Redis Cluster: finds the
+ * slots that a command touches, exports and imports slots in chunks, and encodes redirects.
  */
 
 import { bytesReadingsCodec } from '../../shards/readingsCodec.js';
@@ -27,23 +27,23 @@ import {
 import { PlacedRecords } from './placedRecords.js';
 import { placesOf, rangesLeft, slotOfPlace } from './slotRanges.js';
 
-/** Asks which slots a group has: no operation of the store has this code. */
+/** Opcode of the query for a group's shard status. */
 const statusCode = 250;
 
-/** Orders of transactions over several groups: no operation of the store has this code, */
+/** Opcode of the control commands of cross-group transactions. */
 const transactionCode = 121;
-/** and no reply begins with this one. */
+/** First byte of their results. No reply type uses it. */
 const verdictCode = 0;
 
-/** The same of questions whether slots hold what they held. */
+/** Opcode of the queries that validate a cross-group read, and first byte of their results. */
 const readingsCode = 122;
 const sameCode = 1;
 
-/** How the keys of an operation stand among its arguments. */
+/** Opcodes with several keys, grouped by the positions of the keys among the arguments. */
 const everyArgument = new Set<number>([operation.remove, operation.exists, operation.getAll]);
 const everySecond = new Set<number>([operation.setAll, operation.setAllIfAbsent]);
 const firstTwo = new Set<number>([operation.rename, operation.copy]);
-/** How many arguments stand before the ranges of slots that an operation may be restricted to. */
+/** For operations that accept slot ranges, the number of arguments before the ranges. */
 const beforeRanges = new Map<number, number>([
   [operation.clearSlots, 0],
   [operation.countSlots, 0],
@@ -51,7 +51,7 @@ const beforeRanges = new Map<number, number>([
   [operation.randomKey, 1],
 ]);
 
-/** Every other one is about the key that is its first argument: most are, and these are quick. */
+/** All other operations have one key, their first argument, and take the fast path. */
 const ofSeveralKeys = new Set<number>([
   operation.count,
   ...everyArgument,
@@ -65,8 +65,8 @@ const ofSeveralKeys = new Set<number>([
 ]);
 
 /**
- * The slots of the keys that a command or a query names, or that it is restricted to; *all* for one
- * that empties the store.
+ * Returns the slots of the keys that a command or query names, or the slots that it is restricted
+ * to. Returns `'all'` for a command that clears the store.
  */
 export function slotsOf(command: Uint8Array): readonly number[] | 'all' {
   return slotsBetween(command, 0, command.length);
@@ -80,13 +80,13 @@ function slotsBetween(bytes: Uint8Array, start: number, end: number): readonly n
     const slots = slotsIn(end - start === bytes.length ? bytes : bytes.subarray(start, end));
     return slots.length > 1 ? [...new Set(slots)] : slots;
   } catch (error) {
-    // Whoever carries it out answers that it is none.
+    // Executing the command will report that it is malformed.
     if (error instanceof MalformedPieces) return [];
     throw error;
   }
 }
 
-/** Whether a command is about all keys, or holds one that is: not restricted to some slots. */
+/** Whether a command, or any command of a transaction, covers the whole keyspace. */
 export function isAboutAllKeys(command: Uint8Array): boolean {
   const code = command[0]!;
   if (code === operation.transaction) return commandsIn(command).some(isAboutAllKeys);
@@ -94,7 +94,7 @@ export function isAboutAllKeys(command: Uint8Array): boolean {
   return (beforeRanges.has(code) || code === operation.scan) && slotsOf(command).length === 0;
 }
 
-/** Those of a transaction. */
+/** Returns the commands of a transaction. */
 function commandsIn(transaction: Uint8Array): readonly Uint8Array[] {
   const reader = new CommandReader(transaction);
   const commands: Uint8Array[] = [];
@@ -106,10 +106,10 @@ function commandsIn(transaction: Uint8Array): readonly Uint8Array[] {
   return commands;
 }
 
-/** Of the command from `start` to `end`, whose first argument is a key. */
+/** Returns the slot of the first argument of the command in `bytes[start, end)`. */
 function slotOfKey(bytes: Uint8Array, start: number, end: number): number {
   const keyEnd = pieceEnd(bytes, start + headBytes);
-  if (keyEnd > end) throw new MalformedPieces('a key is cut off');
+  if (keyEnd > end) throw new MalformedPieces('a key is truncated');
   return keySlot(bytes, numberEnd(bytes, start + headBytes), keyEnd);
 }
 
@@ -155,7 +155,7 @@ function named(command: Uint8Array): readonly number[] {
   return slots;
 }
 
-/** Those that are watched, and those of its commands. */
+/** Returns the slots of a transaction's watched keys and of its commands. */
 function inTransaction(command: Uint8Array): readonly number[] {
   const watched: number[] = [];
   const reader = new CommandReader(command);
@@ -167,7 +167,7 @@ function inTransaction(command: Uint8Array): readonly number[] {
   return inCommands(reader, watched);
 }
 
-/** Adds those of the commands that are left to `slots`. */
+/** Adds the slots of the reader's remaining commands to `slots`. */
 function inCommands(reader: CommandReader, slots: number[] = []): readonly number[] {
   while (reader.hasMore) {
     reader.next();
@@ -179,8 +179,9 @@ function inCommands(reader: CommandReader, slots: number[] = []): readonly numbe
 }
 
 /**
- * The keys of these slots from a place on, each a piece that is its record as in snapshots; and the
- * place of the next ones. The keys of one place stay together.
+ * Exports about `bytesMax` bytes of these slots, starting at the cursor `from`. Returns a chunk
+ * with one field per record, in snapshot format, and the next cursor. Keys with equal hashes stay
+ * in one chunk.
  */
 export function giveSlots(
   keyspace: Keyspace,
@@ -212,7 +213,10 @@ export function giveSlots(
   return { piece, next: place };
 }
 
-/** The last of these slots up to which the keys take about so many bytes: the first at least. */
+/**
+ * Returns the last slot of the longest prefix of `slots` that holds about `bytesMax` bytes. The
+ * prefix has at least one slot.
+ */
 export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): number {
   const { begin, end } = placesOf(slots);
   let bytes = 0;
@@ -229,18 +233,18 @@ export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): n
   return Math.max(slots.first, slotOfPlace(Math.min(behind ?? end, end)) - 1);
 }
 
-/** Puts the keys of a piece in place; the entry at `version` has changed them. */
+/** Imports a chunk from `exportSlots`. Its keys get `version`. */
 export function takeSlots(keyspace: Keyspace, piece: Uint8Array, version: number): void {
   keyspace.putRecords(new PlacedRecords(piece, version));
 }
 
-/** Forgets all keys of these slots. */
+/** Removes all keys in these slots. */
 export function dropSlots(keyspace: Keyspace, slots: Shards): void {
   const { begin, end } = placesOf(slots);
   keyspace.removePlaces(begin, end);
 }
 
-/** What Redis Cluster answers for a slot that is elsewhere, with a group in place of an address. */
+/** Encodes a Redis Cluster redirect. It names a group instead of an address. */
 export function slotRefusal(why: 'busy' | 'moved', slot: number, to: string): Reply {
   if (why === 'moved') return failure(`MOVED ${slot} ${to}`);
   return failure(`TRYAGAIN slot ${slot} is on its way to ${to}`);
@@ -248,9 +252,9 @@ export function slotRefusal(why: 'busy' | 'moved', slot: number, to: string): Re
 
 const refusalForm = /^(MOVED|TRYAGAIN) (?:slot )?(\d+)(?:.* (\S+))?/u;
 
-/** Reads it again; undefined for every other reply. */
+/** Decodes a reply of `encodeRedirect`. Returns undefined for any other reply. */
 export function readSlotRefusal(reply: Reply): ShardObjection | undefined {
-  // An error whose code begins as one of these two: few do.
+  // Fast path: few replies are errors that start with M or T.
   if (reply[0] !== replyType.error || (reply[1] !== 0x4d && reply[1] !== 0x54)) return undefined;
   const text = new TextDecoder().decode(reply.subarray(1));
   const [, code, slot, to = ''] = refusalForm.exec(text) ?? [];
@@ -258,7 +262,10 @@ export function readSlotRefusal(reply: Reply): ShardObjection | undefined {
   return { why: code === 'MOVED' ? 'moved' : 'busy', shard: Number(slot), to };
 }
 
-/** Orders among the commands of the store; their answers are JSON, in a byte string. */
+/**
+ * Encodes shard control commands among the store's commands. Their results are JSON in a bulk
+ * reply.
+ */
 export const slotCodec: ShardCodec<Uint8Array, Reply> = {
   order: encodeShardOrder,
   readOrder: decodeShardOrder,

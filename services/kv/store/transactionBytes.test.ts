@@ -1,14 +1,14 @@
-/** Transactions that are put together at the same time, of any length, and go on after EXEC. */
+/** Encoders that are used concurrently, and again after `encode`, must not share pooled buffers. */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CommandReader } from './kvCommand.js';
 import { TransactionBytes } from './transactionBytes.js';
 
-/** Of a command: with its length before it, one of 1,022 bytes fills the room for most. */
+/** Command lengths. With its length prefix, 1,022 bytes exactly fills the pooled buffer. */
 const length = fc.constantFrom(0, 1, 100, 510, 1_022, 3_000);
 const step = fc.record({ which: fc.nat(2), length, isEnd: fc.boolean() });
 
-/** The commands of a transaction, each as its length and its first byte. */
+/** Describes each command of a transaction by its length and first byte. */
 function commandsIn(command: Uint8Array): string[] {
   const reader = new CommandReader(command);
   expect(reader.number()).toBe(0);
@@ -21,7 +21,7 @@ function commandsIn(command: Uint8Array): string[] {
   return commands;
 }
 
-it('keep what each was given', () => {
+it('keeps the commands of interleaved encoders separate', () => {
   const holds = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const builders = [0, 1, 2].map(() => ({
       bytes: new TransactionBytes(),

@@ -1,9 +1,9 @@
 /**
- * The command of a transaction, put together while its commands come in.
+ * Encodes a MULTI/EXEC transaction incrementally, as its commands arrive.
  *
- * Behind code and flags: how many keys are watched, of each the key as a piece and the version that
- * it must still have, and the commands, each as a piece. Versions are written in eight bytes
- * whatever they are: a client may send WATCH and EXEC in one go, and they are known later.
+ * Layout after opcode and flags: the number of watched keys, each watched key with its expected
+ * version, then the commands as fields. Versions are padded to eight bytes so that they can be
+ * filled in later, since a client may pipeline WATCH and EXEC.
  */
 import { commandBytes } from './commandBytes.js';
 import { operation } from './kvCommand.js';
@@ -13,27 +13,29 @@ const headBytes = 2;
 const versionBytes = 8;
 
 /**
- * Room for most transactions. Memory that the engine does not keep on its own heap is costly to get
- * and to give back: so the next transaction gets the room of the last one.
+ * Initial buffer size, enough for most transactions. Off-heap buffers are expensive to allocate and
+ * free, so one is pooled for the next transaction.
  */
 const firstRoomBytes = 1024;
 let spare: Uint8Array | undefined;
 const noRoom: Uint8Array = new Uint8Array(0);
 
-/** A key that is watched, as it was then. */
+/** A key under WATCH, with its version at that time. */
 export interface Watched {
   readonly key: Uint8Array;
-  /** The index of the entry that had changed it last; 0 if there was none. */
+  /** Index of the entry that last wrote the key; 0 if the key did not exist. */
   version: number;
 }
 
 export class TransactionBytes {
   #bytes = noRoom;
   #length = 0;
-  /** Whether the next transaction may have its room: it is no part of a command. */
+  /**
+   * Whether `#bytes` may be returned to the pool. False once it is a view of an encoded command.
+   */
   #isRoom = false;
 
-  /** What the commands take. */
+  /** Encoded size of the commands, in bytes. */
   get length(): number {
     return this.#length;
   }
@@ -50,7 +52,7 @@ export class TransactionBytes {
     this.#length = putPiece(this.#bytes, this.#length, command);
   }
 
-  /** The whole command; `setVersions` brings it up to date with what is watched. */
+  /** Returns the complete command. `setVersions` rewrites its versions from `watched`. */
   encode(watched: readonly Watched[]): { command: Uint8Array; setVersions: () => void } {
     let size = headBytes + numberSize(watched.length) + this.#length;
     for (const { key } of watched) size += watchedBytes(key);
@@ -88,10 +90,10 @@ function giveBack(room: Uint8Array): void {
   if (room.length === firstRoomBytes) spare = room;
 }
 
-/** What a watched key takes in a transaction. */
+/** Encoded size of a watched key, in bytes. */
 export const watchedBytes = (key: Uint8Array) => pieceSize(key.length) + versionBytes;
 
-/** A number as `putNumber` writes it, with zeros behind. */
+/** Writes a varint padded to `versionBytes` bytes. */
 function putWide(target: Uint8Array, at: number, value: number): void {
   let rest = value;
   for (let index = 0; index < versionBytes - 1; index++) {

@@ -1,23 +1,23 @@
 /**
- * Decimal numbers as INCRBYFLOAT adds them: exactly, digit by digit, so that 0.1 and 0.2 make 0.3,
- * alike on every server. Redis computes in the processor's longest floats, and shows 17 places.
+ * Exact decimal arithmetic for INCRBYFLOAT, so that 0.1 + 0.2 is 0.3 on every server. Redis uses
+ * `long double` and prints 17 decimal places.
  */
 import { latin1 } from '../latin1.js';
 
-/** `digits` divided by ten to the power of `places`. */
+/** The value `digits / 10^places`. */
 export interface Decimal {
   readonly digits: bigint;
   readonly places: number;
 }
 
 const pattern = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d{1,5}))?$/iu;
-/** More characters are no number to Redis, either. */
+/** Redis also rejects longer numbers. */
 const textMax = 5 * 1024;
-/** The largest power of ten that its longest floats hold. */
+/** The largest decimal exponent of a `long double`. */
 const powerMax = 4932;
 const placesMax = 17;
 
-/** The number whose text stands from `start` to `end`, or undefined where it is none. */
+/** Parses the bytes from `start` to `end`. Returns undefined if they are not a valid number. */
 export function parseDecimal(
   bytes: Uint8Array,
   start = 0,
@@ -34,7 +34,7 @@ export function parseDecimal(
   return places >= 0 ? { digits, places } : { digits: digits * 10n ** BigInt(-places), places: 0 };
 }
 
-/** The sum as a text without needless zeros, or undefined where it is too large. */
+/** Returns the sum without trailing zeros, or undefined if it is too large. */
 export function addDecimals(left: Decimal, right: Decimal): string | undefined {
   const places = Math.max(left.places, right.places);
   const scaled = ({ digits, places: own }: Decimal) => digits * 10n ** BigInt(places - own);
@@ -48,7 +48,7 @@ export function addDecimals(left: Decimal, right: Decimal): string | undefined {
   return `${sign}${text.slice(0, point)}${fraction === '' ? '' : `.${fraction}`}`;
 }
 
-/** To as many places as are shown, halves away from zero. */
+/** Rounds to `placesMax` decimal places, with halves away from zero. */
 function rounded(digits: bigint, places: number): bigint {
   if (places <= placesMax) return digits;
   const unit = 10n ** BigInt(places - placesMax);

@@ -1,4 +1,4 @@
-/** Operations on keys, whatever they hold. */
+/** Operations on keys, independent of their values. */
 import { noSuchKey } from '../../redis/errors.js';
 import { array, integer, ok, status } from '../../redis/reply.js';
 import { copyFlag, expireFlag, expiryFlag, renameFlag } from '../kvCommand.js';
@@ -19,7 +19,7 @@ export const expire: Operation = (keyspace, command, version) => {
   const item = keyspace.get(key);
   const expiresAt = expiryFrom(command, command.has(expireFlag.relative) ? keyspace.now : 0);
   if (item === undefined) return zero;
-  // A key that does not expire counts as one that expires last.
+  // For GT and LT, a key without an expiry counts as expiring infinitely late.
   const isRefused =
     (command.has(expireFlag.ifNone) && item.expiresAt !== never) ||
     (command.has(expireFlag.ifSome) && item.expiresAt === never) ||
@@ -38,7 +38,7 @@ export const persist: Operation = (keyspace, command, version) => {
   return one;
 };
 
-/** RENAME and RENAMENX: the expiry goes with the value. */
+/** RENAME and RENAMENX. The expiry moves with the value. */
 export const rename: Operation = (keyspace, command, version) => {
   const from = argument(command);
   const to = argument(command);
@@ -51,7 +51,7 @@ export const rename: Operation = (keyspace, command, version) => {
   return ifAbsent ? one : ok;
 };
 
-/** A long value is copied: APPEND would go on in the same bytes for both. */
+/** COPY. Long values are copied too, because APPEND would otherwise extend a shared buffer. */
 export const copy: Operation = (keyspace, command, version) => {
   const from = argument(command);
   const to = argument(command);
@@ -70,8 +70,8 @@ export const exists: Operation = (keyspace, command) => {
 };
 
 /**
- * Log time stands still while nothing is written, so what is left is counted from the asker's
- * clock.
+ * TTL and related commands. Log time does not advance without writes, so the remaining time is
+ * measured from the caller's clock if that is later.
  */
 export const expiry: Operation = (keyspace, command) => {
   const item = keyspace.get(argument(command));
@@ -87,8 +87,7 @@ export const type: Operation = (keyspace, command) =>
   keyspace.get(argument(command)) === undefined ? noType : stringType;
 
 /**
- * Of each key the index of the entry that changed it last; 0 where there is none. A transaction
- * compares them with those that it was given.
+ * Returns each key's version, or 0 for a missing key. WATCH records these, and EXEC compares them.
  */
 export const versions: Operation = (keyspace, command) =>
   array(argumentsOf(command).map((key) => integer(keyspace.get(key)?.version ?? 0)));

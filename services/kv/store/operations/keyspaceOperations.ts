@@ -1,4 +1,4 @@
-/** Operations on the keyspace as a whole: on all keys, or on whichever are there. */
+/** Operations on the whole keyspace or on slot ranges. */
 import { globFilter } from '../../redis/globMatch.js';
 import { array, bulk, bulkText, failure, integer, nil, ok, type Reply } from '../../redis/reply.js';
 import { slotCount } from '../keySlot.js';
@@ -8,21 +8,19 @@ import { countIn, keyIn, placesOf, rangesLeft } from '../slotRanges.js';
 import { dropSlots } from '../slots.js';
 import { argument, type Operation, replyBytesMax } from './operation.js';
 
-/** However many are asked for, a scan looks at no more keys at once, so that others get a turn, */
+/** Maximum number of keys that one SCAN examines, whatever its COUNT, so others are not starved. */
 const scannedMax = 50_000;
-/** and its reply is not much longer than this. */
+/** Approximate limit on the size of one SCAN reply. */
 const scannedBytesMax = 1024 * 1024;
 
-const tooManyKeys = failure(
-  `ERR the keys take more than ${replyBytesMax} bytes; ask for them with SCAN`,
-);
+const tooManyKeys = failure(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 export const clear: Operation = (keyspace) => {
   keyspace.clear();
   return ok;
 };
 
-/** What some slots have, and nothing else, is forgotten; at once where that is all there is. */
+/** Removes the keys in the given slot ranges, or clears the store if it has no other keys. */
 export const clearSlots: Operation = (keyspace, command) => {
   const ranges = rangesLeft(command) ?? [];
   if (countIn(keyspace, ranges) === keyspace.size) keyspace.clear();
@@ -36,9 +34,9 @@ export const countSlots: Operation = (keyspace, command) =>
   integer(countIn(keyspace, rangesLeft(command) ?? []));
 
 /**
- * SCAN: keys from a place on, and the place from which to go on, or 0. A key has one place, the
- * same on every server and for ever: whatever is there from beginning to end is returned, whoever
- * answers. The keys of a place are never parted.
+ * SCAN. The cursor is a key hash, or 0 at the end. Hashes are stable and the same on every server,
+ * so a key that exists throughout a scan is returned whichever servers respond. Keys with equal
+ * hashes are returned together.
  */
 export const scan: Operation = (keyspace, command) => {
   const from = Number(command.integer());
@@ -62,7 +60,7 @@ export const scan: Operation = (keyspace, command) => {
   return array([bulkText(isOver ? '0' : String(next)), array(found)]);
 };
 
-/** KEYS: all that match a pattern, in one go. */
+/** KEYS: returns all keys that match a pattern. */
 export const keys: Operation = (keyspace, command) => {
   const isMatch = globFilter(textOf(argument(command)));
   const ranges = rangesLeft(command) ?? [allSlots];
@@ -81,7 +79,7 @@ export const keys: Operation = (keyspace, command) => {
   return bytes <= replyBytesMax ? array(found) : tooManyKeys;
 };
 
-/** RANDOMKEY: the key that stands at a part of the way, in 2^32nds, through all of them. */
+/** RANDOMKEY. The argument divided by 2^32 is the key's relative position in the keyspace. */
 export const randomKey: Operation = (keyspace, command) => {
   const part = Number(command.integer()) / 2 ** 32;
   const ranges = rangesLeft(command) ?? [allSlots];
@@ -91,7 +89,7 @@ export const randomKey: Operation = (keyspace, command) => {
 
 const allSlots = { first: 0, last: slotCount - 1 };
 
-/** About what the length of a key takes in a reply. */
+/** Approximate framing overhead of a key in a reply. */
 const keyFramingBytes = 5;
 
 const keyReply = ({ bytes, start, end }: Span) => bulk(bytes, start, end);

@@ -1,24 +1,20 @@
-/** What every operation of the key-value service is, and what several of them use. */
+/** The `Operation` type, and the limits and helpers that operations share. */
 import { failure, integer, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import type { CommandReader } from '../kvCommand.js';
 import type { Span } from '../record.js';
 
-/**
- * The longest string that a command may make. It is part of what is replicated, the same on every
- * server, and so no option.
- */
+/** Maximum length of a value. It affects the replicated state, so it is not configurable. */
 export const stringBytesMax = 8 * 1024 * 1024;
 /**
- * The longest reply to a query for several keys, and to a transaction: it fits a message, and so
- * comes from whichever server is asked.
+ * Maximum size of the reply to a multi-key query or a transaction. Such a reply fits in one
+ * message, so it can be forwarded between servers.
  */
 export const replyBytesMax = 15 * 1024 * 1024;
 
 /**
- * What a command does to a keyspace. It is deterministic, and either reads all of its arguments
- * before it changes anything, or changes nothing. `version` is the index of the entry that is
- * applied; queries are given 0.
+ * Executes a command on a keyspace. It must be deterministic, and must read all its arguments
+ * before it changes anything. `version` is the version for written keys; queries get 0.
  */
 export type Operation = (keyspace: Keyspace, command: CommandReader, version: number) => Reply;
 
@@ -28,20 +24,20 @@ export const replyTooLong = failure(
   `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
 );
 
-/** The next argument. */
+/** Reads the next argument. */
 export function argument(command: CommandReader): Span {
   command.next();
   return { bytes: command.bytes, start: command.start, end: command.end };
 }
 
-/** All that are left. */
+/** Reads all remaining arguments. */
 export function argumentsOf(command: CommandReader): Span[] {
   const all: Span[] = [];
   while (command.hasMore) all.push(argument(command));
   return all;
 }
 
-/** The latest expiry that can be told from the next one is as good as any that is later. */
+/** Reads a time in ms and adds it to `origin`. The result is capped at the largest safe integer. */
 export function expiryFrom(command: CommandReader, origin: number): number {
   return Math.min(origin + Number(command.integer()), Number.MAX_SAFE_INTEGER);
 }

@@ -1,4 +1,4 @@
-/** SCAN's guarantee, whoever answers, and what a transaction does to a store. */
+/** The guarantees of SCAN across servers, and the atomicity of transactions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { keyPlace } from '../keyPlace.js';
@@ -26,8 +26,8 @@ function scan(store: KvStateMachine, cursor: string, count: number): [string, st
 }
 
 describe('a scan', () => {
-  it('returns whatever is there all the time, once, whichever server answers each step', () => {
-    // Keys with one tag share a slot; these, and some without, share places now and then.
+  it('returns each key that exists throughout exactly once, whichever server responds', () => {
+    // Keys with the same tag share a slot, so their hashes sometimes collide.
     const key = fc.tuple(fc.constantFrom('', '{a}', '{b}'), fc.nat(3000)).map((k) => k.join(''));
     const staying = fc.uniqueArray(key, { maxLength: 1500, size: 'max' });
     const coming = fc.array(key, { maxLength: 300, size: 'max' });
@@ -40,7 +40,7 @@ describe('a scan', () => {
           for (const store of both) apply(store, index, command(code, ...parts));
         };
         for (const one of stay) change(operation.set, one, 'stays');
-        // The second has its state from a snapshot of the first.
+        // The second store is restored from a snapshot of the first.
         both[1].restore([...both[0].snapshot()]);
         const seen: string[] = [];
         let cursor = '0';
@@ -62,7 +62,7 @@ describe('a scan', () => {
     );
   });
 
-  it('never parts the keys of a place, which a cursor could not tell apart', () => {
+  it('returns keys with equal hashes together, since a cursor cannot separate them', () => {
     const store = kvStateMachine();
     const alike = ['{a}77', '{a}785', '{a}3593'];
     expect(new Set(alike.map((key) => keyPlace(latin1Bytes(key)))).size).toBe(1);
@@ -72,7 +72,7 @@ describe('a scan', () => {
     expect(found.toSorted()).toEqual(alike.toSorted());
   });
 
-  it('looks at so many keys at once and no more, whatever it is asked for', () => {
+  it('limits the number of keys per call, whatever the COUNT', () => {
     const store = kvStateMachine();
     for (let n = 0; n < 60_000; n++) apply(store, n + 1, command(operation.set, n, ''));
     const [next, found] = scan(store, '0', 1_000_000_000);
@@ -83,7 +83,7 @@ describe('a scan', () => {
 });
 
 describe('a transaction in the log', () => {
-  it('that is cut off anywhere changes nothing', () => {
+  it('changes nothing if it is truncated', () => {
     const bytes = new TransactionBytes();
     bytes.add(command(operation.set, 'a', '1'));
     bytes.add(command(operation.set, 'b', '2'));
@@ -97,13 +97,13 @@ describe('a transaction in the log', () => {
     expect(apply(kvStateMachine(), 1, whole)).toBe('*\x03+OK\x03+OK');
   });
 
-  it('stands in no other, and its versions are read whatever their size', () => {
+  it('cannot be nested, and compares versions of any size', () => {
     const store = kvStateMachine();
     const inner = new TransactionBytes();
     inner.add(command(operation.set, 'a', '1'));
     const outer = new TransactionBytes();
     outer.add(inner.encode([]).command);
-    expect(apply(store, 1, outer.encode([]).command)).toMatch(/-ERR a transaction stands in no/);
+    expect(apply(store, 1, outer.encode([]).command)).toMatch(/-ERR transactions cannot be nested/);
     for (const version of [1, 127, 128, 2 ** 32, Number.MAX_SAFE_INTEGER - 1]) {
       apply(store, version, command(operation.set, 'w', ''));
       const watched = { key: latin1Bytes('w'), version: 0 };

@@ -1,6 +1,6 @@
 /**
- * The operations of the key-value service, by the codes of their commands, and how one is run. A
- * function each, grouped by what they work on; EXEC runs several as one.
+ * Dispatches a command to its operation by opcode. Each key of `operation` must have a function of
+ * the same name in one of the operation modules.
  */
 import { failure, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
@@ -12,7 +12,7 @@ import type { Operation } from './operation.js';
 import * as stringOperations from './stringOperations.js';
 import { row, transaction } from './transaction.js';
 
-/** Runs a command. Bytes that are none change nothing. */
+/** Executes a command. A malformed command returns an error and changes nothing. */
 export function runOperation(keyspace: Keyspace, command: Uint8Array, version: number): Reply {
   const code = command[0] ?? 0;
   const run = operations[code];
@@ -25,18 +25,18 @@ export function runOperation(keyspace: Keyspace, command: Uint8Array, version: n
   }
 }
 
-/** Runs a command that must not change anything. */
+/** Executes a read-only command. Any other command returns an error. */
 export function runQuery(keyspace: Keyspace, query: Uint8Array): Reply {
   return onlyReads(query) ? runOperation(keyspace, query, 0) : unknownOperation(query[0] ?? 0);
 }
 
-/** Whether a command changes nothing: a query, or EXEC of queries alone. */
+/** Whether a command is read-only: a query, or a transaction that contains only queries. */
 export function onlyReads(command: Uint8Array): boolean {
   const code = command[0] ?? 0;
   if (code !== operation.transaction) return code >= firstQuery;
   try {
     const reader = new CommandReader(command);
-    // Keys that are watched are compared by the entry that has EXEC.
+    // A transaction with watched keys counts as a write: its log entry checks the versions.
     let isSo = reader.number() === 0;
     while (isSo && reader.hasMore) isSo = reader.piece()[0]! >= firstQuery;
     return isSo;
@@ -47,7 +47,7 @@ export function onlyReads(command: Uint8Array): boolean {
 }
 
 const unknownOperation = (code: number) =>
-  failure(`ERR this release knows no operation ${code}; run the newest one everywhere`);
+  failure(`ERR this release has no operation ${code}; upgrade all servers`);
 
 const operations: readonly (Operation | undefined)[] = (() => {
   const byCode: (Operation | undefined)[] = Array.from({ length: 256 });

@@ -25,7 +25,7 @@ import {
   zero,
 } from './operation.js';
 
-/** APPEND doubles a string's room, but never adds more than this to it. */
+/** APPEND doubles a string's capacity, but adds at most this many spare bytes. */
 const roomBytesMax = 1024 * 1024;
 
 export const set: Operation = (keyspace, command, version) => {
@@ -60,7 +60,10 @@ export const append: Operation = (keyspace, command, version) => {
   return integer(length);
 };
 
-/** A long string goes on in its own bytes: what was handed out of them so far does not change. */
+/**
+ * Appends in place if a long value has spare capacity. Bytes that were already returned in replies
+ * do not change.
+ */
 function joined(item: Item, more: Span, length: number): Value {
   const isApart = length >= apartBytesMin;
   let { bytes } = item;
@@ -86,7 +89,7 @@ export const increment: Operation = (keyspace, command, version) => {
   return integer(sum);
 };
 
-/** The sum is a text, as exact as its digits. */
+/** INCRBYFLOAT. The sum is stored as exact decimal text. */
 export const incrementDecimal: Operation = (keyspace, command, version) => {
   const key = argument(command);
   const { bytes, start, end } = argument(command);
@@ -108,7 +111,7 @@ export const setAll: Operation = (keyspace, command, version) => {
   return ok;
 };
 
-/** Sets all of them, or none where one exists. */
+/** MSETNX: sets all keys, or none if any of them exists. */
 export const setAllIfAbsent: Operation = (keyspace, command, version) => {
   const all = argumentsOf(command);
   for (let index = 0; index < all.length; index += 2) {
@@ -120,7 +123,7 @@ export const setAllIfAbsent: Operation = (keyspace, command, version) => {
   return one;
 };
 
-/** Overwrites a part of a string; what is missing before it becomes zeros. */
+/** SETRANGE: overwrites part of a string, padding with zero bytes if necessary. */
 export const setRange: Operation = (keyspace, command, version) => {
   const key = argument(command);
   const offset = Number(command.integer());
@@ -146,7 +149,7 @@ export const take: Operation = (keyspace, command) => {
   return item.ownValue;
 };
 
-/** Answers a string, and gives it another expiry, or none. */
+/** GETEX: returns a value, and sets or removes its expiry. */
 export const getAndExpire: Operation = (keyspace, command, version) => {
   const key = argument(command);
   let expiresAt = never;
@@ -165,7 +168,7 @@ export const length: Operation = (keyspace, command) => {
   return item === undefined ? zero : integer(item.end - item.start);
 };
 
-/** From the first to the last byte; those below 0 count from the end. */
+/** GETRANGE. Both bounds are inclusive, and negative bounds count from the end. */
 export const getRange: Operation = (keyspace, command) => {
   const item = keyspace.get(argument(command));
   const first = Number(command.integer());

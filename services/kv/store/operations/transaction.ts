@@ -1,8 +1,8 @@
 /**
- * EXEC: several commands as one entry of the log, if no key has changed that was watched for it.
+ * EXEC: runs several commands as one log entry, unless a watched key has changed.
  *
- * It is an operation like any other, so that nothing comes between its commands, on any server.
- * One that fails answers an error in its place, and undoes none of the others, as in Redis.
+ * A transaction is a single operation, so nothing interleaves with its commands. As in Redis, a
+ * failing command yields an error reply and does not roll back the others.
  */
 import { array, failure, nilArray, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
@@ -13,11 +13,11 @@ import { argument, argumentsOf, type Operation, replyBytesMax, zero } from './op
 type RunOperation = (keyspace: Keyspace, command: Uint8Array, version: number) => Reply;
 
 const tooMuch = failure(
-  `ERR the answers of a transaction are longer than ${replyBytesMax} bytes; this was not done`,
+  `ERR the replies of a transaction exceed ${replyBytesMax} bytes; this command was not run`,
 );
-const nested = failure('ERR a transaction stands in no other');
+const nested = failure('ERR transactions cannot be nested');
 
-/** The operation, which runs each of its commands by `run`. */
+/** Creates the EXEC operation, which executes each command with `run`. */
 export const transaction =
   (run: RunOperation): Operation =>
   (keyspace, command, version) => {
@@ -34,8 +34,8 @@ export const transaction =
   };
 
 /**
- * A row of commands that share an entry, and nothing else. It ends before the first whose answer
- * would make the whole too long: that and the rest are to be given again.
+ * Creates the batch operation: independent commands that share one log entry. It stops before the
+ * first command whose reply would make the total too long. The caller must resubmit the rest.
  */
 export const row =
   (run: RunOperation): Operation =>
@@ -52,21 +52,21 @@ export const row =
     return array(replies);
   };
 
-/** Runs a command if its answer has room; undefined: it has none, and nothing was done. */
+/** Runs a command if its reply fits in `bytesLeft`. Otherwise returns undefined without effect. */
 const within =
   (run: RunOperation, keyspace: Keyspace, version: number) =>
   (command: Uint8Array, room: number): Reply | undefined => {
     const code = command[0] ?? 0;
     if (code === operation.transaction || code === operation.row) return nested;
-    // What changes something is refused before, what only reads may be refused after.
+    // A write must be checked before it runs; a read can be checked afterwards.
     if (valueBytes(keyspace, command) > room) return undefined;
     const reply = run(keyspace, command, version);
     return code >= firstQuery && reply.length > room ? undefined : reply;
   };
 
 /**
- * What a command answers that would do nothing, if it is one that other groups ask about before
- * they do their parts: a watched key has changed, or MSETNX finds a key.
+ * The prepare check of a cross-group transaction. Returns the command's reply if its precondition
+ * fails (a watched key has changed, or MSETNX finds a key), and undefined otherwise.
  */
 export function refusalOf(keyspace: Keyspace, command: Uint8Array): Reply | undefined {
   const reader = new CommandReader(command);
@@ -78,7 +78,7 @@ export function refusalOf(keyspace: Keyspace, command: Uint8Array): Reply | unde
   return keys.some((key) => keyspace.get(key) !== undefined) ? zero : undefined;
 }
 
-/** Reads all of it before anything is done; undefined where a watched key has changed. */
+/** Decodes all commands before any is run. Returns undefined if a watched key has changed. */
 function commandsOf(command: CommandReader, keyspace: Keyspace): Uint8Array[] | undefined {
   let hasChanged = false;
   for (let left = command.number(); left > 0; left--) {
@@ -95,7 +95,7 @@ function piecesLeft(command: CommandReader): Uint8Array[] {
   return pieces;
 }
 
-/** How long the value is that a command answers, if it also changes something. */
+/** Length of the old value that a write returns (SET GET, GETDEL, GETEX); 0 for other commands. */
 function valueBytes(keyspace: Keyspace, command: Uint8Array): number {
   const code = command[0];
   const answersOld = code === operation.set && (command[1]! & setFlag.returnOld) !== 0;
