@@ -17,7 +17,7 @@ import type { Cancel, Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { DataMemory } from './redis/commandPort.js';
 import { bulkText, type Reply, replyType } from './redis/reply.js';
-import { CommandReader, encodeCommand, fullServersQuery } from './store/kvCommand.js';
+import { CommandReader, encodeCommand, fullServersOpcode } from './store/kvCommand.js';
 
 const askMs = 1_000;
 /** Who has not said so again by then is full no more, or down, ms. */
@@ -88,7 +88,7 @@ export class MemoryLimit implements DataMemory {
   beside<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
     stateMachine: M,
   ): M {
-    const isOurs = (query: Uint8Array) => query[0] === fullServersQuery;
+    const isOurs = (query: Uint8Array) => query[0] === fullServersOpcode;
     return {
       ...stateMachine,
       query: (query: Uint8Array) =>
@@ -99,7 +99,7 @@ export class MemoryLimit implements DataMemory {
   #answer(query: Uint8Array): Reply {
     const nowMs = this.#options.clock.monotonicMs();
     const reader = new CommandReader(query);
-    const id = text.decode(reader.piece());
+    const id = text.decode(reader.field());
     if (reader.flags === 0) this.#told.delete(id);
     else this.#told.set(id, nowMs + fullMs);
     for (const [other, untilMs] of this.#told) if (untilMs <= nowMs) this.#told.delete(other);
@@ -127,7 +127,7 @@ const text = new TextDecoder();
 
 /** The query for the servers of a group that are full; `id` says of itself whether it is one. */
 export function askWhoIsFull(id: ServerId, isFull: boolean): Uint8Array {
-  return encodeCommand(fullServersQuery, Number(isFull), utf8.encode(id));
+  return encodeCommand(fullServersOpcode, Number(isFull), utf8.encode(id));
 }
 
 /** What it answers. */

@@ -10,7 +10,7 @@ import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
 import { replyBytesMax } from '../store/operations/operation.js';
-import { PieceReader } from '../store/pieces.js';
+import { FieldReader } from '../store/pieces.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
 import type { SlotWhereabouts } from './routingTable.js';
@@ -63,11 +63,11 @@ export class EverySlot {
     const named = slotsOf(command);
     const slots = named === 'all' || named.length === 0 ? everySlot : named;
     const reader = new CommandReader(command);
-    switch (reader.code) {
+    switch (reader.opcode) {
       case operation.keys:
-        return this.#keys(reader.piece(), slots, done);
+        return this.#keys(reader.field(), slots, done);
       case operation.randomKey:
-        return this.#randomKey(reader.piece(), slots, done);
+        return this.#randomKey(reader.field(), slots, done);
       case operation.count:
       case operation.countSlots:
         return this.#count(slots, done);
@@ -188,8 +188,8 @@ function rangesOf(slots: readonly number[]): readonly Shards[] {
 }
 
 function piecesOf(reply: Reply): readonly Reply[] {
-  const reader = new PieceReader(reply, 1);
+  const reader = new FieldReader(reply, 1);
   const pieces: Reply[] = [];
-  while (reader.hasMore) pieces.push(reader.piece());
+  while (reader.hasMore) pieces.push(reader.field());
   return pieces;
 }

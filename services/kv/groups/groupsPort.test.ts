@@ -4,8 +4,8 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import { PieceReader } from '../store/pieces.js';
-import { TransactionBytes } from '../store/transactionBytes.js';
+import { FieldReader } from '../store/pieces.js';
+import { TransactionEncoder } from '../store/transactionBytes.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
@@ -110,7 +110,7 @@ describe('commands about all keys', () => {
     let moves = 0;
     do {
       const reply = query(operation.scan, cursor, '7', '*');
-      cursor = latin1(new PieceReader(latin1Bytes(reply), 1).piece(), 1);
+      cursor = latin1(new FieldReader(latin1Bytes(reply), 1).field(), 1);
       found.push(...(reply.match(/key \d+/gu) ?? []));
       // The next slots are on their way while they are asked for.
       const first = Math.min(Math.floor(Number(cursor) / 2 ** 16), 16_000);
@@ -176,7 +176,7 @@ describe('a sharded cluster that cannot do it', () => {
   it('says so of what needs all groups as one', () => {
     const { groups, port } = filled();
     const refused = "-CROSSSLOT Keys in request don't hash to the same slot";
-    const transaction = new TransactionBytes();
+    const transaction = new TransactionEncoder();
     transaction.add(command(operation.get, other));
     transaction.add(command(operation.count));
     const { command: exec } = transaction.encode([]);

@@ -10,7 +10,7 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { crossSlot } from '../redis/errors.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { operation } from '../store/kvCommand.js';
-import { isAboutAllKeys, slotsOf } from '../store/slots.js';
+import { coversAllKeys, slotsOf } from '../store/slots.js';
 import { EverySlot } from './everySlot.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
@@ -120,7 +120,7 @@ export class GroupsPort implements CommandPort {
     if (EverySlot.takes(command)) return (done) => this.#every.run(command, done);
     const code = command[0];
     const mayBe = code === operation.scan || code === operation.transaction;
-    if (!mayBe || !isAboutAllKeys(command)) return undefined;
+    if (!mayBe || !coversAllKeys(command)) return undefined;
     if (code === operation.scan) return (done) => this.#scan.begin(command, done);
     // EXEC with such a command in it: no group can do that, and several not as one.
     return (done) => done({ type: 'done', index: 0, value: crossSlot });

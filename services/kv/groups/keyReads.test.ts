@@ -8,7 +8,7 @@ import type { Reply } from '../redis/reply.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
-import { TransactionBytes } from '../store/transactionBytes.js';
+import { TransactionEncoder } from '../store/transactionBytes.js';
 import { KeyReads } from './keyReads.js';
 import { shownReply } from './shownReply.fixture.js';
 
@@ -110,7 +110,7 @@ describe('reads of keys in two groups', () => {
     first.execute(command(set, 'b', '2'));
     expect(read(command(getAll, 'c', 'a', 'b', 'a', 'nothing'))()).toBe('[_ $1 $2 $1 _]');
     expect(read(command(exists, 'a', 'b', 'b', 'c'))()).toBe(':3');
-    const exec = new TransactionBytes();
+    const exec = new TransactionEncoder();
     for (const one of [command(get, 'b'), command(getAll, 'a', 'b')]) exec.add(one);
     expect(read(exec.encode([]).command)()).toBe('[$2 [$1 $2]]');
   });

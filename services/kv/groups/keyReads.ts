@@ -16,7 +16,7 @@ import {
 import { SharedReadings } from '../../transactions/sharedReadings.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import type { Reply } from '../redis/reply.js';
-import { readSlotRefusal, slotCodec, slotsOf } from '../store/slots.js';
+import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { type GroupOf, type SplitCommand, splitCommand } from './splitCommand.js';
 
@@ -124,7 +124,7 @@ class KeyRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
     if (outcome.type !== 'done') return 'silent';
     const { index, value: answer } = outcome;
     this.bytes += answer.length;
-    const refusal = readSlotRefusal(answer);
+    const refusal = decodeRedirect(answer);
     if (refusal === undefined) return { index, answer };
     this.#split = undefined;
     if (refusal.why === 'moved') this.#options.moved(refusal);

@@ -8,7 +8,7 @@ import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
-import { TransactionBytes } from '../store/transactionBytes.js';
+import { TransactionEncoder } from '../store/transactionBytes.js';
 import { KeyTransactions } from './keyTransactions.js';
 import { shownReply } from './shownReply.fixture.js';
 
@@ -64,7 +64,7 @@ const command = (code: number, ...words: readonly string[]) =>
 
 /** EXEC with these commands, if the keys have these versions. */
 function exec(watched: Record<string, number>, ...commands: readonly Uint8Array[]): Uint8Array {
-  const all = new TransactionBytes();
+  const all = new TransactionEncoder();
   for (const one of commands) all.add(one);
   const keys = Object.entries(watched).map(([key, version]) => ({ key: bytes(key), version }));
   return all.encode(keys).command;

@@ -13,7 +13,7 @@ import { crossSlot } from '../redis/errors.js';
 import { defaultLimits } from '../redis/limits.js';
 import { failure, type Reply } from '../redis/reply.js';
 import { mayAnswerLong } from '../redis/replyWindow.js';
-import { CommandReader, firstQuery, operation, withAllArguments } from '../store/kvCommand.js';
+import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
 import { slotCodec } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
@@ -77,7 +77,7 @@ export class KeyTransactions {
       isDecisionEnough: first.isAnswered,
       groups: [...first.parts.keys()],
       size: command.length,
-      ...(first.isAnswered && { merge: (all) => [withAllArguments(all)] }),
+      ...(first.isAnswered && { merge: (all) => [mergeCommands(all)] }),
     };
     // No log has an index for it; reads behind it may have been answered from an older state.
     const own = { log: `transaction ${++this.#count}`, hasMoved: true };
@@ -92,10 +92,10 @@ function mayJoin(command: Uint8Array): boolean {
   const [code] = command;
   if (code !== operation.transaction) return code === operation.setAll || code === operation.remove;
   const reader = new CommandReader(command);
-  if (reader.number() > 0) return false;
+  if (reader.varint() > 0) return false;
   while (reader.hasMore) {
-    const one = reader.piece();
-    if (one[0]! >= firstQuery || mayAnswerLong(one)) return false;
+    const one = reader.field();
+    if (one[0]! >= firstQueryOpcode || mayAnswerLong(one)) return false;
   }
   return true;
 }

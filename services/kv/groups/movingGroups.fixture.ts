@@ -20,7 +20,7 @@ import { ShardTransactions } from '../../transactions/shardTransactions.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
-import { slotCodec, slotRefusal, slotsOf } from '../store/slots.js';
+import { encodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsPort } from './groupsPort.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 
@@ -220,7 +220,7 @@ class MovingGroup {
     const held = this.#transactions.objectionTo(slots);
     const objections = slots === 'all' ? [] : slots.map((slot) => this.#objectionTo(slot));
     const objection = held ?? objections.find((one) => one !== undefined);
-    return objection && slotRefusal(objection.why, objection.shard, objection.to);
+    return objection && encodeRedirect(objection.why, objection.shard, objection.to);
   }
 
   #objectionTo(slot: number): ShardObjection | undefined {

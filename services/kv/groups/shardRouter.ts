@@ -11,7 +11,7 @@ import type { ShardObjection } from '../../shards/shardable.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { failure } from '../redis/reply.js';
 import { onlyReads } from '../store/operations/runOperation.js';
-import { readSlotRefusal } from '../store/slots.js';
+import { decodeRedirect } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { KeyReads } from './keyReads.js';
 import { KeyTransactions } from './keyTransactions.js';
@@ -113,7 +113,7 @@ export class GroupAsker {
     if (taker === undefined) return false;
     asked.sinceMs ??= this.#options.clock.monotonicMs();
     this.#send(asked.request, taker, (outcome) => {
-      const refusal = outcome.type === 'done' ? readSlotRefusal(outcome.value) : undefined;
+      const refusal = outcome.type === 'done' ? decodeRedirect(outcome.value) : undefined;
       if (refusal === undefined) this.#answered(asked, taker, outcome);
       else this.#wait(asked, onItsWay(refusal.shard));
     });
@@ -143,7 +143,7 @@ export class GroupAsker {
 
   #answered(asked: Asked, log: string, outcome: PortOutcome): void {
     if (outcome.type !== 'done') return asked.request.done(outcome);
-    const refusal = readSlotRefusal(outcome.value);
+    const refusal = decodeRedirect(outcome.value);
     if (refusal === undefined) {
       const { index, value } = outcome;
       const hasMoved = asked.sinceMs !== undefined;

@@ -7,9 +7,9 @@ import { SlotOrder } from './slotOrder.js';
 
 function keysOf(command: Uint8Array): string[] {
   const reader = new CommandReader(command);
-  if (reader.code !== operation.row) return [latin1(reader.piece())];
+  if (reader.opcode !== operation.batch) return [latin1(reader.field())];
   const keys: string[] = [];
-  while (reader.hasMore) keys.push(...keysOf(reader.piece()));
+  while (reader.hasMore) keys.push(...keysOf(reader.field()));
   return keys;
 }
 
@@ -70,7 +70,7 @@ it('makes one entry of the short writes for a group, and gives each its answer',
 
 it.each([
   ['a read', operation.get, 1],
-  ['a write that answers a value', operation.take, 1],
+  ['a write that answers a value', operation.getAndRemove, 1],
   ['a long write', operation.set, 5_000],
 ])('sends %s by itself, in its place', (_, code, bytes) => {
   const { give, sent } = stage();

@@ -16,8 +16,8 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { replyType } from '../redis/reply.js';
 import { mayAnswerLong } from '../redis/replyWindow.js';
 import { slotCount } from '../store/keySlot.js';
-import { encodeCommand, firstQuery, operation } from '../store/kvCommand.js';
-import { PieceReader } from '../store/pieces.js';
+import { encodeCommand, firstQueryOpcode, operation } from '../store/kvCommand.js';
+import { FieldReader } from '../store/pieces.js';
 import type { SlotRequest } from './shardRouter.js';
 
 /** Bounds of a row: servers apply it at a stretch. */
@@ -121,7 +121,7 @@ export class SlotOrder {
   #send(commands: readonly Ordered[], slots: readonly number[], refused?: () => void): void {
     const isRow = commands.length > 1;
     const bytes = isRow
-      ? encodeCommand(operation.row, 0, ...commands.map((one) => one.command))
+      ? encodeCommand(operation.batch, 0, ...commands.map((one) => one.command))
       : commands[0]!.command;
     const done: Done = (outcome) => {
       const outcomes = isRow ? outcomesOf(outcome, commands.length) : [outcome];
@@ -156,7 +156,7 @@ const isOpen = ({ isAnswered }: Ordered) => !isAnswered;
 
 /** What reads may answer megabytes, which a row would copy on every server. */
 function isShortWrite({ command, slots }: Ordered): boolean {
-  const isWrite = command[0]! < firstQuery && !mayAnswerLong(command);
+  const isWrite = command[0]! < firstQueryOpcode && !mayAnswerLong(command);
   return isWrite && slots.length === 1 && command.length <= sharedBytesMax;
 }
 
@@ -196,7 +196,7 @@ function outcomesOf(outcome: PortOutcome, length: number): readonly PortOutcome[
   }
   const outcomes: PortOutcome[] = [];
   const { index, value } = outcome;
-  const reader = new PieceReader(value, 1);
-  while (reader.hasMore) outcomes.push({ type: 'done', index, value: reader.piece() });
+  const reader = new FieldReader(value, 1);
+  while (reader.hasMore) outcomes.push({ type: 'done', index, value: reader.field() });
   return outcomes;
 }

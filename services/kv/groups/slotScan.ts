@@ -9,8 +9,8 @@ import { array, bulkText, type Reply, replyType } from '../redis/reply.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import { PieceReader } from '../store/pieces.js';
-import { placesOf, rangesLeft, slotOfPlace } from '../store/slotRanges.js';
+import { FieldReader } from '../store/pieces.js';
+import { hashRangeOf, readRanges, slotOfHash } from '../store/slotRanges.js';
 import type { SlotWhereabouts } from './routingTable.js';
 import type { GroupAsker } from './shardRouter.js';
 
@@ -42,17 +42,17 @@ export class SlotScan {
     const reader = new CommandReader(command);
     const place = Number(reader.integer());
     const count = Number(reader.integer());
-    const pattern = reader.piece();
-    const ranges = rangesLeft(reader) ?? [{ first: 0, last: slotCount - 1 }];
+    const pattern = reader.field();
+    const ranges = readRanges(reader) ?? [{ first: 0, last: slotCount - 1 }];
     this.#goOn({ pattern, count, ranges, found: [], done }, place, this.#span);
   }
 
   /** Looks at keys from a place on, in at most so many slots, and of one group. */
   #goOn(scan: Scan, from: number, span: number): void {
-    const range = scan.ranges.find(({ last }) => last >= slotOfPlace(from));
+    const range = scan.ranges.find(({ last }) => last >= slotOfHash(from));
     if (range === undefined) return end(scan, 0);
-    const place = Math.max(from, placesOf(range).begin);
-    const first = slotOfPlace(place);
+    const place = Math.max(from, hashRangeOf(range).begin);
+    const first = slotOfHash(place);
     const slots = this.#neighbours(first, Math.min(span, range.last - first + 1));
     const last = first + slots.length - 1;
     const numbers = [place, scan.count].map((number) => latin1Bytes(String(number)));
@@ -74,16 +74,16 @@ export class SlotScan {
     outcome: PortOutcome,
   ): void {
     if (outcome.type !== 'done' || outcome.value[0] === replyType.error) return scan.done(outcome);
-    const reader = new PieceReader(outcome.value, 1);
-    const next = Number(latin1(reader.piece(), 1));
-    const keys = new PieceReader(reader.piece(), 1);
-    while (keys.hasMore) scan.found.push(keys.piece());
+    const reader = new FieldReader(outcome.value, 1);
+    const next = Number(latin1(reader.field(), 1));
+    const keys = new FieldReader(reader.field(), 1);
+    while (keys.hasMore) scan.found.push(keys.field());
     if (next > 0) {
-      this.#span = 2 * (slotOfPlace(next) - first + 1);
+      this.#span = 2 * (slotOfHash(next) - first + 1);
       return end(scan, next);
     }
     this.#span = Math.min(slotCount, 4 * (last - first + 1));
-    const { end: behind } = placesOf({ first, last });
+    const { end: behind } = hashRangeOf({ first, last });
     if (scan.found.length < scan.count) this.#goOn(scan, behind, this.#span);
     else end(scan, last + 1 < slotCount ? behind : 0);
   }

@@ -4,7 +4,7 @@
  * back, before everything that was asked for later.
  */
 import type { PortOutcome } from '../redis/commandPort.js';
-import { readSlotRefusal } from '../store/slots.js';
+import { decodeRedirect } from '../store/slots.js';
 import type { HostedGroup } from './hostedGroup.js';
 
 type Done = (outcome: PortOutcome) => void;
@@ -57,5 +57,5 @@ export class SoleGroup {
 
 /** Whether a group has not done it, since slots are elsewhere, or on their way. */
 export function isRefused(outcome: PortOutcome): boolean {
-  return outcome.type === 'done' && readSlotRefusal(outcome.value) !== undefined;
+  return outcome.type === 'done' && decodeRedirect(outcome.value) !== undefined;
 }

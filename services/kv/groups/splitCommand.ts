@@ -6,9 +6,9 @@ import { array, integer, ok, type Reply, replyType } from '../redis/reply.js';
 import { keySlot } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
-import { PieceReader } from '../store/pieces.js';
+import { FieldReader } from '../store/pieces.js';
 import { slotsOf } from '../store/slots.js';
-import { TransactionBytes, type Watched } from '../store/transactionBytes.js';
+import { TransactionEncoder, type WatchedKey } from '../store/transactionBytes.js';
 
 /** The group that has a slot. */
 export type GroupOf = (slot: number) => string;
@@ -61,20 +61,20 @@ function sharesOf(command: Uint8Array, groupOf: GroupOf): Shares | undefined {
     return { commands: new Map([[group!, command]]), join: (replies) => replies.get(group!)! };
   }
   const reader = new CommandReader(command);
-  const { code, flags } = reader;
+  const { opcode: code, flags } = reader;
   const step = argumentsByKey[code];
   if (step === undefined) return undefined;
   const pieces = new Map<string, Uint8Array[]>();
   /** Of each key the group, in their order. */
   const order: string[] = [];
   while (reader.hasMore) {
-    const key = reader.piece();
+    const key = reader.field();
     const group = groupOf(keySlot(key));
     order.push(group);
     const own = pieces.get(group) ?? [];
     pieces.set(group, own);
     own.push(key);
-    if (step === 2) own.push(reader.piece());
+    if (step === 2) own.push(reader.field());
   }
   const commands = new Map<string, Uint8Array>();
   for (const [group, own] of pieces) {
@@ -97,14 +97,14 @@ function joined(
   if (code === operation.remove || code === operation.exists) {
     return integer([...replies.values()].reduce((sum, reply) => sum + numberOf(reply), 0));
   }
-  const readers = new Map<string, PieceReader>();
+  const readers = new Map<string, FieldReader>();
   return array(
     order.map((group) => {
       const reply = replies.get(group)!;
       if (reply[0] !== replyType.array) return reply;
-      const reader = readers.get(group) ?? new PieceReader(reply, 1);
+      const reader = readers.get(group) ?? new FieldReader(reply, 1);
       readers.set(group, reader);
-      return reader.piece();
+      return reader.field();
     }),
   );
 }
@@ -113,12 +113,12 @@ const numberOf = (reply: Reply) => Number(latin1(reply, 1, reply.length));
 
 /** What one group has of an EXEC. */
 class Share {
-  readonly watched: Watched[] = [];
-  readonly commands = new TransactionBytes();
+  readonly watched: WatchedKey[] = [];
+  readonly commands = new TransactionEncoder();
 
   /** Watched keys by themselves: they are compared before anybody runs anything. */
   encode(): readonly Uint8Array[] {
-    const checks = new TransactionBytes().encode(this.watched).command;
+    const checks = new TransactionEncoder().encode(this.watched).command;
     const runs = this.commands.encode([]).command;
     return this.watched.length === 0 ? [runs] : [checks, runs];
   }
@@ -132,13 +132,13 @@ function splitTransaction(command: Uint8Array, groupOf: GroupOf): SplitCommand |
     return share;
   };
   const reader = new CommandReader(command);
-  for (let left = reader.number(); left > 0; left--) {
-    const key = reader.piece();
-    shareOf(groupOf(keySlot(key))).watched.push({ key, version: reader.number() });
+  for (let left = reader.varint(); left > 0; left--) {
+    const key = reader.field();
+    shareOf(groupOf(keySlot(key))).watched.push({ key, version: reader.varint() });
   }
   const all: Shares[] = [];
   while (reader.hasMore) {
-    const one = reader.piece();
+    const one = reader.field();
     const shares = sharesOf(one, groupOf);
     // Inside EXEC it may do nothing while the others do something: its groups would have to agree.
     const isAlone =
@@ -159,14 +159,14 @@ function joinedTransaction(
   all: readonly Shares[],
   replies: ReadonlyMap<string, readonly Reply[]>,
 ): Reply {
-  const readers = new Map<string, PieceReader>();
+  const readers = new Map<string, FieldReader>();
   for (const [group, own] of replies) {
     const reply = own.at(-1)!;
     // What EXEC answers as a whole where it does nothing.
     if (reply[0] !== replyType.array) return reply;
-    readers.set(group, new PieceReader(reply, 1));
+    readers.set(group, new FieldReader(reply, 1));
   }
-  const next = (group: string) => readers.get(group)!.piece();
+  const next = (group: string) => readers.get(group)!.field();
   return array(
     all.map((shares) =>
       shares.join(new Map([...shares.commands.keys()].map((group) => [group, next(group)]))),

@@ -28,7 +28,7 @@ import type { KvGroupOptions, KvServerOptions } from '../kvServerOptions.js';
 import { MemoryLimit } from '../memoryLimit.js';
 import type { PortAnswer, PortOutcome, ServerOperator } from '../redis/commandPort.js';
 import { statusLines } from '../redis/commands/statusLines.js';
-import { isNewer } from '../store/kvCommand.js';
+import { isNewerCommand } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { groupNumber } from './groupName.js';
@@ -160,7 +160,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
 
   /** As `CommandPort` has them. */
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    this.#ask(isNewer(bytes) ? 'newerCommand' : 'command', bytes, done);
+    this.#ask(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
   }
 
   query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: WhenRoom): void {

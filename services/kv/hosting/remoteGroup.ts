@@ -13,7 +13,7 @@ import { Numbered } from '../../../actors/pending/numbered.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
-import { isNewer } from '../store/kvCommand.js';
+import { isNewerCommand } from '../store/kvCommand.js';
 import { outcomeOf } from './portOutcome.js';
 
 /** The way to servers of a group. */
@@ -58,7 +58,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   }
 
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    this.#ask(isNewer(bytes) ? 'newerCommand' : 'command', bytes, done);
+    this.#ask(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
   }
 
   query(

@@ -76,7 +76,7 @@ describe('commands whose replies may be long', () => {
     const execute = (_command: Uint8Array, done: (outcome: PortOutcome) => void) =>
       asked.push(done);
     const pipeline = new Pipeline({ execute } as unknown as CommandPort, () => {}, bytesMax);
-    const command = encodeCommand(operation.take, 0, latin1Bytes('key'));
+    const command = encodeCommand(operation.getAndRemove, 0, latin1Bytes('key'));
     for (let i = 0; i < count; i++) pipeline.ask(true, command, { protocol: 2, isSilent: false });
     const answerAll = (length: number) => {
       const value = new Uint8Array(length).fill(0x78);

@@ -9,7 +9,7 @@
  * of reads waits: by itself it costs no disk anything. What the log may answer with a long reply
  * waits until there is room for it, since a log does not wait.
  */
-import { goesAlone, mayBeLogged } from '../store/kvCommand.js';
+import { isExclusive, mayBeLogged } from '../store/kvCommand.js';
 import type { CommandPort, PortAnswer, PortOutcome } from './commandPort.js';
 import { clusterDown } from './errors.js';
 import type { ReplyForm, Slot } from './pipelineSlot.js';
@@ -186,14 +186,14 @@ export class Pipeline {
     if (isLogged && mayAnswerLong(command) && !(this.#window.isOpen && this.#hasRoomFor(slot)))
       return true;
     if (this.#inFlight === 0) return false;
-    if (this.#isAlone || goesAlone(command)) return true;
+    if (this.#isAlone || isExclusive(command)) return true;
     if (isWrite === this.#isWriting) return false;
     return isWrite || this.#loggedReads >= loggedReadsMax || !mayBeLogged(command);
   }
 
   #give(slot: Slot, command: Uint8Array): void {
     slot.command = undefined;
-    this.#isAlone = goesAlone(command);
+    this.#isAlone = isExclusive(command);
     this.#isWriting = slot.isWrite || (this.#isWriting && this.#inFlight > 0);
     this.#loggedReads = slot.isWrite ? 0 : this.#loggedReads + 1;
     this.#inFlight++;

@@ -16,7 +16,7 @@
  * Replies are shared and remembered: whoever holds one never changes it.
  */
 import { latin1Bytes } from '../store/latin1.js';
-import { pieceSize, putBytes, putPiece } from '../store/pieces.js';
+import { fieldSize, putBytes, putField } from '../store/pieces.js';
 
 export type Reply = Uint8Array;
 
@@ -98,11 +98,11 @@ function typed(type: number, content: Uint8Array): Reply {
 
 function aggregate(type: number, elements: readonly Reply[]): Reply {
   let size = 1;
-  for (const element of elements) size += pieceSize(element.length);
+  for (const element of elements) size += fieldSize(element.length);
   const reply = new Uint8Array(size);
   reply[0] = type;
   let at = 1;
-  for (const element of elements) at = putPiece(reply, at, element);
+  for (const element of elements) at = putField(reply, at, element);
   return reply;
 }
 

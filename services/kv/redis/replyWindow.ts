@@ -36,7 +36,7 @@ export function mayAnswerLong(command: Uint8Array): boolean {
   switch (command[0]) {
     case operation.set:
       return (command[1]! & setFlag.returnOld) !== 0;
-    case operation.take:
+    case operation.getAndRemove:
     case operation.getAndExpire:
     case operation.transaction:
     case operation.getAll:

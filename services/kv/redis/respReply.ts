@@ -6,7 +6,7 @@
  * a long byte string is a run of its own, the very bytes of the reply: clients that are slow to
  * take a value share it with the store.
  */
-import { MalformedPieces, PieceReader, putBytes } from '../store/pieces.js';
+import { FieldReader, MalformedDataError, putBytes } from '../store/pieces.js';
 import { failure, type Reply, replyType } from './reply.js';
 
 /** Versions of the protocol: RESP2, until a client asks for RESP3 with HELLO. */
@@ -45,7 +45,7 @@ export class ReplyWriter {
     try {
       this.#write(reply, 0, reply.length, version, 0);
     } catch (error) {
-      if (!(error instanceof MalformedPieces)) throw error;
+      if (!(error instanceof MalformedDataError)) throw error;
       this.#at = this.#start + before;
       const text = `ERR unreadable reply: ${error.message}. Do all servers run the same release?`;
       this.#writeLine(failure(text), 0, failure(text).length);
@@ -100,7 +100,7 @@ export class ReplyWriter {
       case replyType.inVersion:
         return this.#write(from, start + 2, end, from[start + 1] === 3 ? 3 : 2, depth);
       default:
-        throw new MalformedPieces(`its type is ${type ?? 'missing'}`);
+        throw new MalformedDataError(`its type is ${type ?? 'missing'}`);
     }
   }
 
@@ -139,14 +139,14 @@ export class ReplyWriter {
   }
 
   #writeAggregate(reply: Uint8Array, type: number, version: RespVersion, depth: number): void {
-    if (depth >= depthMax) throw new MalformedPieces(`it is nested deeper than ${depthMax}`);
-    const counter = new PieceReader(reply, 1);
+    if (depth >= depthMax) throw new MalformedDataError(`it is nested deeper than ${depthMax}`);
+    const counter = new FieldReader(reply, 1);
     let count = 0;
     for (; counter.hasMore; count++) counter.next();
     this.#reserve(framingBytes);
     if (version === 2) this.#head(replyType.array, count);
     else this.#head(type, type === replyType.map ? Math.floor(count / 2) : count);
-    const elements = new PieceReader(reply, 1);
+    const elements = new FieldReader(reply, 1);
     while (elements.hasMore) {
       elements.next();
       this.#write(reply, elements.start, elements.end, version, depth + 1);

@@ -7,8 +7,8 @@
  * run once the others have taken effect.
  */
 import { latin1 } from '../store/latin1.js';
-import { PieceReader } from '../store/pieces.js';
-import { TransactionBytes, type Watched, watchedBytes } from '../store/transactionBytes.js';
+import { FieldReader } from '../store/pieces.js';
+import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionBytes.js';
 import { array, inVersion, type Reply, replyType } from './reply.js';
 import { argument, type Request } from './request.js';
 import type { RespVersion } from './respReply.js';
@@ -29,7 +29,7 @@ export class Transaction {
   mayGrow = false;
   /** How many commands wait. */
   count = 0;
-  #bytes = new TransactionBytes();
+  #bytes = new TransactionEncoder();
   #aside: Aside[] = [];
   #asideBytes = 0;
 
@@ -49,7 +49,7 @@ export class Transaction {
 
   refuse(): void {
     this.isRefused = true;
-    this.#bytes = new TransactionBytes();
+    this.#bytes = new TransactionEncoder();
     this.#aside = [];
     this.#asideBytes = 0;
   }
@@ -66,7 +66,7 @@ export class Transaction {
     this.#asideBytes += bytes + asideBytes;
   }
 
-  encode(watched: readonly Watched[]) {
+  encode(watched: readonly WatchedKey[]) {
     return this.#bytes.encode(watched);
   }
 
@@ -77,16 +77,16 @@ export class Transaction {
    */
   answerWith(stored: Reply, version: RespVersion, client: { protocol: RespVersion }): Reply {
     if (stored[0] !== replyType.array || this.#aside.length === 0) return stored;
-    const fromStore = new PieceReader(stored, 1);
+    const fromStore = new FieldReader(stored, 1);
     const replies: Reply[] = [];
     const push = (reply: Reply) => {
       replies.push(client.protocol === version ? reply : inVersion(client.protocol, reply));
     };
     for (const { place, answer } of this.#aside) {
-      while (replies.length < place) push(fromStore.piece());
+      while (replies.length < place) push(fromStore.field());
       push(answer());
     }
-    while (fromStore.hasMore) push(fromStore.piece());
+    while (fromStore.hasMore) push(fromStore.field());
     return array(replies);
   }
 }
@@ -96,7 +96,7 @@ const unknownVersion = Number.MAX_SAFE_INTEGER;
 
 /** The keys that a client watches. */
 export class Watching {
-  readonly #keys = new Map<string, Watched>();
+  readonly #keys = new Map<string, WatchedKey>();
   /** What they take in a transaction. */
   length = 0;
 
@@ -104,7 +104,7 @@ export class Watching {
     return this.#keys.size;
   }
 
-  get all(): readonly Watched[] {
+  get all(): readonly WatchedKey[] {
     return [...this.#keys.values()];
   }
 
@@ -118,7 +118,7 @@ export class Watching {
    * that is watched already stays as it was seen first.
    */
   add(request: Request): (versions: Reply) => void {
-    const added: (Watched | undefined)[] = [];
+    const added: (WatchedKey | undefined)[] = [];
     for (let index = 1; index < request.count; index++) {
       const name = latin1(request.bytes, request.starts[index], request.ends[index]);
       const known = this.#keys.get(name);
@@ -130,7 +130,7 @@ export class Watching {
     }
     return (versions) => {
       if (versions[0] !== replyType.array) return;
-      const reader = new PieceReader(versions, 1);
+      const reader = new FieldReader(versions, 1);
       for (const one of added) {
         reader.next();
         const version = Number(latin1(versions, reader.start + 1, reader.end));

@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { commandBytes } from './commandBytes.js';
+import { allocateCommand } from './commandBytes.js';
 
 describe('allocateCommand', () => {
   it('returns zeroed buffers that do not overlap, at any length', () => {
-    const given: Uint8Array[] = [];
+    const buffers: Uint8Array[] = [];
     for (let n = 0; n < 2000; n++) {
-      const bytes = commandBytes((n * 37) % 5000);
+      const bytes = allocateCommand((n * 37) % 5000);
       expect(bytes.length).toBe((n * 37) % 5000);
       expect(bytes.every((byte) => byte === 0)).toBe(true);
       bytes.fill(1 + (n % 255));
-      given.push(bytes);
+      buffers.push(bytes);
     }
-    given.forEach((bytes, n) => {
+    buffers.forEach((bytes, n) => {
       expect(bytes.every((byte) => byte === 1 + (n % 255))).toBe(true);
     });
   });

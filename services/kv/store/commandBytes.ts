@@ -9,19 +9,19 @@ const slabBytes = 32 * 1024;
 /** V8 allocates arrays up to this size on its heap, which is faster than using the slab. */
 const onHeapBytes = 64;
 /** Above this size, the cost of an allocation is negligible next to that of the copy. */
-const slabShareMax = 4 * 1024;
+const slabAllocationBytesMax = 4 * 1024;
 
 let slab = new Uint8Array(0);
-let used = 0;
+let slabUsedBytes = 0;
 
 /** Returns `length` zeroed bytes for the caller's exclusive use. */
-export function commandBytes(length: number): Uint8Array {
-  if (length <= onHeapBytes || length > slabShareMax) return new Uint8Array(length);
-  if (used + length > slab.length) {
+export function allocateCommand(length: number): Uint8Array {
+  if (length <= onHeapBytes || length > slabAllocationBytesMax) return new Uint8Array(length);
+  if (slabUsedBytes + length > slab.length) {
     slab = new Uint8Array(slabBytes);
-    used = 0;
+    slabUsedBytes = 0;
   }
-  const bytes = slab.subarray(used, used + length);
-  used += length;
+  const bytes = slab.subarray(slabUsedBytes, slabUsedBytes + length);
+  slabUsedBytes += length;
   return bytes;
 }

@@ -4,41 +4,41 @@
  */
 import { ExpiryQueue } from './expiryQueue.js';
 import type { Leaf } from './leaf.js';
-import { never } from './record.js';
+import { noExpiry } from './record.js';
 
 export class ExpiringLeaves {
   readonly #queue = new ExpiryQueue<Leaf>();
 
   /** Whether a key may have expired by `now`, in ms. */
   mayBeDue(now: number): boolean {
-    return (this.#queue.earliest?.expiresAt ?? never) <= now;
+    return (this.#queue.earliest?.expiresAt ?? noExpiry) <= now;
   }
 
   /** The leaf with the earliest expiry. */
   first(): Leaf | undefined {
     for (;;) {
       const leaf = this.#queue.earliest;
-      if (leaf === undefined || leaf.isExact) return leaf;
-      leaf.settle();
-      this.note(leaf);
+      if (leaf === undefined || leaf.isExpiryExact) return leaf;
+      leaf.recomputeExpiry();
+      this.update(leaf);
     }
   }
 
   /** Requeues a leaf whose earliest expiry may have changed. */
-  note(leaf: Leaf): void {
-    if (leaf.expiresAt === leaf.earliest) return;
+  update(leaf: Leaf): void {
+    if (leaf.expiresAt === leaf.earliestExpiry) return;
     this.remove(leaf);
-    leaf.expiresAt = leaf.earliest;
-    if (leaf.expiresAt !== never) this.#queue.add(leaf);
+    leaf.expiresAt = leaf.earliestExpiry;
+    if (leaf.expiresAt !== noExpiry) this.#queue.add(leaf);
   }
 
   remove(leaf: Leaf): void {
-    if (leaf.expiresAt !== never) this.#queue.remove(leaf);
+    if (leaf.expiresAt !== noExpiry) this.#queue.remove(leaf);
   }
 
   /** Replaces a leaf with its copy. Must be called before the copy is modified. */
-  replace(leaf: Leaf, by: Leaf): void {
-    if (leaf.expiresAt !== never) this.#queue.replace(leaf, by);
-    by.expiresAt = leaf.expiresAt;
+  replace(leaf: Leaf, copy: Leaf): void {
+    if (leaf.expiresAt !== noExpiry) this.#queue.replace(leaf, copy);
+    copy.expiresAt = leaf.expiresAt;
   }
 }

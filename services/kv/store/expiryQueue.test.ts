@@ -12,19 +12,20 @@ describe('ExpiryQueue', () => {
       fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
         const queue = new ExpiryQueue<Expiring>();
         const members: Expiring[] = [];
-        for (const one of steps) {
-          if ('add' in one) {
-            const member = { expiresAt: one.add, place: 0 };
+        for (const action of steps) {
+          if ('add' in action) {
+            const member = { expiresAt: action.add, place: 0 };
             members.push(member);
             queue.add(member);
           } else if (members.length > 0) {
-            for (const gone of members.splice(one.remove % members.length, 1)) queue.remove(gone);
+            for (const removed of members.splice(action.remove % members.length, 1))
+              queue.remove(removed);
           }
           expect(queue.length).toBe(members.length);
           const earliest = Math.min(...members.map((member) => member.expiresAt));
           expect(queue.earliest?.expiresAt ?? Number.POSITIVE_INFINITY).toBe(earliest);
         }
-        members.sort((one, other) => one.expiresAt - other.expiresAt);
+        members.sort((a, b) => a.expiresAt - b.expiresAt);
         for (const member of members) {
           expect(queue.earliest?.expiresAt).toBe(member.expiresAt);
           if (queue.earliest !== undefined) queue.remove(queue.earliest);
@@ -38,12 +39,12 @@ describe('ExpiryQueue', () => {
     const queue = new ExpiryQueue<Expiring>();
     const members = [5, 3, 9, 3, 7].map((expiresAt) => ({ expiresAt, place: 0 }));
     for (const member of members) queue.add(member);
-    const others = members.map((member) => {
+    const replacements = members.map((member) => {
       const other = { expiresAt: member.expiresAt, place: 0 };
       queue.replace(member, other);
       return other;
     });
-    for (const other of others) queue.remove(other);
+    for (const other of replacements) queue.remove(other);
     expect(queue.length).toBe(0);
   });
 });

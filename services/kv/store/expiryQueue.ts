@@ -6,7 +6,7 @@
 /** A queue member. `expiresAt` is in ms; the queue maintains `heapIndex`. */
 export interface Expiring {
   readonly expiresAt: number;
-  place: number;
+  heapIndex: number;
 }
 
 export class ExpiryQueue<T extends Expiring> {
@@ -22,55 +22,55 @@ export class ExpiryQueue<T extends Expiring> {
 
   add(member: T): void {
     this.#heap.push(member);
-    this.#moveUp(member, this.#heap.length - 1);
+    this.#siftUp(member, this.#heap.length - 1);
   }
 
   /** Removes a member, which must be in the queue. */
   remove(member: T): void {
     const last = this.#heap.pop()!;
     if (last === member) return;
-    if (last.expiresAt < member.expiresAt) this.#moveUp(last, member.place);
-    else this.#moveDown(last, member.place);
+    if (last.expiresAt < member.expiresAt) this.#siftUp(last, member.heapIndex);
+    else this.#siftDown(last, member.heapIndex);
   }
 
   /** Replaces a member with one that has the same expiry time. */
-  replace(member: T, by: T): void {
-    this.#put(by, member.place);
+  replace(member: T, replacement: T): void {
+    this.#put(replacement, member.heapIndex);
   }
 
   /** Moves `member` from index `from` towards the root until the heap is ordered. */
-  #moveUp(member: T, from: number): void {
-    let place = from;
-    while (place > 0) {
-      const above = (place - 1) >> 1;
-      const parent = this.#heap[above]!;
+  #siftUp(member: T, from: number): void {
+    let index = from;
+    while (index > 0) {
+      const parentIndex = (index - 1) >> 1;
+      const parent = this.#heap[parentIndex]!;
       if (parent.expiresAt <= member.expiresAt) break;
-      this.#put(parent, place);
-      place = above;
+      this.#put(parent, index);
+      index = parentIndex;
     }
-    this.#put(member, place);
+    this.#put(member, index);
   }
 
   /** Moves `member` from index `from` towards the leaves until the heap is ordered. */
-  #moveDown(member: T, from: number): void {
-    let place = from;
+  #siftDown(member: T, from: number): void {
+    let index = from;
     for (;;) {
-      const left = 2 * place + 1;
+      const left = 2 * index + 1;
       const right = left + 1;
       const leftChild = this.#heap[left];
       if (leftChild === undefined) break;
       const rightChild = this.#heap[right];
-      const isRight = rightChild !== undefined && rightChild.expiresAt < leftChild.expiresAt;
-      const child = isRight ? rightChild : leftChild;
+      const isRightEarlier = rightChild !== undefined && rightChild.expiresAt < leftChild.expiresAt;
+      const child = isRightEarlier ? rightChild : leftChild;
       if (child.expiresAt >= member.expiresAt) break;
-      this.#put(child, place);
-      place = isRight ? right : left;
+      this.#put(child, index);
+      index = isRightEarlier ? right : left;
     }
-    this.#put(member, place);
+    this.#put(member, index);
   }
 
-  #put(member: T, place: number): void {
-    this.#heap[place] = member;
-    member.place = place;
+  #put(member: T, index: number): void {
+    this.#heap[index] = member;
+    member.heapIndex = index;
   }
 }

@@ -21,7 +21,7 @@ describe('parseInteger', () => {
   });
 
   it('rejects the formats that Redis rejects', () => {
-    const others = [
+    const malformed = [
       '',
       '-',
       '+1',
@@ -37,7 +37,7 @@ describe('parseInteger', () => {
       '--1',
     ];
     const tooLarge = ['9223372036854775808', '-9223372036854775809', '99999999999999999999'];
-    for (const text of [...others, ...tooLarge]) expect(parse(text), text).toBeUndefined();
+    for (const text of [...malformed, ...tooLarge]) expect(parse(text), text).toBeUndefined();
   });
 });
 

@@ -7,9 +7,9 @@ import { latin1 } from './latin1.js';
 export const integerMax = 2n ** 63n - 1n;
 export const integerMin = -(2n ** 63n);
 
-const zero = 0x30;
-const nine = 0x39;
-const minus = 0x2d;
+const asciiZero = 0x30;
+const asciiNine = 0x39;
+const asciiMinus = 0x2d;
 /** A double holds any 15 digits exactly. Numbers with more than 19 digits exceed 64 bits. */
 const exactDigits = 15;
 const digitsMax = 19;
@@ -20,20 +20,20 @@ export function parseInteger(
   start = 0,
   end = bytes.length,
 ): number | bigint | undefined {
-  const isNegative = bytes[start] === minus && end > start;
-  const first = isNegative ? start + 1 : start;
-  const digits = end - first;
-  if (digits < 1 || digits > digitsMax) return undefined;
-  if (bytes[first] === zero) return digits === 1 && !isNegative ? 0 : undefined;
+  const isNegative = bytes[start] === asciiMinus && end > start;
+  const firstDigit = isNegative ? start + 1 : start;
+  const digitCount = end - firstDigit;
+  if (digitCount < 1 || digitCount > digitsMax) return undefined;
+  if (bytes[firstDigit] === asciiZero) return digitCount === 1 && !isNegative ? 0 : undefined;
   let value = 0;
-  for (let at = first; at < end; at++) {
-    const byte = bytes[at]!;
-    if (byte < zero || byte > nine) return undefined;
-    value = value * 10 + (byte - zero);
+  for (let offset = firstDigit; offset < end; offset++) {
+    const byte = bytes[offset]!;
+    if (byte < asciiZero || byte > asciiNine) return undefined;
+    value = value * 10 + (byte - asciiZero);
   }
-  if (digits <= exactDigits) return isNegative ? -value : value;
+  if (digitCount <= exactDigits) return isNegative ? -value : value;
   const exact = BigInt(latin1(bytes, start, end));
-  return exact > integerMax || exact < integerMin ? undefined : narrowed(exact);
+  return exact > integerMax || exact < integerMin ? undefined : toNumberIfSafe(exact);
 }
 
 /** Returns the sum, or undefined on 64-bit overflow. */
@@ -46,10 +46,10 @@ export function addIntegers(
     if (Number.isSafeInteger(sum)) return sum;
   }
   const exact = BigInt(left) + BigInt(right);
-  return exact > integerMax || exact < integerMin ? undefined : narrowed(exact);
+  return exact > integerMax || exact < integerMin ? undefined : toNumberIfSafe(exact);
 }
 
-function narrowed(exact: bigint): number | bigint {
+function toNumberIfSafe(exact: bigint): number | bigint {
   const value = Number(exact);
   return Number.isSafeInteger(value) ? value : exact;
 }

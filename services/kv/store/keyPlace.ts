@@ -7,15 +7,16 @@
  */
 import { keySlot, slotCount } from './keySlot.js';
 
-const hashBits = 16;
+const lowHashBits = 16;
 
 /** Number of possible hash values. */
-export const placeCount = slotCount << hashBits;
+export const hashCount = slotCount << lowHashBits;
 
 /** Returns the hash of the key from `start` to `end`. */
-export function keyPlace(bytes: Uint8Array, start = 0, end = bytes.length): number {
+export function keyHash(bytes: Uint8Array, start = 0, end = bytes.length): number {
   // FNV-1a. Deliberate collisions only cost extra key comparisons.
   let hash = 0x811c9dc5;
-  for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193);
-  return (keySlot(bytes, start, end) << hashBits) | ((hash ^ (hash >>> hashBits)) & 0xffff);
+  for (let offset = start; offset < end; offset++)
+    hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);
+  return (keySlot(bytes, start, end) << lowHashBits) | ((hash ^ (hash >>> lowHashBits)) & 0xffff);
 }

@@ -26,14 +26,14 @@ describe('keySlot', () => {
   });
 
   it('hashes the whole key if the tag is empty or unterminated', () => {
-    const whole = (key: string) => crc16(latin1Bytes(key)) % slotCount;
+    const slotOfWholeKey = (key: string) => crc16(latin1Bytes(key)) % slotCount;
     for (const key of ['foo{}{bar}', 'foo{bar', 'foo}bar{', '{}', '{', '}{x']) {
-      expect(slot(key), key).toBe(whole(key));
+      expect(slot(key), key).toBe(slotOfWholeKey(key));
     }
   });
 
   it('hashes a key inside a larger buffer', () => {
-    const around = latin1Bytes('}{foo{hash_tag}}');
-    expect(keySlot(around, 2, 15)).toBe(2515);
+    const buffer = latin1Bytes('}{foo{hash_tag}}');
+    expect(keySlot(buffer, 2, 15)).toBe(2515);
   });
 });

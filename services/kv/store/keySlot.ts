@@ -8,14 +8,14 @@
 export const slotCount = 16_384;
 
 const polynomial = 0x1021;
-const open = 0x7b; //  {
-const close = 0x7d; // }
+const openBrace = 0x7b; //  {
+const closeBrace = 0x7d; // }
 
-const table = Uint16Array.from({ length: 256 }, (_, byte) => {
+const crcTable = Uint16Array.from({ length: 256 }, (_, byte) => {
   let remainder = byte << 8;
   for (let bit = 0; bit < 8; bit++) {
-    const isDivisible = (remainder & 0x8000) !== 0;
-    remainder = ((remainder << 1) & 0xffff) ^ (isDivisible ? polynomial : 0);
+    const isTopBitSet = (remainder & 0x8000) !== 0;
+    remainder = ((remainder << 1) & 0xffff) ^ (isTopBitSet ? polynomial : 0);
   }
   return remainder;
 });
@@ -23,10 +23,10 @@ const table = Uint16Array.from({ length: 256 }, (_, byte) => {
 /** Returns the slot, from 0 to 16,383, of the key from `start` to `end`. */
 export function keySlot(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let crc = 0;
-  for (let at = start; at < end; at++) {
-    const byte = bytes[at]!;
-    if (byte === open) return taggedSlot(bytes, at + 1, start, end);
-    crc = crcWith(crc, byte);
+  for (let offset = start; offset < end; offset++) {
+    const byte = bytes[offset]!;
+    if (byte === openBrace) return taggedSlot(bytes, offset + 1, start, end);
+    crc = updateCrc(crc, byte);
   }
   return crc & (slotCount - 1);
 }
@@ -34,7 +34,7 @@ export function keySlot(bytes: Uint8Array, start = 0, end = bytes.length): numbe
 /** Returns the slot of a key whose first `{` is immediately before `tagStart`. */
 function taggedSlot(bytes: Uint8Array, tagStart: number, start: number, end: number): number {
   let tagEnd = tagStart;
-  while (tagEnd < end && bytes[tagEnd] !== close) tagEnd++;
+  while (tagEnd < end && bytes[tagEnd] !== closeBrace) tagEnd++;
   const isTagged = tagEnd < end && tagEnd > tagStart;
   return (isTagged ? crc16(bytes, tagStart, tagEnd) : crc16(bytes, start, end)) % slotCount;
 }
@@ -42,8 +42,9 @@ function taggedSlot(bytes: Uint8Array, tagStart: number, start: number, end: num
 /** CRC-16/XMODEM of the bytes from `start` to `end`. */
 export function crc16(bytes: Uint8Array, start = 0, end = bytes.length): number {
   let crc = 0;
-  for (let at = start; at < end; at++) crc = crcWith(crc, bytes[at]!);
+  for (let offset = start; offset < end; offset++) crc = updateCrc(crc, bytes[offset]!);
   return crc;
 }
 
-const crcWith = (crc: number, byte: number) => ((crc << 8) & 0xffff) ^ table[(crc >>> 8) ^ byte]!;
+const updateCrc = (crc: number, byte: number) =>
+  ((crc << 8) & 0xffff) ^ crcTable[(crc >>> 8) ^ byte]!;

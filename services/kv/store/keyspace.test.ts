@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { placeCount } from './keyPlace.js';
+import { hashCount } from './keyPlace.js';
 import { Keyspace } from './keyspace.js';
 import { latin1Bytes } from './latin1.js';
 
@@ -10,7 +10,7 @@ const span = (text: string) => {
 };
 
 const mebibyte = 1024 * 1024;
-const large = span('x'.repeat(mebibyte));
+const largeValue = span('x'.repeat(mebibyte));
 
 const leafBytes = (keyspace: Keyspace) =>
   keyspace
@@ -37,8 +37,8 @@ describe('memory accounting of a keyspace', () => {
           version++;
           if (what === 'freeze') keyspace.freeze();
           if (what === 'clear') keyspace.clear();
-          const from = (placeCount / 2_000) * key;
-          if (what === 'removePlaces') keyspace.removePlaces(from, from + count * 1_000_000);
+          const from = (hashCount / 2_000) * key;
+          if (what === 'removePlaces') keyspace.removeHashRange(from, from + count * 1_000_000);
           if (what === 'advance') keyspace.advance(version);
           for (let n = key; n < key + count; n++) {
             // Half of the keys share a hash tag, so that leaves are split.
@@ -58,20 +58,20 @@ describe('memory accounting of a keyspace', () => {
 
   it('counts data that only a view retains once, and only while the view is read', () => {
     const keyspace = new Keyspace();
-    keyspace.put(span('a'), large, 1);
-    const held = () => Math.round(keyspace.heldBytes / mebibyte);
+    keyspace.put(span('a'), largeValue, 1);
+    const heldMebibytes = () => Math.round(keyspace.heldBytes / mebibyte);
     keyspace.freeze();
     keyspace.beginReading();
-    expect(held()).toBe(1);
-    for (let version = 2; version < 9; version++) keyspace.put(span('a'), large, version);
-    expect(held()).toBe(2);
+    expect(heldMebibytes()).toBe(1);
+    for (let version = 2; version < 9; version++) keyspace.put(span('a'), largeValue, version);
+    expect(heldMebibytes()).toBe(2);
     keyspace.endReading();
-    expect(held()).toBe(1);
+    expect(heldMebibytes()).toBe(1);
   });
 
   it('counts cleared data while a view of it is read', () => {
     const keyspace = new Keyspace();
-    keyspace.put(span('a'), large, 1);
+    keyspace.put(span('a'), largeValue, 1);
     keyspace.freeze();
     keyspace.beginReading();
     keyspace.clear();

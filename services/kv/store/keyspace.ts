@@ -9,23 +9,23 @@
  */
 import { ExpiringLeaves } from './expiringLeaves.js';
 import type { FrozenKeyspace } from './frozenKeyspace.js';
-import { keyPlace } from './keyPlace.js';
+import { keyHash } from './keyPlace.js';
 import { Leaf } from './leaf.js';
-import type { PlacedRecords } from './placedRecords.js';
-import { type Item, never, type Span, type Value } from './record.js';
-import { noRegions, Region, regionBegin, regionCount, regionOf } from './region.js';
+import type { MigratedRecords } from './placedRecords.js';
+import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.js';
+import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
 
 export class Keyspace {
-  #regions = noRegions();
-  #expiring = new ExpiringLeaves();
+  #regions = emptyRegions();
+  #expiringLeaves = new ExpiringLeaves();
   #generation = 0;
   #now = 0;
   #size = 0;
-  #expiringSize = 0;
+  #expiringCount = 0;
   #leafBytes = 0;
   /** Memory that only frozen views retain. Counted while a view is being read. */
   #viewBytes = 0;
-  #readers = 0;
+  #readerCount = 0;
 
   /** Log time, ms. */
   get now(): number {
@@ -38,8 +38,8 @@ export class Keyspace {
   }
 
   /** Number of keys with an expiry. */
-  get expiringSize(): number {
-    return this.#expiringSize;
+  get expiringCount(): number {
+    return this.#expiringCount;
   }
 
   /**
@@ -52,72 +52,77 @@ export class Keyspace {
 
   /** The earliest expiry, if any. */
   get dueMs(): number | undefined {
-    return this.#expiring.first()?.earliest;
+    return this.#expiringLeaves.first()?.earliestExpiry;
   }
 
-  get(key: Span): Item | undefined {
-    const place = placeOf(key);
-    const region = this.#regions[regionOf(place)];
+  get(key: ByteSpan): StoredValue | undefined {
+    const hash = hashOf(key);
+    const region = this.#regions[regionOf(hash)];
     if (region === undefined) return undefined;
-    const leaf = region.leaves[region.indexOf(place)]!;
-    const index = leaf.find(place, key);
+    const leaf = region.leaves[region.indexOf(hash)]!;
+    const index = leaf.find(hash, key);
     return index < 0 ? undefined : leaf.item(index);
   }
 
   /** Sets a key. If the expiry has already passed, removes the key instead. */
-  put(key: Span, value: Value, version: number, expiresAt = never): void {
+  put(key: ByteSpan, value: Value, version: number, expiresAt = noExpiry): void {
     if (expiresAt <= this.#now) {
       this.remove(key);
       return;
     }
-    const place = placeOf(key);
-    const region = this.#ownRegion(regionOf(place));
-    const at = region.indexOf(place);
-    const leaf = this.#ownLeaf(region, at);
-    this.#uncount(leaf);
-    leaf.put(place, key, value, version, expiresAt);
-    this.#countOrSplit(region, at, leaf);
+    const hash = hashOf(key);
+    const region = this.#writableRegion(regionOf(hash));
+    const leafIndex = region.indexOf(hash);
+    const leaf = this.#writableLeaf(region, leafIndex);
+    this.#subtractFromTotals(leaf);
+    leaf.put(hash, key, value, version, expiresAt);
+    this.#addToTotalsAndSplit(region, leafIndex, leaf);
   }
 
   /** Inserts migrated records. Sorted runs are copied into each leaf in bulk. */
-  putRecords(records: PlacedRecords): void {
+  putRecords(records: MigratedRecords): void {
     for (let from = 0; from < records.size; ) {
-      const place = records.placeAt(from);
-      const number = regionOf(place);
-      const region = this.#ownRegion(number);
-      const at = region.indexOf(place);
-      const end = region.beginOf(at + 1) ?? regionBegin(number + 1);
-      const leaf = this.#ownLeaf(region, at);
-      this.#uncount(leaf);
+      const hash = records.hashAt(from);
+      const regionIndex = regionOf(hash);
+      const region = this.#writableRegion(regionIndex);
+      const leafIndex = region.indexOf(hash);
+      const end = region.firstHashOf(leafIndex + 1) ?? regionFirstHash(regionIndex + 1);
+      const leaf = this.#writableLeaf(region, leafIndex);
+      this.#subtractFromTotals(leaf);
       from = leaf.putRecords(records, from, end);
-      this.#countOrSplit(region, at, leaf);
+      this.#addToTotalsAndSplit(region, leafIndex, leaf);
     }
     // Some records may have expired during the migration.
     this.advance(this.#now);
   }
 
   /** Removes a key. Returns whether it existed. */
-  remove(key: Span): boolean {
-    const place = placeOf(key);
-    const number = regionOf(place);
-    const region = this.#regions[number];
+  remove(key: ByteSpan): boolean {
+    const hash = hashOf(key);
+    const regionIndex = regionOf(hash);
+    const region = this.#regions[regionIndex];
     if (region === undefined) return false;
-    const at = region.indexOf(place);
-    const index = region.leaves[at]!.find(place, key);
+    const leafIndex = region.indexOf(hash);
+    const index = region.leaves[leafIndex]!.find(hash, key);
     if (index < 0) return false;
-    this.#shrink(number, at, (leaf) => leaf.remove(index));
+    this.#shrink(regionIndex, leafIndex, (leaf) => leaf.remove(index));
     return true;
   }
 
   /** Removes all keys with a hash in `[begin, end)`. */
-  removePlaces(begin: number, end: number): void {
-    for (let number = regionOf(begin); regionBegin(number) < end; number++) {
+  removeHashRange(begin: number, end: number): void {
+    for (let regionIndex = regionOf(begin); regionFirstHash(regionIndex) < end; regionIndex++) {
       // Iterate backwards, because emptied leaves are removed from the region.
-      for (let at = (this.#regions[number]?.leaves.length ?? 0) - 1; at >= 0; at--) {
-        const leaf = this.#regions[number]!.leaves[at]!;
-        const [first, behind] = [leaf.indexOf(begin), leaf.indexOf(end)];
-        if (behind - first === leaf.size) this.#removeLeaf(number, at);
-        else if (first < behind) this.#shrink(number, at, (own) => own.remove(first, behind));
+      for (
+        let leafIndex = (this.#regions[regionIndex]?.leaves.length ?? 0) - 1;
+        leafIndex >= 0;
+        leafIndex--
+      ) {
+        const leaf = this.#regions[regionIndex]!.leaves[leafIndex]!;
+        const [first, last] = [leaf.indexOf(begin), leaf.indexOf(end)];
+        if (last - first === leaf.size) this.#removeLeaf(regionIndex, leafIndex);
+        else if (first < last)
+          this.#shrink(regionIndex, leafIndex, (writable) => writable.remove(first, last));
       }
     }
   }
@@ -126,19 +131,19 @@ export class Keyspace {
    * Calls `visitor` for each key from hash `from` on, in order, until it returns false. The visitor
    * must not modify the keyspace. Returns the hash at which it stopped, or undefined at the end.
    */
-  visit(from: number, take: (key: Span, place: number) => boolean): number | undefined {
-    return this.visitRecords(from, (leaf, index, place) => take(leaf.keyAt(index), place));
+  visit(from: number, visitor: (key: ByteSpan, hash: number) => boolean): number | undefined {
+    return this.visitRecords(from, (leaf, index, hash) => visitor(leaf.keyAt(index), hash));
   }
 
   /** Like `visit`, but passes the leaf and the index of each record. */
   visitRecords(
     from: number,
-    take: (leaf: Leaf, index: number, place: number) => boolean,
+    visitor: (leaf: Leaf, index: number, hash: number) => boolean,
   ): number | undefined {
     return this.visitLeaves(from, (leaf, first) => {
       for (let index = first; index < leaf.size; index++) {
-        const place = leaf.placeAt(index);
-        if (!take(leaf, index, place)) return place;
+        const hash = leaf.hashAt(index);
+        if (!visitor(leaf, index, hash)) return hash;
       }
       return undefined;
     });
@@ -148,40 +153,43 @@ export class Keyspace {
    * Calls `visitor` for each leaf from hash `from` on, with the index of the leaf's first key at or
    * after that hash. Returns the visitor's first result that is not undefined.
    */
-  visitLeaves<T>(from: number, take: (leaf: Leaf, first: number) => T | undefined): T | undefined {
-    for (let number = regionOf(from); number < regionCount; number++) {
-      const region = this.#regions[number];
+  visitLeaves<T>(
+    from: number,
+    visitor: (leaf: Leaf, first: number) => T | undefined,
+  ): T | undefined {
+    for (let regionIndex = regionOf(from); regionIndex < regionCount; regionIndex++) {
+      const region = this.#regions[regionIndex];
       if (region === undefined) continue;
-      for (let at = region.indexOf(from); at < region.leaves.length; at++) {
-        const leaf = region.leaves[at]!;
-        const answer = take(leaf, leaf.indexOf(from));
-        if (answer !== undefined) return answer;
+      for (let leafIndex = region.indexOf(from); leafIndex < region.leaves.length; leafIndex++) {
+        const leaf = region.leaves[leafIndex]!;
+        const result = visitor(leaf, leaf.indexOf(from));
+        if (result !== undefined) return result;
       }
     }
     return undefined;
   }
 
   clear(): void {
-    this.#leave(this.#leafBytes);
+    this.#release(this.#leafBytes);
     this.#leafBytes = 0;
-    this.#regions = noRegions();
-    this.#expiring = new ExpiringLeaves();
+    this.#regions = emptyRegions();
+    this.#expiringLeaves = new ExpiringLeaves();
     this.#size = 0;
-    this.#expiringSize = 0;
+    this.#expiringCount = 0;
   }
 
   /**
    * Advances log time to `timeMs` and removes expired keys. `onExpired` receives each hash range
    * that lost keys. Log time never goes back.
    */
-  advance(at: number, expired?: (begin: number, end: number) => void): void {
-    if (at > this.#now) this.#now = at;
-    while (this.#expiring.mayBeDue(this.#now)) {
-      const leaf = this.#expiring.first();
+  advance(timeMs: number, onExpired?: (begin: number, end: number) => void): void {
+    if (timeMs > this.#now) this.#now = timeMs;
+    while (this.#expiringLeaves.mayBeDue(this.#now)) {
+      const leaf = this.#expiringLeaves.first();
       if (leaf === undefined || leaf.expiresAt > this.#now) return;
-      const at = this.#regions[leaf.region]!.leaves.indexOf(leaf);
-      this.#shrink(leaf.region, at, (own) => own.removeDue(this.#now));
-      expired?.(regionBegin(leaf.region), regionBegin(leaf.region + 1));
+      const leafIndex = this.#regions[leaf.regionIndex]!.leaves.indexOf(leaf);
+      this.#shrink(leaf.regionIndex, leafIndex, (writable) => writable.removeExpired(this.#now));
+      onExpired?.(regionFirstHash(leaf.regionIndex), regionFirstHash(leaf.regionIndex + 1));
     }
   }
 
@@ -193,102 +201,102 @@ export class Keyspace {
 
   /** Registers a reader of a frozen view until `endReading`, for memory accounting. */
   beginReading(): void {
-    this.#readers++;
+    this.#readerCount++;
   }
 
   endReading(): void {
-    this.#readers--;
-    if (this.#readers === 0) this.#viewBytes = 0;
+    this.#readerCount--;
+    if (this.#readerCount === 0) this.#viewBytes = 0;
   }
 
   /** Takes over the contents of `other`, which must not be used again. Takes constant time. */
-  become(other: Keyspace): void {
-    this.#leave(this.#leafBytes);
+  replaceWith(other: Keyspace): void {
+    this.#release(this.#leafBytes);
     this.#leafBytes = other.#leafBytes;
     this.#regions = other.#regions;
-    this.#expiring = other.#expiring;
+    this.#expiringLeaves = other.#expiringLeaves;
     this.#generation = other.#generation;
     this.#now = other.#now;
     this.#size = other.#size;
-    this.#expiringSize = other.#expiringSize;
+    this.#expiringCount = other.#expiringCount;
   }
 
   /** Adds a leaf back to the totals after an insertion, and splits it if it is full. */
-  #countOrSplit(region: Region, at: number, leaf: Leaf): void {
-    const upper = leaf.isFull ? leaf.split() : undefined;
-    this.#count(leaf);
-    if (upper === undefined) return;
-    region.addUpper(at, upper);
-    this.#count(upper);
+  #addToTotalsAndSplit(region: Region, leafIndex: number, leaf: Leaf): void {
+    const upperHalf = leaf.isFull ? leaf.split() : undefined;
+    this.#addToTotals(leaf);
+    if (upperHalf === undefined) return;
+    region.insertAfter(leafIndex, upperHalf);
+    this.#addToTotals(upperHalf);
   }
 
   /** Applies a removal to a leaf, and drops the leaf if it becomes empty. */
-  #shrink(number: number, at: number, change: (leaf: Leaf) => void): void {
-    const region = this.#ownRegion(number);
-    const leaf = this.#ownLeaf(region, at);
-    this.#uncount(leaf);
+  #shrink(regionIndex: number, leafIndex: number, change: (leaf: Leaf) => void): void {
+    const region = this.#writableRegion(regionIndex);
+    const leaf = this.#writableLeaf(region, leafIndex);
+    this.#subtractFromTotals(leaf);
     change(leaf);
-    this.#count(leaf);
-    if (leaf.size === 0) this.#removeLeaf(number, at);
+    this.#addToTotals(leaf);
+    if (leaf.size === 0) this.#removeLeaf(regionIndex, leafIndex);
   }
 
   /** Removes a leaf and all its keys. */
-  #removeLeaf(number: number, at: number): void {
-    const region = this.#ownRegion(number);
-    const leaf = region.leaves[at]!;
-    this.#uncount(leaf);
-    this.#leave(leaf.heldBytes);
-    this.#expiring.remove(leaf);
-    region.remove(at);
-    if (region.leaves.length === 0) this.#regions[number] = undefined;
+  #removeLeaf(regionIndex: number, leafIndex: number): void {
+    const region = this.#writableRegion(regionIndex);
+    const leaf = region.leaves[leafIndex]!;
+    this.#subtractFromTotals(leaf);
+    this.#release(leaf.heldBytes);
+    this.#expiringLeaves.remove(leaf);
+    region.remove(leafIndex);
+    if (region.leaves.length === 0) this.#regions[regionIndex] = undefined;
   }
 
   /** Returns the region, copying it first if it belongs to an older generation. */
-  #ownRegion(number: number): Region {
-    const region = this.#regions[number];
+  #writableRegion(regionIndex: number): Region {
+    const region = this.#regions[regionIndex];
     if (region?.generation === this.#generation) return region;
-    const own = region?.copy(this.#generation) ?? this.#newRegion(number);
-    this.#regions[number] = own;
-    return own;
+    const writable = region?.copy(this.#generation) ?? this.#newRegion(regionIndex);
+    this.#regions[regionIndex] = writable;
+    return writable;
   }
 
-  #newRegion(number: number): Region {
-    const leaf = new Leaf(number, this.#generation);
+  #newRegion(regionIndex: number): Region {
+    const leaf = new Leaf(regionIndex, this.#generation);
     this.#leafBytes += leaf.heldBytes;
     return new Region(this.#generation, [leaf], [0]);
   }
 
   /** Returns a leaf of a writable region, copying it first if it belongs to an older generation. */
-  #ownLeaf(region: Region, at: number): Leaf {
-    const leaf = region.leaves[at]!;
+  #writableLeaf(region: Region, leafIndex: number): Leaf {
+    const leaf = region.leaves[leafIndex]!;
     if (leaf.generation === this.#generation) return leaf;
-    const own = leaf.copy(this.#generation);
-    this.#leafBytes += own.heldBytes - leaf.heldBytes;
-    region.replace(at, own);
-    this.#expiring.replace(leaf, own);
-    return own;
+    const writable = leaf.copy(this.#generation);
+    this.#leafBytes += writable.heldBytes - leaf.heldBytes;
+    region.replace(leafIndex, writable);
+    this.#expiringLeaves.replace(leaf, writable);
+    return writable;
   }
 
   /** Subtracts a leaf from the totals. Called before the leaf is modified. */
-  #uncount(leaf: Leaf): void {
+  #subtractFromTotals(leaf: Leaf): void {
     this.#size -= leaf.size;
-    this.#expiringSize -= leaf.expiringSize;
+    this.#expiringCount -= leaf.expiringCount;
     this.#leafBytes -= leaf.heldBytes;
   }
 
   /** Adds a modified leaf back to the totals and updates the expiry queue. */
-  #count(leaf: Leaf): void {
+  #addToTotals(leaf: Leaf): void {
     this.#size += leaf.size;
-    this.#expiringSize += leaf.expiringSize;
+    this.#expiringCount += leaf.expiringCount;
     this.#leafBytes += leaf.heldBytes;
-    this.#leave(leaf.takeLeftBytes());
-    this.#expiring.note(leaf);
+    this.#release(leaf.takeReleasedBytes());
+    this.#expiringLeaves.update(leaf);
   }
 
   /** Counts released memory as retained by views, if any view is being read. */
-  #leave(bytes: number): void {
-    if (this.#readers > 0) this.#viewBytes += bytes;
+  #release(bytes: number): void {
+    if (this.#readerCount > 0) this.#viewBytes += bytes;
   }
 }
 
-const placeOf = (key: Span) => keyPlace(key.bytes, key.start, key.end);
+const hashOf = (key: ByteSpan) => keyHash(key.bytes, key.start, key.end);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defaultLimits } from '../redis/limits.js';
 import { RequestParser } from '../redis/resp.js';
-import { encodeCommand, encodeRequest, operation } from './kvCommand.js';
+import { commandFromRequest, encodeCommand, operation } from './kvCommand.js';
 import { latin1Bytes } from './latin1.js';
 
 const encode = (words: readonly string[]) =>
@@ -12,44 +12,44 @@ function parserOf(...requests: readonly (readonly string[])[]): RequestParser {
   const parser = new RequestParser(defaultLimits);
   parser.isTrusted = true;
   const bytes = latin1Bytes(requests.map(encode).join(''));
-  let isRead = false;
-  for (let at = 0; !isRead; at += 65_536) {
-    parser.push(bytes.slice(at, at + 65_536));
-    isRead = parser.next();
+  let isParsed = false;
+  for (let offset = 0; !isParsed; offset += 65_536) {
+    parser.push(bytes.slice(offset, offset + 65_536));
+    isParsed = parser.next();
   }
   return parser;
 }
 
 /** Avoids `toBe` and `toEqual`, which would print megabytes on failure. */
-const isSame = (one: Uint8Array, other: Uint8Array) => Buffer.compare(one, other) === 0;
+const isSame = (a: Uint8Array, b: Uint8Array) => Buffer.compare(a, b) === 0;
 
 describe('commandFromRequest', () => {
-  const long = 'v'.repeat(3_000_000);
+  const longValue = 'v'.repeat(3_000_000);
 
   it('encodes a long request in place without damaging the next request', () => {
-    const parser = parserOf(['SET', 'key', long], ['SET', 'next', 'short']);
+    const parser = parserOf(['SET', 'key', longValue], ['SET', 'next', 'short']);
     const { buffer } = parser.bytes;
-    const command = encodeRequest(operation.set, 0, parser);
+    const command = commandFromRequest(operation.set, 0, parser);
     expect(command.buffer === buffer).toBe(true);
-    const [key, value] = [latin1Bytes('key'), latin1Bytes(long)];
+    const [key, value] = [latin1Bytes('key'), latin1Bytes(longValue)];
     expect(isSame(command, encodeCommand(operation.set, 0, key, value))).toBe(true);
     expect(parser.next()).toBe(true);
     const next = encodeCommand(operation.set, 0, latin1Bytes('next'), latin1Bytes('short'));
-    expect(encodeRequest(operation.set, 0, parser)).toEqual(next);
+    expect(commandFromRequest(operation.set, 0, parser)).toEqual(next);
     expect(isSame(command, encodeCommand(operation.set, 0, key, value))).toBe(true);
   });
 
   it('keeps all arguments, whatever their lengths', () => {
-    const words = ['MSET', '', 'a'.repeat(200), 'b', '', 'c'.repeat(20_000), long];
+    const words = ['MSET', '', 'a'.repeat(200), 'b', '', 'c'.repeat(20_000), longValue];
     const parser = parserOf(words);
-    const command = encodeRequest(operation.setAll, 0, parser);
-    const pieces = words.slice(1).map((word) => latin1Bytes(word));
-    expect(isSame(command, encodeCommand(operation.setAll, 0, ...pieces))).toBe(true);
+    const command = commandFromRequest(operation.setAll, 0, parser);
+    const fields = words.slice(1).map((word) => latin1Bytes(word));
+    expect(isSame(command, encodeCommand(operation.setAll, 0, ...fields))).toBe(true);
   });
 
   it('copies a request if encoding in place would retain too much other memory', () => {
-    const parser = parserOf(['MSET', 'a', long, 'b', long]);
+    const parser = parserOf(['MSET', 'a', longValue, 'b', longValue]);
     const { buffer } = parser.bytes;
-    expect(encodeRequest(operation.setAll, 0, parser).buffer === buffer).toBe(false);
+    expect(commandFromRequest(operation.setAll, 0, parser).buffer === buffer).toBe(false);
   });
 });

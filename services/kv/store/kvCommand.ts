@@ -7,15 +7,15 @@
  */
 
 import type { Request } from '../redis/request.js';
-import { commandBytes } from './commandBytes.js';
+import { allocateCommand } from './commandBytes.js';
 import { parseInteger } from './integer.js';
 import {
-  MalformedPieces,
-  PieceReader,
-  pieceSize,
+  FieldReader,
+  fieldSize,
+  MalformedDataError,
   putBytes,
-  putNumber,
-  putPiece,
+  putField,
+  putVarint,
 } from './pieces.js';
 
 /**
@@ -34,7 +34,7 @@ export const operation = {
   setAll: 5, //    key, value, key, value, ...
   expire: 6, //    key, ms
   persist: 7, //   key
-  take: 8, //      key
+  getAndRemove: 8, //      key
   clear: 9,
   transaction: 10, // watched keys and versions, commands: see `TransactionEncoder`
   setAllIfAbsent: 11, //   key, value, key, value, ...
@@ -44,7 +44,7 @@ export const operation = {
   copy: 15, // source key, destination key
   getAndExpire: 16, //     key, and with an expiry its ms; flags of `set`
   clearSlots: 17, // slot ranges: first, last, first, last, ...
-  row: 18, // commands: see `batch`
+  batch: 18, // commands: see `batch`
   get: 128, //     key
   length: 129, //  key
   exists: 130, //  keys
@@ -60,18 +60,18 @@ export const operation = {
   countSlots: 140, // slot ranges
 } as const;
 
-export const firstQuery = 128;
+export const firstQueryOpcode = 128;
 
 /**
  * Opcode of the query for the servers that exceed their memory limit. The leader's process answers
  * it, not the state machine. Its argument is the sender's id; flag 1 means that the sender is full.
  * See `MemoryLimit`.
  */
-export const fullServersQuery = 160;
+export const fullServersOpcode = 160;
 
 /** Whether the command is a write that the first release does not support. */
-export function isNewer(command: Uint8Array): boolean {
-  return command[0]! > operation.clear && command[0]! < firstQuery;
+export function isNewerCommand(command: Uint8Array): boolean {
+  return command[0]! > operation.clear && command[0]! < firstQueryOpcode;
 }
 
 /** Longer queries name many keys, whose values every server would collect needlessly. */
@@ -89,7 +89,7 @@ export function mayBeLogged(query: Uint8Array): boolean {
  * Whether a command must be its connection's only write in flight. Clearing keys can span several
  * groups, whose logs are not ordered relative to each other.
  */
-export const goesAlone = (command: Uint8Array) =>
+export const isExclusive = (command: Uint8Array) =>
   command[0] === operation.clear || command[0] === operation.clearSlots;
 
 /** Flags of `set`. */
@@ -103,7 +103,7 @@ export const setFlag = {
   /** The expiry is relative to log time. */
   expiresIn: 32,
   /** Reply with 1 or 0, as SETNX does. */
-  answerNumber: 64,
+  integerReply: 64,
 } as const;
 
 /**
@@ -114,8 +114,8 @@ export const scanFlag = { ranges: 1 } as const;
 
 /** Flags of `expire`. */
 export const expireFlag = {
-  ifNone: 1,
-  ifSome: 2,
+  ifNoExpiry: 1,
+  ifHasExpiry: 2,
   ifLater: 4,
   ifEarlier: 8,
   relative: 16,
@@ -132,113 +132,118 @@ export const expiryFlag = {
   absolute: 2,
 } as const;
 
-export const headBytes = 2;
+export const commandHeaderBytes = 2;
 
 /** Arguments longer than this may be encoded in place instead of being copied. */
-const longBytesMin = 64 * 1024;
+const inPlaceBytesMin = 64 * 1024;
 
 /**
  * Encodes a command from the request's arguments `[from, to)`, with one copy from the receive
  * buffer. If the last argument fills nearly the whole buffer, the command is built in place
  * instead, which overwrites the request.
  */
-export function encodeRequest(
-  code: number,
+export function commandFromRequest(
+  opcode: number,
   flags: number,
   request: Request,
   from = 1,
   to = request.count,
 ): Uint8Array {
   const { starts, ends } = request;
-  let size = headBytes;
-  for (let index = from; index < to; index++) size += pieceSize(ends[index]! - starts[index]!);
-  if (size > longBytesMin && isNearlyAll(request, to - 1)) {
-    return commandInPlace(code, flags, request, from, to);
+  let size = commandHeaderBytes;
+  for (let index = from; index < to; index++) size += fieldSize(ends[index]! - starts[index]!);
+  if (size > inPlaceBytesMin && fillsBuffer(request, to - 1)) {
+    return encodeInPlace(opcode, flags, request, from, to);
   }
-  const command = commandBytes(size);
-  command[0] = code;
+  const command = allocateCommand(size);
+  command[0] = opcode;
   command[1] = flags;
-  let at = headBytes;
+  let offset = commandHeaderBytes;
   for (let index = from; index < to; index++) {
-    at = putPiece(command, at, request.bytes, starts[index], ends[index]);
+    offset = putField(command, offset, request.bytes, starts[index], ends[index]);
   }
   return command;
 }
 
-function isNearlyAll({ bytes, starts, ends }: Request, index: number): boolean {
+function fillsBuffer({ bytes, starts, ends }: Request, index: number): boolean {
   const length = ends[index]! - starts[index]!;
-  return length > longBytesMin && 8 * length > 7 * bytes.buffer.byteLength;
+  return length > inPlaceBytesMin && 8 * length > 7 * bytes.buffer.byteLength;
 }
 
 /**
  * Builds the command inside the request's buffer. It fits because a RESP length header is never
  * shorter than a field's length prefix.
  */
-function commandInPlace(
-  code: number,
+function encodeInPlace(
+  opcode: number,
   flags: number,
   { bytes, starts, ends }: Request,
   from: number,
   to: number,
 ): Uint8Array {
-  let at = ends[to - 1]!;
+  let offset = ends[to - 1]!;
   for (let index = to - 1; index >= from; index--) {
     const length = ends[index]! - starts[index]!;
-    bytes.copyWithin(at - length, starts[index]!, ends[index]);
-    at -= pieceSize(length);
-    putNumber(bytes, at, length);
+    bytes.copyWithin(offset - length, starts[index]!, ends[index]);
+    offset -= fieldSize(length);
+    putVarint(bytes, offset, length);
   }
-  bytes[at - 1] = flags;
-  bytes[at - 2] = code;
-  return bytes.subarray(at - headBytes, ends[to - 1]);
+  bytes[offset - 1] = flags;
+  bytes[offset - 2] = opcode;
+  return bytes.subarray(offset - commandHeaderBytes, ends[to - 1]);
 }
 
 /** Encodes a command from explicit arguments. */
 export function encodeCommand(
-  code: number,
+  opcode: number,
   flags: number,
-  ...pieces: readonly Uint8Array[]
+  ...fields: readonly Uint8Array[]
 ): Uint8Array {
-  let size = headBytes;
-  for (const piece of pieces) size += pieceSize(piece.length);
-  const command = commandBytes(size);
-  command[0] = code;
+  let size = commandHeaderBytes;
+  for (const field of fields) size += fieldSize(field.length);
+  const command = allocateCommand(size);
+  command[0] = opcode;
   command[1] = flags;
-  let at = headBytes;
-  for (const piece of pieces) at = putPiece(command, at, piece);
+  let offset = commandHeaderBytes;
+  for (const field of fields) offset = putField(command, offset, field);
   return command;
 }
 
 /** Merges commands with the same opcode and flags into one that has all their arguments. */
-export function withAllArguments(commands: readonly Uint8Array[]): Uint8Array {
-  const size = commands.reduce((sum, { length }) => sum + length - headBytes, headBytes);
-  const whole = commandBytes(size);
-  whole.set(commands[0]!.subarray(0, headBytes));
-  let at = headBytes;
-  for (const command of commands) at = putBytes(whole, at, command, headBytes, command.length);
-  return whole;
+export function mergeCommands(commands: readonly Uint8Array[]): Uint8Array {
+  const size = commands.reduce(
+    (sum, { length }) => sum + length - commandHeaderBytes,
+    commandHeaderBytes,
+  );
+  const merged = allocateCommand(size);
+  merged.set(commands[0]!.subarray(0, commandHeaderBytes));
+  let offset = commandHeaderBytes;
+  for (const command of commands)
+    offset = putBytes(merged, offset, command, commandHeaderBytes, command.length);
+  return merged;
 }
 
 /** Decodes a command. Every method throws `MalformedDataError` on invalid input. */
-export class CommandReader extends PieceReader {
-  readonly code: number;
+export class CommandReader extends FieldReader {
+  readonly opcode: number;
   readonly flags: number;
 
   constructor(command: Uint8Array) {
-    super(command, headBytes);
-    if (command.length < headBytes) throw new MalformedPieces('the command header is truncated');
-    this.code = command[0]!;
+    super(command, commandHeaderBytes);
+    if (command.length < commandHeaderBytes)
+      throw new MalformedDataError('the command header is truncated');
+    this.opcode = command[0]!;
     this.flags = command[1]!;
   }
 
-  has(flag: number): boolean {
+  hasFlag(flag: number): boolean {
     return (this.flags & flag) !== 0;
   }
 
   integer(): number | bigint {
     this.next();
     const value = parseInteger(this.bytes, this.start, this.end);
-    if (value === undefined) throw new MalformedPieces('an argument is not an integer');
+    if (value === undefined) throw new MalformedDataError('an argument is not an integer');
     return value;
   }
 }

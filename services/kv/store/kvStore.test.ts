@@ -4,24 +4,24 @@ import { encodeCommand, expireFlag, expiryFlag, operation, setFlag } from './kvC
 import { bytesCodec, type KvStateMachine, kvStateMachine } from './kvStore.js';
 import { latin1, latin1Bytes } from './latin1.js';
 
-const text = (...parts: readonly (string | number)[]) =>
+const toFields = (...parts: readonly (string | number)[]) =>
   parts.map((part) => latin1Bytes(String(part)));
-const encode = (code: number, flags: number, ...parts: readonly (string | number)[]) =>
-  encodeCommand(code, flags, ...text(...parts));
+const encode = (opcode: number, flags: number, ...parts: readonly (string | number)[]) =>
+  encodeCommand(opcode, flags, ...toFields(...parts));
 
 /** Wraps a store so that each command is applied as the next log entry, at a given time. */
-function hosted(store: KvStateMachine = kvStateMachine('s1'), index = 0) {
-  let last = index;
+function withLog(store: KvStateMachine = kvStateMachine('s1'), index = 0) {
+  let lastIndex = index;
   return {
     store,
-    apply: (at: number, code: number, flags: number, ...parts: readonly (string | number)[]) => {
-      const entry = { index: ++last, term: 1, at, random: () => 0 };
-      return latin1(store.apply(encode(code, flags, ...parts), entry));
+    apply: (at: number, opcode: number, flags: number, ...parts: readonly (string | number)[]) => {
+      const entry = { index: ++lastIndex, term: 1, at, random: () => 0 };
+      return latin1(store.apply(encode(opcode, flags, ...parts), entry));
     },
-    query: (code: number, flags: number, ...parts: readonly (string | number)[]) =>
-      latin1(store.query(encode(code, flags, ...parts))),
+    query: (opcode: number, flags: number, ...parts: readonly (string | number)[]) =>
+      latin1(store.query(encode(opcode, flags, ...parts))),
     get index() {
-      return last;
+      return lastIndex;
     },
   };
 }
@@ -127,15 +127,15 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 60, size: 'max' },
 );
 
-const digits = (flag: number, expiry: number) =>
+const expiryArguments = (flag: number, expiry: number) =>
   (flag & (setFlag.expiresIn | setFlag.expiresAt)) === 0 ? [] : [expiry];
 
-type Hosted = ReturnType<typeof hosted>;
+type StoreWithLog = ReturnType<typeof withLog>;
 
-function applyStep(server: Hosted, step: Step, now: number): string | undefined {
+function applyStep(server: StoreWithLog, step: Step, now: number): string | undefined {
   switch (step.type) {
     case 'set': {
-      const expiry = digits(step.flags, step.expiry);
+      const expiry = expiryArguments(step.flags, step.expiry);
       return server.apply(now, operation.set, step.flags, step.key, step.value, ...expiry);
     }
     case 'append':
@@ -180,51 +180,55 @@ function snapshotBytes(store: KvStateMachine): Uint8Array {
   return bytes;
 }
 
-const isSame = (one: Uint8Array, other: Uint8Array) => Buffer.compare(one, other) === 0;
+const isSame = (a: Uint8Array, b: Uint8Array) => Buffer.compare(a, b) === 0;
 
-function* cut(bytes: Uint8Array, length: number): Generator<Uint8Array> {
+function* chunksOf(bytes: Uint8Array, length: number): Generator<Uint8Array> {
   for (let from = 0; from < bytes.length; from += length) yield bytes.slice(from, from + length);
 }
 
 describe('kvStateMachine', () => {
   it('matches the model, also on servers that restart from snapshots', () => {
     fc.assert(
-      fc.property(steps, (all) => {
+      fc.property(steps, (allSteps) => {
         const model = new Model();
-        const steady = hosted();
-        let other = hosted(kvStateMachine('s2'));
+        const neverRestarted = withLog();
+        let restarted = withLog(kvStateMachine('s2'));
         let now = 0;
-        for (const step of all) {
+        for (const step of allSteps) {
           now += step.at % 10;
           model.advance(now);
-          const answer = modelStep(model, step);
-          expect(applyStep(steady, step, now)).toBe(answer);
-          expect(applyStep(other, step, now)).toBe(answer);
+          const result = modelStep(model, step);
+          expect(applyStep(neverRestarted, step, now)).toBe(result);
+          expect(applyStep(restarted, step, now)).toBe(result);
           if (step.type === 'restart') {
             const restored = kvStateMachine('s2');
-            restored.restore(cut(snapshotBytes(steady.store), 1 + step.at));
-            other = hosted(restored, steady.index);
+            restored.restore(chunksOf(snapshotBytes(neverRestarted.store), 1 + step.at));
+            restarted = withLog(restored, neverRestarted.index);
           }
         }
         for (const name of ['a', 'b', 'c', '\xff\x00']) {
-          const held = model.keys.get(name);
-          expect(steady.query(operation.get, 0, name)).toBe(held ? `$${held.value}` : '_');
+          const expected = model.keys.get(name);
+          expect(neverRestarted.query(operation.get, 0, name)).toBe(
+            expected ? `$${expected.value}` : '_',
+          );
         }
-        const expiring = [...model.keys.values()].map((one) => one.expiresAt);
+        const expiring = [...model.keys.values()].map((item) => item.expiresAt);
         const due = Math.min(...expiring);
-        expect(steady.store.dueMs()).toBe(Number.isFinite(due) ? due : undefined);
-        expect(steady.store.counts()).toEqual({
+        expect(neverRestarted.store.dueMs()).toBe(Number.isFinite(due) ? due : undefined);
+        expect(neverRestarted.store.counts()).toEqual({
           keys: model.keys.size,
           expires: expiring.filter(Number.isFinite).length,
         });
-        expect(isSame(snapshotBytes(other.store), snapshotBytes(steady.store))).toBe(true);
+        expect(isSame(snapshotBytes(restarted.store), snapshotBytes(neverRestarted.store))).toBe(
+          true,
+        );
       }),
       { seed: 1, numRuns: 200 },
     );
   });
 
   it('expires keys only when an entry or a tick advances log time, never in a query', () => {
-    const { store, apply, query } = hosted();
+    const { store, apply, query } = withLog();
     apply(1000, operation.set, setFlag.expiresIn, 'a', '1', 50);
     expect(store.dueMs()).toBe(1050);
     expect(query(operation.expiry, 0, 'a', 9999)).toBe(':0');
@@ -237,20 +241,20 @@ describe('kvStateMachine', () => {
   });
 
   it('removes a key immediately if its new expiry has passed', () => {
-    const { apply, query } = hosted();
+    const { apply, query } = withLog();
     apply(1000, operation.set, 0, 'a', '1');
     expect(apply(1000, operation.expire, expireFlag.relative, 'a', 0)).toBe(':1');
     expect(query(operation.get, 0, 'a')).toBe('_');
   });
 
   it('removes expired keys before it applies an entry', () => {
-    const { apply } = hosted();
+    const { apply } = withLog();
     apply(1000, operation.set, setFlag.expiresIn, 'a', '1', 50);
     expect(apply(1050, operation.set, setFlag.ifAbsent, 'a', '2')).toBe('+OK');
   });
 
   it('never lets log time go back', () => {
-    const { store, apply, query } = hosted();
+    const { store, apply, query } = withLog();
     apply(1000, operation.set, setFlag.expiresIn, 'a', '1', 50);
     store.tick(500);
     apply(500, operation.set, setFlag.expiresIn, 'b', '1', 50);
@@ -258,7 +262,7 @@ describe('kvStateMachine', () => {
   });
 
   it("computes the time to live from the later of log time and the caller's clock", () => {
-    const { apply, query } = hosted();
+    const { apply, query } = withLog();
     apply(1000, operation.set, setFlag.expiresIn, 'a', '1', 10_000);
     expect(query(operation.expiry, 0, 'a', 4000)).toBe(':7000');
     expect(query(operation.expiry, 0, 'a', 0)).toBe(':10000');
@@ -267,18 +271,18 @@ describe('kvStateMachine', () => {
   });
 
   it('does not modify earlier replies on APPEND', () => {
-    const { store, apply } = hosted();
+    const { store, apply } = withLog();
     apply(1, operation.set, 0, 'a', 'begin');
-    const kept: Uint8Array[] = [];
+    const replies: Uint8Array[] = [];
     let expected = '$begin';
     for (let n = 0; n < 200; n++) {
       apply(1, operation.append, 0, 'a', String(n));
       expected += String(n);
-      kept.push(store.query(encode(operation.get, 0, 'a')));
+      replies.push(store.query(encode(operation.get, 0, 'a')));
     }
-    expect(latin1(kept.at(-1)!)).toBe(expected);
-    for (const value of kept) expect(expected.startsWith(latin1(value))).toBe(true);
-    expect(new Set(kept.map((one) => one.length)).size).toBe(200);
+    expect(latin1(replies.at(-1)!)).toBe(expected);
+    for (const value of replies) expect(expected.startsWith(latin1(value))).toBe(true);
+    expect(new Set(replies.map((reply) => reply.length)).size).toBe(200);
   });
 
   it('references a long value inside its command, and never modifies the command', () => {
@@ -287,8 +291,8 @@ describe('kvStateMachine', () => {
     const command = encode(operation.set, 0, 'a', long);
     const before = command.slice();
     let index = 0;
-    const apply = (code: number, flags: number, ...parts: readonly (string | number)[]) =>
-      store.apply(encode(code, flags, ...parts), { index: ++index, term: 1, at: 1, random });
+    const apply = (opcode: number, flags: number, ...parts: readonly (string | number)[]) =>
+      store.apply(encode(opcode, flags, ...parts), { index: ++index, term: 1, at: 1, random });
     const random = () => 0;
     store.apply(command, { index: ++index, term: 1, at: 1, random });
     apply(operation.copy, 0, 'a', 'copy');
@@ -305,7 +309,7 @@ describe('kvStateMachine', () => {
   });
 
   it('appends 10,000 times to a long string quickly', () => {
-    const { apply } = hosted();
+    const { apply } = withLog();
     apply(1, operation.set, 0, 'a', 'x'.repeat(1_000_000));
     let last = '';
     for (let n = 0; n < 10_000; n++) last = apply(1, operation.append, 0, 'a', 'y');
@@ -321,15 +325,15 @@ describe('kvStateMachine', () => {
   });
 
   it('rejects a string longer than 8 MiB', () => {
-    const { apply, query } = hosted();
+    const { apply, query } = withLog();
     apply(1, operation.set, 0, 'a', 'x'.repeat(8 * 2 ** 20));
-    const refusal = '-ERR string exceeds maximum allowed size (proto-max-bulk-len)';
-    expect(apply(1, operation.append, 0, 'a', 'y')).toBe(refusal);
+    const error = '-ERR string exceeds maximum allowed size (proto-max-bulk-len)';
+    expect(apply(1, operation.append, 0, 'a', 'y')).toBe(error);
     expect(query(operation.length, 0, 'a')).toBe(`:${8 * 2 ** 20}`);
   });
 
   it('rejects an MGET whose reply would be too long', () => {
-    const { apply, query } = hosted();
+    const { apply, query } = withLog();
     apply(1, operation.set, 0, 'a', 'x'.repeat(8 * 2 ** 20));
     const keys = Array.from({ length: 8 }, () => 'a');
     expect(query(operation.getAll, 0, ...keys)).toMatch(/^-ERR the reply is longer than/);
@@ -337,15 +341,15 @@ describe('kvStateMachine', () => {
   });
 
   it('changes nothing if a command is malformed', () => {
-    const { store, apply } = hosted();
+    const { store, apply } = withLog();
     apply(1, operation.set, 0, 'a', '1');
     const before = snapshotBytes(store);
     const whole = encode(operation.setAll, 0, 'a', '2', 'b', '3');
     const entry = { index: 2, term: 1, at: 1, random: () => 0 };
     for (let length = 0; length < whole.length; length++) {
       const isWholePairs = length === 2 || length === 6;
-      const answer = latin1(store.apply(whole.slice(0, length), entry));
-      if (!isWholePairs) expect(answer, String(length)).toMatch(/^-ERR/);
+      const result = latin1(store.apply(whole.slice(0, length), entry));
+      if (!isWholePairs) expect(result, String(length)).toMatch(/^-ERR/);
       if (length < 6) expect(isSame(snapshotBytes(store), before)).toBe(true);
     }
     expect(latin1(store.apply(new Uint8Array([77, 0]), entry))).toMatch(/no operation 77/);
@@ -354,11 +358,11 @@ describe('kvStateMachine', () => {
   it('survives any bytes as a command', () => {
     const store = kvStateMachine('s1');
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 20 }), fc.nat(20), (bytes, code) => {
-        const command = new Uint8Array([code, ...bytes]);
+      fc.property(fc.uint8Array({ maxLength: 20 }), fc.nat(20), (bytes, opcode) => {
+        const command = new Uint8Array([opcode, ...bytes]);
         const reply = store.apply(command, { index: 1, term: 1, at: 1, random: () => 0 });
         expect(reply.length).toBeGreaterThan(0);
-        expect(store.query(new Uint8Array([128 + code, ...bytes])).length).toBeGreaterThan(0);
+        expect(store.query(new Uint8Array([128 + opcode, ...bytes])).length).toBeGreaterThan(0);
       }),
       { seed: 1, numRuns: 1000 },
     );
@@ -366,7 +370,7 @@ describe('kvStateMachine', () => {
   });
 
   it('rejects a write that is sent as a query', () => {
-    const { store, query } = hosted();
+    const { store, query } = withLog();
     expect(query(operation.set, 0, 'a', '1')).toMatch(/^-ERR/);
     expect(store.counts().keys).toBe(0);
   });
@@ -380,7 +384,7 @@ describe('kvStateMachine', () => {
 
 describe('a snapshot of the store', () => {
   it('is not affected by writes made while it is read', () => {
-    const { store, apply } = hosted();
+    const { store, apply } = withLog();
     for (let n = 0; n < 3000; n++) apply(1, operation.set, 0, `key ${n}`, 'x'.repeat(100));
     const expected = snapshotBytes(store);
     const slices: Uint8Array[] = [];
@@ -398,17 +402,17 @@ describe('a snapshot of the store', () => {
   });
 
   it('preserves log time across a restore', () => {
-    const { store, apply } = hosted();
+    const { store, apply } = withLog();
     apply(5000, operation.set, 0, 'a', '1');
-    const restored = hosted(kvStateMachine('s2'), 1);
+    const restored = withLog(kvStateMachine('s2'), 1);
     restored.store.restore(store.snapshot());
     restored.apply(10, operation.set, setFlag.expiresIn, 'b', '1', 100);
     expect(restored.query(operation.expiry, expiryFlag.absolute, 'b', 0)).toBe(':5100');
   });
 
   it('replaces the previous contents on restore', () => {
-    const { store } = hosted();
-    const other = hosted();
+    const { store } = withLog();
+    const other = withLog();
     other.apply(1, operation.set, setFlag.expiresIn, 'old', '1', 100);
     other.store.restore(store.snapshot());
     expect(other.store.counts()).toEqual({ keys: 0, expires: 0 });
@@ -416,7 +420,7 @@ describe('a snapshot of the store', () => {
   });
 
   it('is rejected with a reason if it is corrupt, and the state is kept', () => {
-    const { store, apply, query } = hosted();
+    const { store, apply, query } = withLog();
     apply(1, operation.set, 0, 'a', '1');
     const whole = snapshotBytes(store);
     const newer = whole.slice();

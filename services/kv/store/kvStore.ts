@@ -36,12 +36,12 @@ import type { Shards } from '../../shards/shardRanges.js';
 import type { Reply } from '../redis/reply.js';
 import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
-import { isNewer } from './kvCommand.js';
-import { SnapshotReader, writeSnapshot } from './kvSnapshot.js';
+import { isNewerCommand } from './kvCommand.js';
+import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
 import { onlyReads, runOperation, runQuery } from './operations/runOperation.js';
-import { refusalOf } from './operations/transaction.js';
-import { slotOfPlace } from './slotRanges.js';
-import { dropSlots, fitSlots, giveSlots, slotRefusal, slotsOf, takeSlots } from './slots.js';
+import { failedPrecondition } from './operations/transaction.js';
+import { slotOfHash } from './slotRanges.js';
+import { dropSlots, encodeRedirect, exportSlots, fitSlots, importSlots, slotsOf } from './slots.js';
 
 /**
  * The key-value state machine. Commands are encoded by `kvCommand.ts` and results by `reply.ts`.
@@ -62,36 +62,36 @@ export interface KvStateMachine
 
 /** Creates an empty store. The server id is unused, since the store is the same on every server. */
 export function kvStateMachine(_id?: ServerId): KvStateMachine {
-  return kvStateMachineOn(new Keyspace());
+  return createStateMachine(new Keyspace());
 }
 
 /**
  * Size of each group's range of key versions. The ranges are disjoint, so a migrated key never gets
  * a version that it had in another group.
  */
-const versionsOfGroup = 2 ** 45;
+const versionsPerGroup = 2 ** 45;
 
 /** Creates an empty store for one group of a sharded cluster. Groups are numbered from 1. */
 export function shardableKvStateMachine(
   group = 1,
 ): KvStateMachine & Shardable<Uint8Array, Reply, Uint8Array, Reply> {
   const keyspace = new Keyspace();
-  const before = (group - 1) * versionsOfGroup;
-  let tell: ((slots: Shards) => void) | undefined;
-  const expired = (begin: number, end: number) =>
-    tell?.({ first: slotOfPlace(begin), last: slotOfPlace(end - 1) });
+  const versionBase = (group - 1) * versionsPerGroup;
+  let onSlotsExpired: ((slots: Shards) => void) | undefined;
+  const onExpired = (begin: number, end: number) =>
+    onSlotsExpired?.({ first: slotOfHash(begin), last: slotOfHash(end - 1) });
   return {
-    ...kvStateMachineOn(keyspace, before, expired),
-    whenAged: (told) => void (tell = told),
+    ...createStateMachine(keyspace, versionBase, onExpired),
+    whenAged: (listener) => void (onSlotsExpired = listener),
     shardCount: slotCount,
     shardsOf: slotsOf,
-    give: (shards, from, bytesMax) => giveSlots(keyspace, shards, from, bytesMax),
+    give: (shards, from, bytesMax) => exportSlots(keyspace, shards, from, bytesMax),
     fit: (shards, bytesMax) => fitSlots(keyspace, shards, bytesMax),
     onlyReads,
-    refuses: (command) => refusalOf(keyspace, command),
-    take: (piece, index) => takeSlots(keyspace, piece, before + index),
+    refuses: (command) => failedPrecondition(keyspace, command),
+    take: (chunk, index) => importSlots(keyspace, chunk, versionBase + index),
     drop: (shards) => dropSlots(keyspace, shards),
-    refusal: ({ why, shard, to }) => slotRefusal(why, shard, to),
+    refusal: ({ why, shard, to }) => encodeRedirect(why, shard, to),
   };
 }
 
@@ -99,35 +99,35 @@ export function shardableKvStateMachine(
  * The entry at `index` writes version `versionBase + index`. For `onExpired`, see
  * `Keyspace.advance`.
  */
-function kvStateMachineOn(
+function createStateMachine(
   keyspace: Keyspace,
-  before = 0,
-  expired?: Parameters<Keyspace['advance']>[1],
+  versionBase = 0,
+  onExpired?: Parameters<Keyspace['advance']>[1],
 ): KvStateMachine {
-  const beginRestore = () => new SnapshotReader((whole) => keyspace.become(whole));
+  const beginRestore = () => new KvSnapshotReader((restored) => keyspace.replaceWith(restored));
   return {
     apply(command, entry: Pick<AppliedEntry, 'index' | 'at'>) {
-      keyspace.advance(Math.floor(entry.at), expired);
-      return runOperation(keyspace, command, before + entry.index);
+      keyspace.advance(Math.floor(entry.at), onExpired);
+      return runOperation(keyspace, command, versionBase + entry.index);
     },
     query: (query) => runQuery(keyspace, query),
-    isNewer,
-    tick: (at) => keyspace.advance(Math.floor(at), expired),
+    isNewer: isNewerCommand,
+    tick: (timeMs) => keyspace.advance(Math.floor(timeMs), onExpired),
     dueMs: () => keyspace.dueMs,
-    snapshot: () => countedWhileRead(keyspace, writeSnapshot(keyspace.freeze())),
+    snapshot: () => withReadTracking(keyspace, writeKvSnapshot(keyspace.freeze())),
     restore(chunks) {
       const restoring = beginRestore();
       for (const chunk of chunks) restoring.push(chunk);
       restoring.finish();
     },
     beginRestore,
-    counts: () => ({ keys: keyspace.size, expires: keyspace.expiringSize }),
+    counts: () => ({ keys: keyspace.size, expires: keyspace.expiringCount }),
     heldBytes: () => keyspace.heldBytes,
   };
 }
 
 /** Wraps a snapshot so that the keyspace accounts for the view's memory while it is being read. */
-function countedWhileRead(keyspace: Keyspace, view: Iterable<Uint8Array>): Iterable<Uint8Array> {
+function withReadTracking(keyspace: Keyspace, view: Iterable<Uint8Array>): Iterable<Uint8Array> {
   return {
     *[Symbol.iterator]() {
       keyspace.beginReading();

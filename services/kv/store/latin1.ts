@@ -6,42 +6,47 @@
 /** Decodes the bytes from `start` to `end`. */
 export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string {
   let text = '';
-  let at = start;
+  let offset = start;
   // Convert 16, then 4 bytes per call. Typical keys then become flat strings, which a Map hashes
   // two to three times as fast as strings concatenated from single characters.
-  for (; at + 16 <= end; at += 16) text += sixteen(bytes, at);
-  for (; at + 4 <= end; at += 4) {
-    text += String.fromCharCode(bytes[at]!, bytes[at + 1]!, bytes[at + 2]!, bytes[at + 3]!);
+  for (; offset + 16 <= end; offset += 16) text += decodeSixteenBytes(bytes, offset);
+  for (; offset + 4 <= end; offset += 4) {
+    text += String.fromCharCode(
+      bytes[offset]!,
+      bytes[offset + 1]!,
+      bytes[offset + 2]!,
+      bytes[offset + 3]!,
+    );
   }
-  for (; at < end; at++) text += String.fromCharCode(bytes[at]!);
+  for (; offset < end; offset++) text += String.fromCharCode(bytes[offset]!);
   return text;
 }
 
-function sixteen(bytes: Uint8Array, at: number): string {
+function decodeSixteenBytes(bytes: Uint8Array, offset: number): string {
   return String.fromCharCode(
-    bytes[at]!,
-    bytes[at + 1]!,
-    bytes[at + 2]!,
-    bytes[at + 3]!,
-    bytes[at + 4]!,
-    bytes[at + 5]!,
-    bytes[at + 6]!,
-    bytes[at + 7]!,
-    bytes[at + 8]!,
-    bytes[at + 9]!,
-    bytes[at + 10]!,
-    bytes[at + 11]!,
-    bytes[at + 12]!,
-    bytes[at + 13]!,
-    bytes[at + 14]!,
-    bytes[at + 15]!,
+    bytes[offset]!,
+    bytes[offset + 1]!,
+    bytes[offset + 2]!,
+    bytes[offset + 3]!,
+    bytes[offset + 4]!,
+    bytes[offset + 5]!,
+    bytes[offset + 6]!,
+    bytes[offset + 7]!,
+    bytes[offset + 8]!,
+    bytes[offset + 9]!,
+    bytes[offset + 10]!,
+    bytes[offset + 11]!,
+    bytes[offset + 12]!,
+    bytes[offset + 13]!,
+    bytes[offset + 14]!,
+    bytes[offset + 15]!,
   );
 }
 
 /** Writes `text`, whose characters must be below 256, at `offset`. Returns the end offset. */
-export function putLatin1(target: Uint8Array, at: number, text: string): number {
-  for (let index = 0; index < text.length; index++) target[at + index] = text.charCodeAt(index);
-  return at + text.length;
+export function putLatin1(target: Uint8Array, offset: number, text: string): number {
+  for (let index = 0; index < text.length; index++) target[offset + index] = text.charCodeAt(index);
+  return offset + text.length;
 }
 
 /** Encodes a string whose characters are all below 256. */

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from './latin1.js';
 import { Leaf } from './leaf.js';
-import { never, type Span } from './record.js';
+import { type ByteSpan, noExpiry } from './record.js';
 
-const span = (text: string): Span => ({ bytes: latin1Bytes(text), start: 0, end: text.length });
+const span = (text: string): ByteSpan => ({ bytes: latin1Bytes(text), start: 0, end: text.length });
 
-const put = (leaf: Leaf, place: number, key: string, value: string, expiresAt = never) =>
-  leaf.put(place, span(key), span(value), 1, expiresAt);
+const put = (leaf: Leaf, hash: number, key: string, value: string, expiresAt = noExpiry) =>
+  leaf.put(hash, span(key), span(value), 1, expiresAt);
 
-function valueOf(leaf: Leaf, place: number, key: string): string | undefined {
-  const index = leaf.find(place, span(key));
+function valueOf(leaf: Leaf, hash: number, key: string): string | undefined {
+  const index = leaf.find(hash, span(key));
   return index < 0 ? undefined : latin1(leaf.item(index).value);
 }
 
@@ -54,12 +54,13 @@ describe('Leaf', () => {
 
   it('splits at a hash boundary and recomputes the expiry of both halves', () => {
     const leaf = new Leaf(0, 0);
-    for (let n = 0; n < 514; n++) put(leaf, n, `key ${n}`, `${n}`, n % 10 === 3 ? 1000 - n : never);
+    for (let n = 0; n < 514; n++)
+      put(leaf, n, `key ${n}`, `${n}`, n % 10 === 3 ? 1000 - n : noExpiry);
     expect(leaf.isFull).toBe(true);
     const upper = leaf.split()!;
-    expect([leaf.size, upper.size, upper.begin]).toEqual([257, 257, 257]);
-    expect([leaf.expiringSize, upper.expiringSize]).toEqual([26, 26]);
-    expect([leaf.earliest, upper.earliest]).toEqual([747, 487]);
+    expect([leaf.size, upper.size, upper.firstHash]).toEqual([257, 257, 257]);
+    expect([leaf.expiringCount, upper.expiringCount]).toEqual([26, 26]);
+    expect([leaf.earliestExpiry, upper.earliestExpiry]).toEqual([747, 487]);
     for (let n = 0; n < 514; n++) {
       expect(valueOf(n < 257 ? leaf : upper, n, `key ${n}`)).toBe(`$${n}`);
     }
@@ -88,12 +89,21 @@ describe('Leaf', () => {
     put(leaf, 1, 'a', '', 100);
     put(leaf, 2, 'b', '', 200);
     put(leaf, 1, 'a', '', 300);
-    expect([leaf.earliest, leaf.isExact]).toEqual([100, false]);
-    leaf.settle();
-    expect([leaf.earliest, leaf.isExact, leaf.expiringSize]).toEqual([200, true, 2]);
-    leaf.removeDue(250);
-    expect([leaf.size, leaf.earliest, leaf.isExact, leaf.expiringSize]).toEqual([1, 300, true, 1]);
+    expect([leaf.earliestExpiry, leaf.isExpiryExact]).toEqual([100, false]);
+    leaf.recomputeExpiry();
+    expect([leaf.earliestExpiry, leaf.isExpiryExact, leaf.expiringCount]).toEqual([200, true, 2]);
+    leaf.removeExpired(250);
+    expect([leaf.size, leaf.earliestExpiry, leaf.isExpiryExact, leaf.expiringCount]).toEqual([
+      1,
+      300,
+      true,
+      1,
+    ]);
     leaf.remove(0);
-    expect([leaf.earliest, leaf.isExact, leaf.expiringSize]).toEqual([never, true, 0]);
+    expect([leaf.earliestExpiry, leaf.isExpiryExact, leaf.expiringCount]).toEqual([
+      noExpiry,
+      true,
+      0,
+    ]);
   });
 });

@@ -7,8 +7,8 @@
  */
 import type { Expiring } from './expiryQueue.js';
 import { LeafKeys } from './leafKeys.js';
-import type { PlacedRecords } from './placedRecords.js';
-import { type Item, never, type Span, type Value } from './record.js';
+import type { MigratedRecords } from './placedRecords.js';
+import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.js';
 import { RecordLog } from './recordLog.js';
 
 /**
@@ -19,27 +19,27 @@ const keysMax = 512;
 const bytesMax = 64 * 1024;
 
 /** Sorts before every other key with the same hash. */
-const emptyKey: Span = { bytes: new Uint8Array(0), start: 0, end: 0 };
+const emptyKey: ByteSpan = { bytes: new Uint8Array(0), start: 0, end: 0 };
 
 export class Leaf implements Expiring {
   /** Index of the region that contains this leaf. */
-  readonly region: number;
+  readonly regionIndex: number;
   /** The only generation in which this leaf may be modified. Frozen views share it afterwards. */
   readonly generation: number;
   /** Priority in the expiry queue, maintained by `ExpiringLeaves`; `noExpiry` if not queued. */
-  expiresAt = never;
-  place = 0;
+  expiresAt = noExpiry;
+  heapIndex = 0;
   /** Lower bound on the expiry times of the keys; `noExpiry` if no key expires. */
-  earliest = never;
+  earliestExpiry = noExpiry;
   /** Whether some key expires exactly at `earliestExpiry`. */
-  isExact = true;
+  isExpiryExact = true;
   /** Number of keys with an expiry. */
-  expiringSize = 0;
+  expiringCount = 0;
   #log = new RecordLog();
   #keys = new LeafKeys();
 
-  constructor(region: number, generation: number) {
-    this.region = region;
+  constructor(regionIndex: number, generation: number) {
+    this.regionIndex = regionIndex;
     this.generation = generation;
   }
 
@@ -49,7 +49,7 @@ export class Leaf implements Expiring {
   }
 
   get isFull(): boolean {
-    return this.size > keysMax || (this.#log.livingBytes > bytesMax && this.size > 1);
+    return this.size > keysMax || (this.#log.liveBytes > bytesMax && this.size > 1);
   }
 
   /** Approximate size of the records in a snapshot, in bytes. */
@@ -63,149 +63,151 @@ export class Leaf implements Expiring {
   }
 
   /** Returns and resets the number of released bytes that a frozen leaf still retains. */
-  takeLeftBytes(): number {
-    return this.#log.takeLeftBytes();
+  takeReleasedBytes(): number {
+    return this.#log.takeReleasedBytes();
   }
 
   /** Hash of the first key. */
-  get begin(): number {
-    return this.#keys.placeAt(0);
+  get firstHash(): number {
+    return this.#keys.hashAt(0);
   }
 
   /** Binary search. Returns the key's index or, if it is absent, `~` of its insertion point. */
-  find(place: number, key: Span): number {
+  find(hash: number, key: ByteSpan): number {
     const keys = this.#keys;
     let low = 0;
     let high = keys.size;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      let order = keys.placeAt(middle) - place;
-      if (order === 0) order = this.#log.keyOrder(keys.offsetAt(middle), key);
-      if (order === 0) return middle;
-      if (order < 0) low = middle + 1;
+      let comparison = keys.hashAt(middle) - hash;
+      if (comparison === 0) comparison = this.#log.compareKey(keys.offsetAt(middle), key);
+      if (comparison === 0) return middle;
+      if (comparison < 0) low = middle + 1;
       else high = middle;
     }
     return ~low;
   }
 
-  placeAt(index: number): number {
-    return this.#keys.placeAt(index);
+  hashAt(index: number): number {
+    return this.#keys.hashAt(index);
   }
 
   /** Returns the index of the first key whose hash is at least `hash`. */
-  indexOf(place: number): number {
-    const found = this.find(place, emptyKey);
-    return found < 0 ? ~found : found;
+  indexOf(hash: number): number {
+    const position = this.find(hash, emptyKey);
+    return position < 0 ? ~position : position;
   }
 
-  keyAt(index: number): Span {
+  keyAt(index: number): ByteSpan {
     return this.#log.key(this.#keys.offsetAt(index));
   }
 
-  item(index: number): Item {
+  item(index: number): StoredValue {
     return this.#log.item(this.#keys.offsetAt(index));
   }
 
-  put(place: number, key: Span, value: Value, version: number, expiresAt: number): void {
+  put(hash: number, key: ByteSpan, value: Value, version: number, expiresAt: number): void {
     const offset = this.#log.append(this.#keys, key, value, version, expiresAt);
-    const found = this.#keys.isBehindAll(place) ? ~this.size : this.find(place, key);
-    if (found >= 0) {
-      this.#bury(this.#keys.offsetAt(found));
-      this.#keys.setOffset(found, offset);
+    const position = this.#keys.isAfterLast(hash) ? ~this.size : this.find(hash, key);
+    if (position >= 0) {
+      this.#markDead(this.#keys.offsetAt(position));
+      this.#keys.setOffset(position, offset);
     } else {
-      this.#keys.insert(~found, place, offset);
+      this.#keys.insert(~position, hash, offset);
     }
-    this.#noteExpiry(expiresAt);
+    this.#trackExpiry(expiresAt);
   }
 
-  #noteExpiry(expiresAt: number): void {
-    if (expiresAt === never) return;
-    this.expiringSize++;
-    if (expiresAt > this.earliest) return;
-    this.earliest = expiresAt;
-    this.isExact = true;
+  #trackExpiry(expiresAt: number): void {
+    if (expiresAt === noExpiry) return;
+    this.expiringCount++;
+    if (expiresAt > this.earliestExpiry) return;
+    this.earliestExpiry = expiresAt;
+    this.isExpiryExact = true;
   }
 
   /**
    * Inserts records from index `from` on whose hashes are below `end`, as many as one bulk copy
    * allows. Returns the index of the first record that was not inserted.
    */
-  putRecords(records: PlacedRecords, from: number, end: number): number {
+  putRecords(records: MigratedRecords, from: number, end: number): number {
     const keys = this.#keys;
-    const room = { end, keys: keysMax - keys.size, bytes: bytesMax - this.#log.livingBytes };
-    const to = keys.isBehindAll(records.placeAt(from)) ? records.endOfRun(from, room) : from;
+    const capacity = { end, keys: keysMax - keys.size, bytes: bytesMax - this.#log.liveBytes };
+    const to = keys.isAfterLast(records.hashAt(from)) ? records.endOfRun(from, capacity) : from;
     if (to === from) {
       const { key, value } = records.read(from);
-      this.put(records.placeAt(from), key, value, records.version, value.expiresAt);
+      this.put(records.hashAt(from), key, value, records.version, value.expiresAt);
       return from + 1;
     }
     const offset = this.#log.appendAll(keys, records.bytesOf(from, to), records.version);
     const shift = offset - records.offsetAt(from);
-    keys.makeRoom(to - from);
-    for (let at = from; at < to; at++) {
-      keys.insert(keys.size, records.placeAt(at), records.offsetAt(at) + shift);
-      if (records.isExpiring) this.#noteExpiry(this.#log.expiresAt(records.offsetAt(at) + shift));
+    keys.reserve(to - from);
+    for (let current = from; current < to; current++) {
+      keys.insert(keys.size, records.hashAt(current), records.offsetAt(current) + shift);
+      if (records.hasExpiry)
+        this.#trackExpiry(this.#log.expiresAt(records.offsetAt(current) + shift));
     }
     return to;
   }
 
   /** Removes the keys at indexes `[index, end)`. */
   remove(index: number, end = index + 1): void {
-    for (let at = index; at < end; at++) this.#bury(this.#keys.offsetAt(at));
+    for (let current = index; current < end; current++)
+      this.#markDead(this.#keys.offsetAt(current));
     this.#keys.remove(index, end);
-    this.#log.reclaim(this.#keys);
+    this.#log.compactIfSparse(this.#keys);
   }
 
   /** Removes the keys that have expired by `now`, in ms, and makes `earliestExpiry` exact. */
-  removeDue(now: number): void {
-    let earliest = never;
-    this.#keys.keep((offset) => {
+  removeExpired(now: number): void {
+    let earliest = noExpiry;
+    this.#keys.retain((offset) => {
       const expiresAt = this.#log.expiresAt(offset);
       if (expiresAt <= now) {
-        this.#log.bury(offset);
-        this.expiringSize--;
+        this.#log.markDead(offset);
+        this.expiringCount--;
         return false;
       }
       earliest = Math.min(earliest, expiresAt);
       return true;
     });
-    this.earliest = earliest;
-    this.isExact = true;
-    this.#log.reclaim(this.#keys);
+    this.earliestExpiry = earliest;
+    this.isExpiryExact = true;
+    this.#log.compactIfSparse(this.#keys);
   }
 
   /** Marks the record at `offset` as overwritten or removed, and updates the expiry bound. */
-  #bury(offset: number): void {
-    const expiresAt = this.expiringSize === 0 ? never : this.#log.expiresAt(offset);
-    this.#log.bury(offset);
-    if (expiresAt === never) return;
-    this.expiringSize--;
-    if (this.expiringSize === 0) {
-      this.earliest = never;
-      this.isExact = true;
-    } else if (expiresAt === this.earliest) {
-      this.isExact = false;
+  #markDead(offset: number): void {
+    const expiresAt = this.expiringCount === 0 ? noExpiry : this.#log.expiresAt(offset);
+    this.#log.markDead(offset);
+    if (expiresAt === noExpiry) return;
+    this.expiringCount--;
+    if (this.expiringCount === 0) {
+      this.earliestExpiry = noExpiry;
+      this.isExpiryExact = true;
+    } else if (expiresAt === this.earliestExpiry) {
+      this.isExpiryExact = false;
     }
   }
 
   /** Recomputes `expiringCount` and the exact `earliestExpiry`. */
-  settle(): void {
-    this.earliest = never;
-    this.expiringSize = 0;
+  recomputeExpiry(): void {
+    this.earliestExpiry = noExpiry;
+    this.expiringCount = 0;
     for (let index = 0; index < this.size; index++) {
       const expiresAt = this.#log.expiresAt(this.#keys.offsetAt(index));
-      if (expiresAt !== never) this.expiringSize++;
-      if (expiresAt < this.earliest) this.earliest = expiresAt;
+      if (expiresAt !== noExpiry) this.expiringCount++;
+      if (expiresAt < this.earliestExpiry) this.earliestExpiry = expiresAt;
     }
-    this.isExact = true;
+    this.isExpiryExact = true;
   }
 
   /** Returns a copy that may be modified in `generation`. The copy is not in the expiry queue. */
   copy(generation: number): Leaf {
-    const copy = new Leaf(this.region, generation);
-    copy.earliest = this.earliest;
-    copy.isExact = this.isExact;
-    copy.expiringSize = this.expiringSize;
+    const copy = new Leaf(this.regionIndex, generation);
+    copy.earliestExpiry = this.earliestExpiry;
+    copy.isExpiryExact = this.isExpiryExact;
+    copy.expiringCount = this.expiringCount;
     copy.#log = this.#log.copy();
     copy.#keys = this.#keys.copy();
     return copy;
@@ -216,15 +218,15 @@ export class Leaf implements Expiring {
    * together, so it returns undefined if all keys have the same hash.
    */
   split(): Leaf | undefined {
-    const half = this.#splitIndex();
-    if (half === 0) return undefined;
-    const upper = new Leaf(this.region, this.generation);
-    upper.#keys = this.#keys.splitAt(half);
-    upper.#log = this.#log.part(upper.#keys);
-    this.#log = this.#log.part(this.#keys);
-    if (this.expiringSize > 0) {
-      upper.settle();
-      this.settle();
+    const splitIndex = this.#splitIndex();
+    if (splitIndex === 0) return undefined;
+    const upper = new Leaf(this.regionIndex, this.generation);
+    upper.#keys = this.#keys.splitAt(splitIndex);
+    upper.#log = this.#log.extract(upper.#keys);
+    this.#log = this.#log.extract(this.#keys);
+    if (this.expiringCount > 0) {
+      upper.recomputeExpiry();
+      this.recomputeExpiry();
     }
     return upper;
   }
@@ -233,12 +235,12 @@ export class Leaf implements Expiring {
   #splitIndex(): number {
     const keys = this.#keys;
     const { size } = keys;
-    const isInside = (index: number) => keys.placeAt(index) === keys.placeAt(index - 1);
+    const hasSameHashAsPrevious = (index: number) => keys.hashAt(index) === keys.hashAt(index - 1);
     const middle = size >>> 1;
     let index = middle;
-    while (index < size && isInside(index)) index++;
+    while (index < size && hasSameHashAsPrevious(index)) index++;
     if (index < size) return index;
-    for (index = middle; index > 0 && isInside(index); ) index--;
+    for (index = middle; index > 0 && hasSameHashAsPrevious(index); ) index--;
     return index;
   }
 
@@ -248,17 +250,17 @@ export class Leaf implements Expiring {
   }
 
   /** Writes the record at `index`, which has `size` bytes, to `target`. Returns the end offset. */
-  putRecord(index: number, size: number, target: Uint8Array, at: number): number {
-    return this.#log.write(this.#keys.offsetAt(index), size, target, at);
+  putRecord(index: number, size: number, target: Uint8Array, targetOffset: number): number {
+    return this.#log.write(this.#keys.offsetAt(index), size, target, targetOffset);
   }
 
   /** The value of the record at `index`, if it is stored out of line. */
-  valueApart(index: number): Span | undefined {
-    return this.#log.valueApart(this.#keys.offsetAt(index));
+  outOfLineValue(index: number): ByteSpan | undefined {
+    return this.#log.outOfLineValue(this.#keys.offsetAt(index));
   }
 
   /** Like `putRecord` for an out-of-line value, but omits the value's bytes, which must follow. */
-  putRecordHead(index: number, target: Uint8Array, at: number): number {
-    return this.#log.writeHead(this.#keys.offsetAt(index), target, at);
+  putRecordHeader(index: number, target: Uint8Array, targetOffset: number): number {
+    return this.#log.writeHeader(this.#keys.offsetAt(index), target, targetOffset);
   }
 }

@@ -5,9 +5,9 @@ import { LeafKeys } from './leafKeys.js';
 type Pair = readonly [place: number, offset: number];
 
 const pairsOf = (keys: LeafKeys): Pair[] =>
-  Array.from({ length: keys.size }, (_, index) => [keys.placeAt(index), keys.offsetAt(index)]);
+  Array.from({ length: keys.size }, (_, index) => [keys.hashAt(index), keys.offsetAt(index)]);
 
-function filled(count: number): LeafKeys {
+function filledKeys(count: number): LeafKeys {
   const keys = new LeafKeys();
   for (let n = 0; n < count; n++) keys.insert(n, n, 10 * n);
   return keys;
@@ -33,7 +33,7 @@ describe('LeafKeys', () => {
           keys.insert(index, place, offset);
           model.splice(index, 0, [place, offset]);
         } else if (kind === 'keepEven') {
-          keys.keep(isEven);
+          keys.retain(isEven);
           model = model.filter(([, kept]) => isEven(kept));
         } else if (kind === 'split') {
           expect(pairsOf(keys.splitAt(index))).toEqual(model.splice(index));
@@ -57,16 +57,16 @@ describe('LeafKeys', () => {
   });
 
   it('calls the predicate of retain once per key, in order', () => {
-    const asked: number[] = [];
-    filled(4).keep((offset) => {
-      asked.push(offset);
+    const visited: number[] = [];
+    filledKeys(4).retain((offset) => {
+      visited.push(offset);
       return offset > 10;
     });
-    expect(asked).toEqual([0, 10, 20, 30]);
+    expect(visited).toEqual([0, 10, 20, 30]);
   });
 
   it('is independent of its copy', () => {
-    const keys = filled(40);
+    const keys = filledKeys(40);
     const copy = keys.copy();
     const before = pairsOf(keys);
     keys.insert(0, 7, 7);

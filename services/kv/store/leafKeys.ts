@@ -6,15 +6,16 @@
  */
 
 /** Minimum capacity, in keys. */
-const roomMin = 16;
+const capacityMin = 16;
 
-const none: Uint32Array = new Uint32Array(0);
+const emptyPairs: Uint32Array = new Uint32Array(0);
 
 /** Allocates an array for `size` keys plus 50% spare capacity. */
-const pairsFor = (size: number) => new Uint32Array(2 * Math.max(roomMin, size + (size >>> 1)));
+const allocatePairs = (size: number) =>
+  new Uint32Array(2 * Math.max(capacityMin, size + (size >>> 1)));
 
 export class LeafKeys {
-  #pairs = none;
+  #pairs = emptyPairs;
   #size = 0;
 
   /** Number of keys. */
@@ -27,7 +28,7 @@ export class LeafKeys {
     return this.#pairs.length * Uint32Array.BYTES_PER_ELEMENT;
   }
 
-  placeAt(index: number): number {
+  hashAt(index: number): number {
     return this.#pairs[2 * index]!;
   }
 
@@ -40,21 +41,21 @@ export class LeafKeys {
   }
 
   /** Whether `hash` is greater than the hash of every key. */
-  isBehindAll(place: number): boolean {
-    return this.#size === 0 || this.#pairs[2 * this.#size - 2]! < place;
+  isAfterLast(hash: number): boolean {
+    return this.#size === 0 || this.#pairs[2 * this.#size - 2]! < hash;
   }
 
   /** Ensures capacity for `count` more keys. */
-  makeRoom(count: number): void {
+  reserve(count: number): void {
     if (2 * (this.#size + count) > this.#pairs.length) this.#grow(count);
   }
 
   /** Inserts a key at `index`. */
-  insert(index: number, place: number, offset: number): void {
-    this.makeRoom(1);
+  insert(index: number, hash: number, offset: number): void {
+    this.reserve(1);
     const pairs = this.#pairs;
     if (index < this.#size) pairs.copyWithin(2 * index + 2, 2 * index, 2 * this.#size);
-    pairs[2 * index] = place;
+    pairs[2 * index] = hash;
     pairs[2 * index + 1] = offset;
     this.#size++;
   }
@@ -66,44 +67,44 @@ export class LeafKeys {
   }
 
   /** Keeps only the keys whose offset satisfies `isKept`. */
-  keep(isKept: (offset: number) => boolean): void {
+  retain(isKept: (offset: number) => boolean): void {
     const pairs = this.#pairs;
-    let kept = 0;
+    let keptCount = 0;
     for (let index = 0; index < this.#size; index++) {
-      const place = this.placeAt(index);
+      const hash = this.hashAt(index);
       const offset = this.offsetAt(index);
       if (!isKept(offset)) continue;
-      pairs[2 * kept] = place;
-      pairs[2 * kept + 1] = offset;
-      kept++;
+      pairs[2 * keptCount] = hash;
+      pairs[2 * keptCount + 1] = offset;
+      keptCount++;
     }
-    this.#size = kept;
+    this.#size = keptCount;
   }
 
   /** Returns an independent copy. */
   copy(): LeafKeys {
-    return this.#part(0, this.#size);
+    return this.#slice(0, this.#size);
   }
 
   /** Moves the keys from `index` on to a new list and returns it. */
   splitAt(index: number): LeafKeys {
-    const upper = this.#part(index, this.#size);
-    this.#pairs = this.#part(0, index).#pairs;
+    const upper = this.#slice(index, this.#size);
+    this.#pairs = this.#slice(0, index).#pairs;
     this.#size = index;
     return upper;
   }
 
-  #part(from: number, to: number): LeafKeys {
+  #slice(from: number, to: number): LeafKeys {
     const size = to - from;
-    const part = new LeafKeys();
-    part.#pairs = pairsFor(size);
-    part.#pairs.set(this.#pairs.subarray(2 * from, 2 * to));
-    part.#size = size;
-    return part;
+    const slice = new LeafKeys();
+    slice.#pairs = allocatePairs(size);
+    slice.#pairs.set(this.#pairs.subarray(2 * from, 2 * to));
+    slice.#size = size;
+    return slice;
   }
 
   #grow(count: number): void {
-    const pairs = pairsFor(this.#size + count);
+    const pairs = allocatePairs(this.#size + count);
     pairs.set(this.#pairs);
     this.#pairs = pairs;
   }

@@ -11,27 +11,28 @@
 const shortCopyBytes = 32;
 
 /** Encoded size of `value`, in bytes. */
-export function numberSize(value: number): number {
+export function varintSize(value: number): number {
   let size = 1;
   for (let bound = 0x80; value >= bound; bound *= 0x80) size++;
   return size;
 }
 
 /** Writes `value` as a varint at `offset`. Returns the end offset. */
-export function putNumber(target: Uint8Array, at: number, value: number): number {
-  let rest = value;
-  let position = at;
+export function putVarint(target: Uint8Array, offset: number, value: number): number {
+  let remaining = value;
+  let position = offset;
   // `&` preserves the low bits of any safe integer, and `%` is slow above 2^31.
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) target[position++] = (rest & 0x7f) | 0x80;
-  target[position++] = rest;
+  for (; remaining >= 0x80; remaining = Math.floor(remaining / 0x80))
+    target[position++] = (remaining & 0x7f) | 0x80;
+  target[position++] = remaining;
   return position;
 }
 
 /**
  * Returns the end offset of the varint at `offset`, which exceeds the buffer if it is truncated.
  */
-export function numberEnd(bytes: Uint8Array, at: number): number {
-  let last = at;
+export function varintEnd(bytes: Uint8Array, offset: number): number {
+  let last = offset;
   while (bytes[last]! >= 0x80) last++;
   return last + 1;
 }
@@ -40,12 +41,12 @@ export function numberEnd(bytes: Uint8Array, at: number): number {
  * Returns the end offset of the field at `offset`. Only fields with a length prefix of three or
  * more bytes are checked for truncation, which throws {@link MalformedDataError}.
  */
-export function pieceEnd(bytes: Uint8Array, at: number): number {
-  const first = bytes[at]!;
-  if (first < 0x80) return at + 1 + first;
-  const second = bytes[at + 1]!;
-  if (second < 0x80) return at + 2 + (first & 0x7f) + (second << 7);
-  const reader = new PieceReader(bytes, at);
+export function fieldEnd(bytes: Uint8Array, offset: number): number {
+  const first = bytes[offset]!;
+  if (first < 0x80) return offset + 1 + first;
+  const second = bytes[offset + 1]!;
+  if (second < 0x80) return offset + 2 + (first & 0x7f) + (second << 7);
+  const reader = new FieldReader(bytes, offset);
   reader.next();
   return reader.end;
 }
@@ -53,40 +54,40 @@ export function pieceEnd(bytes: Uint8Array, at: number): number {
 /** Copies `source[start, end)` to `target` at `offset`. Returns the end offset. */
 export function putBytes(
   target: Uint8Array,
-  at: number,
+  offset: number,
   source: Uint8Array,
   start: number,
   end: number,
 ): number {
   const length = end - start;
   if (length < shortCopyBytes) {
-    for (let index = 0; index < length; index++) target[at + index] = source[start + index]!;
+    for (let index = 0; index < length; index++) target[offset + index] = source[start + index]!;
   } else {
-    target.set(source.subarray(start, end), at);
+    target.set(source.subarray(start, end), offset);
   }
-  return at + length;
+  return offset + length;
 }
 
 /** Encoded size of a field with `length` bytes of content. */
-export function pieceSize(length: number): number {
-  return numberSize(length) + length;
+export function fieldSize(length: number): number {
+  return varintSize(length) + length;
 }
 
 /** Writes `source[start, end)` as a field at `offset`. Returns the end offset. */
-export function putPiece(
+export function putField(
   target: Uint8Array,
-  at: number,
+  offset: number,
   source: Uint8Array,
   start = 0,
   end = source.length,
 ): number {
-  return putBytes(target, putNumber(target, at, end - start), source, start, end);
+  return putBytes(target, putVarint(target, offset, end - start), source, start, end);
 }
 
 /** Thrown when bytes are not a valid encoding. */
-export class MalformedPieces extends Error {
-  constructor(what: string) {
-    super(what);
+export class MalformedDataError extends Error {
+  constructor(message: string) {
+    super(message);
     this.name = 'MalformedDataError';
   }
 }
@@ -95,46 +96,47 @@ export class MalformedPieces extends Error {
  * Reads varints and fields sequentially. Every method throws {@link MalformedDataError} instead of
  * reading past the end.
  */
-export class PieceReader {
+export class FieldReader {
   bytes: Uint8Array;
   /** Offset of the next read. */
-  at: number;
+  offset: number;
   /** Bounds of the content of the field that was read last. */
   start = 0;
   end = 0;
 
-  constructor(bytes: Uint8Array, at = 0) {
+  constructor(bytes: Uint8Array, offset = 0) {
     this.bytes = bytes;
-    this.at = at;
+    this.offset = offset;
   }
 
   get hasMore(): boolean {
-    return this.at < this.bytes.length;
+    return this.offset < this.bytes.length;
   }
 
-  number(): number {
+  varint(): number {
     let value = 0;
-    for (let scale = 1; this.at < this.bytes.length; scale *= 0x80) {
-      const byte = this.bytes[this.at++]!;
+    for (let scale = 1; this.offset < this.bytes.length; scale *= 0x80) {
+      const byte = this.bytes[this.offset++]!;
       value += (byte & 0x7f) * scale;
       if (value > Number.MAX_SAFE_INTEGER) break;
       if (byte < 0x80) return value;
     }
-    throw new MalformedPieces('a number is truncated or too large');
+    throw new MalformedDataError('a number is truncated or too large');
   }
 
   /** Advances to the next field and sets `start` and `end`. */
   next(): void {
-    const length = this.number();
-    if (length > this.bytes.length - this.at) throw new MalformedPieces('a field is truncated');
-    this.start = this.at;
+    const length = this.varint();
+    if (length > this.bytes.length - this.offset)
+      throw new MalformedDataError('a field is truncated');
+    this.start = this.offset;
     // Coerce to an integer: once V8 has seen a float here, it boxes every offset.
-    this.at += length >>> 0;
-    this.end = this.at;
+    this.offset += length >>> 0;
+    this.end = this.offset;
   }
 
   /** Reads the next field and returns a view of its content. */
-  piece(): Uint8Array {
+  field(): Uint8Array {
     this.next();
     return this.bytes.subarray(this.start, this.end);
   }

@@ -4,41 +4,49 @@
  * into a leaf with one copy.
  */
 import { replyType } from '../redis/reply.js';
-import { keyPlace } from './keyPlace.js';
-import { MalformedPieces, numberEnd, numberSize, pieceEnd, putBytes, putNumber } from './pieces.js';
-import { apartBytesMin, RecordReader, readValue, type Span } from './record.js';
+import { keyHash } from './keyPlace.js';
+import {
+  fieldEnd,
+  MalformedDataError,
+  putBytes,
+  putVarint,
+  varintEnd,
+  varintSize,
+} from './pieces.js';
+import { type ByteSpan, outOfLineBytesMin, RecordReader, readValue } from './record.js';
 
 /** What a leaf can still accept: hashes below `end`, and at most `keys` keys and `bytes` bytes. */
-interface Room {
+interface LeafCapacity {
   readonly end: number;
   readonly keys: number;
   readonly bytes: number;
 }
 
 /** Scratch buffer that is reused across chunks, because allocating one per chunk is slow. */
-let workspace = new Uint8Array(0);
+let scratchBuffer = new Uint8Array(0);
 /** Size of the scratch buffer. Larger chunks get a temporary buffer. */
-const workspaceBytesMax = 1024 * 1024;
+const scratchBytesMax = 1024 * 1024;
 
 /** Must be consumed immediately: the next instance may reuse its buffer. */
-export class PlacedRecords {
+export class MigratedRecords {
   readonly version: number;
   /** Whether any record has an expiry. */
-  isExpiring = false;
+  hasExpiry = false;
   readonly #bytes: Uint8Array;
-  readonly #places: number[] = [];
+  readonly #hashes: number[] = [];
   /** Start offset of each record, followed by the end offset of the last. */
   readonly #offsets = [0];
 
   /** Throws `MalformedDataError` if the chunk is invalid. */
-  constructor(piece: Uint8Array, version: number) {
+  constructor(chunk: Uint8Array, version: number) {
     this.version = version;
-    const stamp = new Uint8Array(numberSize(version));
-    putNumber(stamp, 0, version);
-    const growth = countPieces(piece) * stamp.length;
-    this.#bytes = roomFor(growth + piece.length);
-    this.#bytes.set(piece, growth);
-    for (let at = 0; at < piece.length; ) at = this.#layOut(piece, at, growth, stamp);
+    const encodedVersion = new Uint8Array(varintSize(version));
+    putVarint(encodedVersion, 0, version);
+    const extraBytes = countFields(chunk) * encodedVersion.length;
+    this.#bytes = bufferFor(extraBytes + chunk.length);
+    this.#bytes.set(chunk, extraBytes);
+    for (let offset = 0; offset < chunk.length; )
+      offset = this.#rewriteRecord(chunk, offset, extraBytes, encodedVersion);
   }
 
   /**
@@ -46,29 +54,34 @@ export class PlacedRecords {
    * within `#bytes`, which holds the chunk at `shift`, because `set` would need a new view per
    * part.
    */
-  #layOut(piece: Uint8Array, at: number, ahead: number, stamp: Uint8Array): number {
+  #rewriteRecord(
+    chunk: Uint8Array,
+    offset: number,
+    shift: number,
+    encodedVersion: Uint8Array,
+  ): number {
     const bytes = this.#bytes;
-    const start = numberEnd(piece, at);
-    const keyEnd = pieceEnd(piece, start);
-    const expiryAt = numberEnd(piece, keyEnd);
-    const end = pieceEnd(piece, at);
-    assertValue(piece, numberEnd(piece, expiryAt), end);
-    if (piece[expiryAt] !== 0) this.isExpiring = true;
+    const start = varintEnd(chunk, offset);
+    const keyEnd = fieldEnd(chunk, start);
+    const expiryOffset = varintEnd(chunk, keyEnd);
+    const end = fieldEnd(chunk, offset);
+    assertValue(chunk, varintEnd(chunk, expiryOffset), end);
+    if (chunk[expiryOffset] !== 0) this.hasExpiry = true;
     let to = this.offsetAt(this.size);
-    bytes.copyWithin(to, ahead + start, ahead + keyEnd);
-    to = putBytes(bytes, to + keyEnd - start, stamp, 0, stamp.length);
-    bytes.copyWithin(to, ahead + expiryAt, ahead + end);
-    this.#places.push(keyPlace(piece, numberEnd(piece, start), keyEnd));
-    this.#offsets.push(to + end - expiryAt);
+    bytes.copyWithin(to, shift + start, shift + keyEnd);
+    to = putBytes(bytes, to + keyEnd - start, encodedVersion, 0, encodedVersion.length);
+    bytes.copyWithin(to, shift + expiryOffset, shift + end);
+    this.#hashes.push(keyHash(chunk, varintEnd(chunk, start), keyEnd));
+    this.#offsets.push(to + end - expiryOffset);
     return end;
   }
 
   get size(): number {
-    return this.#places.length;
+    return this.#hashes.length;
   }
 
-  placeAt(index: number): number {
-    return this.#places[index]!;
+  hashAt(index: number): number {
+    return this.#hashes[index]!;
   }
 
   offsetAt(index: number): number {
@@ -84,42 +97,44 @@ export class PlacedRecords {
    * Returns the end of the run from `from` that can be copied in bulk. The run stops at a record
    * that does not fit, is not in strictly ascending hash order, or may need out-of-line storage.
    */
-  endOfRun(from: number, { end, keys, bytes }: Room): number {
-    const places = this.#places;
+  endOfRun(from: number, { end, keys, bytes }: LeafCapacity): number {
+    const hashes = this.#hashes;
     const offsets = this.#offsets;
-    const toMax = Math.min(places.length, from + keys);
+    const toMax = Math.min(hashes.length, from + keys);
     let to = from;
-    for (let before = -1; to < toMax; before = places[to++]!) {
-      if (places[to]! <= before || places[to]! >= end) break;
-      const behind = offsets[to + 1]!;
-      if (behind - offsets[from]! > bytes || behind - offsets[to]! >= apartBytesMin) break;
+    for (let previousHash = -1; to < toMax; previousHash = hashes[to++]!) {
+      if (hashes[to]! <= previousHash || hashes[to]! >= end) break;
+      const recordEnd = offsets[to + 1]!;
+      if (recordEnd - offsets[from]! > bytes || recordEnd - offsets[to]! >= outOfLineBytesMin)
+        break;
     }
     return to;
   }
 
   /** Decodes a single record. */
-  read(index: number): { readonly key: Span; readonly value: RecordReader } {
+  read(index: number): { readonly key: ByteSpan; readonly value: RecordReader } {
     const value = new RecordReader(this.#bytes, this.offsetAt(index));
     readValue(value);
     return { key: { bytes: this.#bytes, start: value.keyStart, end: value.keyEnd }, value };
   }
 }
 
-function roomFor(length: number): Uint8Array {
-  if (length > workspaceBytesMax) return new Uint8Array(length);
-  if (length > workspace.length) workspace = new Uint8Array(workspaceBytesMax);
-  return workspace;
+function bufferFor(length: number): Uint8Array {
+  if (length > scratchBytesMax) return new Uint8Array(length);
+  if (length > scratchBuffer.length) scratchBuffer = new Uint8Array(scratchBytesMax);
+  return scratchBuffer;
 }
 
-function countPieces(bytes: Uint8Array): number {
+function countFields(bytes: Uint8Array): number {
   let count = 0;
-  for (let at = 0; at !== bytes.length; at = pieceEnd(bytes, at)) count++;
+  for (let offset = 0; offset !== bytes.length; offset = fieldEnd(bytes, offset)) count++;
   return count;
 }
 
 /** Throws unless the bytes from `offset` to `end` are exactly one string value. */
-function assertValue(bytes: Uint8Array, at: number, end: number): void {
-  const typeAt = numberEnd(bytes, at);
-  if (pieceEnd(bytes, at) === end && typeAt < end && bytes[typeAt] === replyType.bulk) return;
-  throw new MalformedPieces('a record has an unknown format; use a newer release');
+function assertValue(bytes: Uint8Array, offset: number, end: number): void {
+  const typeOffset = varintEnd(bytes, offset);
+  if (fieldEnd(bytes, offset) === end && typeOffset < end && bytes[typeOffset] === replyType.bulk)
+    return;
+  throw new MalformedDataError('a record has an unknown format; use a newer release');
 }

@@ -8,76 +8,76 @@
 
 import { type Reply, replyType } from '../redis/reply.js';
 import {
-  MalformedPieces,
-  numberEnd,
-  numberSize,
-  PieceReader,
-  pieceEnd,
-  pieceSize,
+  FieldReader,
+  fieldEnd,
+  fieldSize,
+  MalformedDataError,
   putBytes,
-  putNumber,
+  putVarint,
+  varintEnd,
+  varintSize,
 } from './pieces.js';
 
 /** Expiry time of a key that does not expire. */
-export const never = Number.POSITIVE_INFINITY;
+export const noExpiry = Number.POSITIVE_INFINITY;
 
 /** Values of at least this size get their own buffer, which is cheaper than moving them. */
-export const apartBytesMin = 4 * 1024;
+export const outOfLineBytesMin = 4 * 1024;
 
 /** A transient view of `bytes[start, end)`. It must not be retained. */
-export interface Span {
+export interface ByteSpan {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
 }
 
 /** A value to be stored. */
-export interface Value extends Span {
+export interface Value extends ByteSpan {
   /**
    * Whether the value has its own buffer, which the store may retain. If so, `start` is 1, the type
    * byte precedes it, and the bytes before `end` never change. APPEND uses the capacity after
    * `end`.
    */
-  readonly isApart?: boolean;
+  readonly isOutOfLine?: boolean;
   /** Set if the value is borrowed from a command's buffer. */
-  readonly kept?: KeptValue | undefined;
+  readonly borrowed?: BorrowedValue | undefined;
 }
 
 /** Values of at least this size are borrowed from their command's buffer instead of copied. */
-const keptBytesMin = 64 * 1024;
+const borrowedBytesMin = 64 * 1024;
 /** A value is not borrowed if more than this fraction of the buffer is other data. */
-const otherBytesMax = 1 / 8;
+const wastedFractionMax = 1 / 8;
 
 /** Prepares a command's argument for storage. The command's bytes must not change afterwards. */
-export function ofCommand(value: Span): Value {
+export function valueFromCommand(value: ByteSpan): Value {
   const length = value.end - value.start;
-  if (length < keptBytesMin) return value;
+  if (length < borrowedBytesMin) return value;
   const { byteLength } = value.bytes.buffer;
-  return byteLength - length > byteLength * otherBytesMax ? value : new KeptValue(value);
+  return byteLength - length > byteLength * wastedFractionMax ? value : new BorrowedValue(value);
 }
 
 /**
  * A long value that still lives in its command's buffer. Copying megabytes is slow, especially into
  * fresh memory, so the copy is deferred until the value is first needed as a reply.
  */
-export class KeptValue implements Value {
+export class BorrowedValue implements Value {
   bytes: Uint8Array;
   start: number;
   end: number;
-  isApart = false;
+  isOutOfLine = false;
 
-  constructor({ bytes, start, end }: Span) {
+  constructor({ bytes, start, end }: ByteSpan) {
     this.bytes = bytes;
     this.start = start;
     this.end = end;
   }
 
-  get kept(): KeptValue {
+  get borrowed(): BorrowedValue {
     return this;
   }
 
   get reply(): Reply {
-    if (!this.isApart) {
+    if (!this.isOutOfLine) {
       // Allocate the same length as before, because memory accounting has counted that length.
       const bytes = new Uint8Array(this.bytes.length);
       bytes[0] = replyType.bulk;
@@ -85,42 +85,48 @@ export class KeptValue implements Value {
       this.end += 1 - this.start;
       this.start = 1;
       this.bytes = bytes;
-      this.isApart = true;
+      this.isOutOfLine = true;
     }
     return this.bytes.subarray(0, this.end);
   }
 }
 
 /** A key's value, version and expiry. Later writes to the key do not change its bytes. */
-export class Item implements Value {
+export class StoredValue implements Value {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
-  readonly isApart: boolean;
+  readonly isOutOfLine: boolean;
   /** Index of the entry that last wrote the key. */
   readonly version: number;
   /** Log time in ms, or `noExpiry`. */
   readonly expiresAt: number;
-  readonly kept: KeptValue | undefined;
+  readonly borrowed: BorrowedValue | undefined;
 
-  constructor(value: Span, isApart: boolean, version: number, expiresAt: number, kept?: KeptValue) {
+  constructor(
+    value: ByteSpan,
+    isOutOfLine: boolean,
+    version: number,
+    expiresAt: number,
+    borrowed?: BorrowedValue,
+  ) {
     this.bytes = value.bytes;
     this.start = value.start;
     this.end = value.end;
-    this.isApart = isApart;
+    this.isOutOfLine = isOutOfLine;
     this.version = version;
     this.expiresAt = expiresAt;
-    this.kept = kept;
+    this.borrowed = borrowed;
   }
 
   /** The reply to GET, as a view. It retains the leaf's buffer, so it must not be kept for long. */
   get value(): Reply {
-    return this.kept?.reply ?? this.bytes.subarray(this.start - 1, this.end);
+    return this.borrowed?.reply ?? this.bytes.subarray(this.start - 1, this.end);
   }
 
   /** Like `value`, but safe to keep, for example as the cached result of a write. */
-  get ownValue(): Reply {
-    return this.isApart || this.kept !== undefined ? this.value : this.value.slice();
+  get detachedValue(): Reply {
+    return this.isOutOfLine || this.borrowed !== undefined ? this.value : this.value.slice();
   }
 }
 
@@ -128,18 +134,18 @@ export class Item implements Value {
  * Compares the key of the record at `offset` with `key` lexicographically. Returns a negative
  * number, zero or a positive number.
  */
-export function recordKeyOrder(bytes: Uint8Array, offset: number, key: Span): number {
+export function compareRecordKey(bytes: Uint8Array, offset: number, key: ByteSpan): number {
   let start = offset + 1;
   let length = bytes[offset]!;
   if (length >= 0x80) {
-    const reader = new PieceReader(bytes, offset);
+    const reader = new FieldReader(bytes, offset);
     reader.next();
     start = reader.start;
     length = reader.end - start;
   }
   const keyLength = key.end - key.start;
-  const shorter = Math.min(length, keyLength);
-  for (let index = 0; index < shorter; index++) {
+  const commonLength = Math.min(length, keyLength);
+  for (let index = 0; index < commonLength; index++) {
     const difference = bytes[start + index]! - key.bytes[key.start + index]!;
     if (difference !== 0) return difference;
   }
@@ -148,76 +154,76 @@ export function recordKeyOrder(bytes: Uint8Array, offset: number, key: Span): nu
 
 /** Returns the end offset of the record at `offset`, which must be complete. */
 export function recordEnd(bytes: Uint8Array, offset: number): number {
-  const expiryAt = numberEnd(bytes, pieceEnd(bytes, offset));
-  return pieceEnd(bytes, numberEnd(bytes, expiryAt));
+  const expiryOffset = varintEnd(bytes, fieldEnd(bytes, offset));
+  return fieldEnd(bytes, varintEnd(bytes, expiryOffset));
 }
 
 /** Reads records from memory. */
-export class RecordReader extends PieceReader {
+export class RecordReader extends FieldReader {
   keyStart = 0;
   keyEnd = 0;
   version = 0;
   /** Log time in ms, or `noExpiry`. */
-  expiresAt = never;
+  expiresAt = noExpiry;
 
   /**
    * Reads the next record. `start` and `end` then delimit the value's field, which is empty for an
    * out-of-line value. Throws `MalformedDataError`.
    */
-  record(): void {
+  readRecord(): void {
     this.next();
     this.keyStart = this.start;
     this.keyEnd = this.end;
-    this.version = this.number();
-    const expiry = this.number();
-    this.expiresAt = expiry === 0 ? never : expiry;
+    this.version = this.varint();
+    const expiry = this.varint();
+    this.expiresAt = expiry === 0 ? noExpiry : expiry;
     this.next();
   }
 }
 
 /** Reads a record and skips the type byte of its value. Throws `MalformedDataError`. */
 export function readValue(record: RecordReader): void {
-  record.record();
+  record.readRecord();
   if (record.start === record.end || record.bytes[record.start] !== replyType.bulk) {
-    throw new MalformedPieces('a value has an unknown type; use a newer release');
+    throw new MalformedDataError('a value has an unknown type; use a newer release');
   }
   record.start++;
 }
 
 /** Size of a record without its value, in bytes. */
-export function headSize(key: Span, version: number, expiresAt: number): number {
-  const numbers = numberSize(version) + numberSize(writtenExpiry(expiresAt));
-  return pieceSize(key.end - key.start) + numbers;
+export function recordHeaderSize(key: ByteSpan, version: number, expiresAt: number): number {
+  const varintBytes = varintSize(version) + varintSize(encodeExpiry(expiresAt));
+  return fieldSize(key.end - key.start) + varintBytes;
 }
 
 /** Writes a record without its value. Returns the end offset. */
-export function putHead(
+export function putRecordHeader(
   target: Uint8Array,
   from: number,
-  key: Span,
+  key: ByteSpan,
   version: number,
   expiresAt: number,
 ): number {
-  let at = putNumber(target, from, key.end - key.start);
-  at = putBytes(target, at, key.bytes, key.start, key.end);
-  at = putNumber(target, at, version);
-  return putNumber(target, at, writtenExpiry(expiresAt));
+  let offset = putVarint(target, from, key.end - key.start);
+  offset = putBytes(target, offset, key.bytes, key.start, key.end);
+  offset = putVarint(target, offset, version);
+  return putVarint(target, offset, encodeExpiry(expiresAt));
 }
 
 /** Number of bytes that {@link putValue} writes. */
-export const valueSize = (value: Span) => pieceSize(1 + value.end - value.start);
+export const valueSize = (value: ByteSpan) => fieldSize(1 + value.end - value.start);
 
 /** Writes a value as a field. Returns the end offset. */
-export function putValue(target: Uint8Array, from: number, value: Span): number {
-  const at = putValueHead(target, from, value);
-  return putBytes(target, at, value.bytes, value.start, value.end);
+export function putValue(target: Uint8Array, from: number, value: ByteSpan): number {
+  const offset = putValueHeader(target, from, value);
+  return putBytes(target, offset, value.bytes, value.start, value.end);
 }
 
 /** Writes a value's length prefix and type byte. Returns the offset for its content. */
-export function putValueHead(target: Uint8Array, from: number, value: Span): number {
-  const at = putNumber(target, from, 1 + value.end - value.start);
-  target[at] = replyType.bulk;
-  return at + 1;
+export function putValueHeader(target: Uint8Array, from: number, value: ByteSpan): number {
+  const offset = putVarint(target, from, 1 + value.end - value.start);
+  target[offset] = replyType.bulk;
+  return offset + 1;
 }
 
-const writtenExpiry = (expiresAt: number) => (expiresAt === never ? 0 : expiresAt);
+const encodeExpiry = (expiresAt: number) => (expiresAt === noExpiry ? 0 : expiresAt);

@@ -9,18 +9,18 @@
 
 import { replyType } from '../redis/reply.js';
 import type { LeafKeys } from './leafKeys.js';
-import { PieceReader } from './pieces.js';
+import { FieldReader } from './pieces.js';
 import {
-  apartBytesMin,
-  headSize,
-  Item,
-  putHead,
+  type ByteSpan,
+  compareRecordKey,
+  outOfLineBytesMin,
+  putRecordHeader,
   putValue,
-  putValueHead,
+  putValueHeader,
   RecordReader,
   recordEnd,
-  recordKeyOrder,
-  type Span,
+  recordHeaderSize,
+  StoredValue,
   type Value,
   valueSize,
 } from './record.js';
@@ -31,122 +31,123 @@ import {
  */
 const spareBytesMin = 512;
 
-const none = new Uint8Array(0);
+const emptyBuffer = new Uint8Array(0);
 
 export class RecordLog {
-  #bytes = none;
-  #used = 0;
-  #dead = 0;
+  #bytes = emptyBuffer;
+  #usedBytes = 0;
+  #deadBytes = 0;
   /** Out-of-line values, by the offset of their record. */
-  #apart: Map<number, Value> | undefined;
-  #apartBytes = 0;
+  #outOfLineValues: Map<number, Value> | undefined;
+  #outOfLineBytes = 0;
   /** Highest version of any record. */
-  #version = 0;
+  #versionMax = 0;
   /** Whether a frozen leaf shares the buffer, and up to which version it shares the values. */
   #isShared = false;
   #sharedVersion = -1;
-  #leftBytes = 0;
+  #releasedBytes = 0;
 
   /** Size of the live records, in bytes. */
-  get livingBytes(): number {
-    return this.#used - this.#dead;
+  get liveBytes(): number {
+    return this.#usedBytes - this.#deadBytes;
   }
 
   /** `liveBytes` plus the out-of-line values. */
   get contentBytes(): number {
-    return this.livingBytes + this.#apartBytes;
+    return this.liveBytes + this.#outOfLineBytes;
   }
 
   /** Memory used, in bytes, including dead records and spare capacity. */
   get heldBytes(): number {
-    return this.#bytes.length + this.#apartBytes;
+    return this.#bytes.length + this.#outOfLineBytes;
   }
 
   /** Returns and resets the number of released bytes that a frozen leaf still retains. */
-  takeLeftBytes(): number {
-    const left = this.#leftBytes;
-    this.#leftBytes = 0;
-    return left;
+  takeReleasedBytes(): number {
+    const released = this.#releasedBytes;
+    this.#releasedBytes = 0;
+    return released;
   }
 
   /** Appends a record and returns its offset. May compact, which updates the offsets in `keys`. */
-  append(keys: LeafKeys, key: Span, value: Value, version: number, expiresAt: number): number {
-    const apart = heldApart(value);
-    const size = headSize(key, version, expiresAt) + (apart === undefined ? valueSize(value) : 1);
-    this.#makeRoom(keys, size);
-    const offset = this.#used;
-    const at = putHead(this.#bytes, offset, key, version, expiresAt);
-    if (apart === undefined) putValue(this.#bytes, at, value);
-    else this.#keepApart(offset, apart);
-    this.#used += size;
-    if (version > this.#version) this.#version = version;
+  append(keys: LeafKeys, key: ByteSpan, value: Value, version: number, expiresAt: number): number {
+    const outOfLine = toOutOfLine(value);
+    const size =
+      recordHeaderSize(key, version, expiresAt) + (outOfLine === undefined ? valueSize(value) : 1);
+    this.#reserve(keys, size);
+    const offset = this.#usedBytes;
+    const targetOffset = putRecordHeader(this.#bytes, offset, key, version, expiresAt);
+    if (outOfLine === undefined) putValue(this.#bytes, targetOffset, value);
+    else this.#storeOutOfLine(offset, outOfLine);
+    this.#usedBytes += size;
+    if (version > this.#versionMax) this.#versionMax = version;
     return offset;
   }
 
   /** Like `append`, for encoded records of one version that have no out-of-line values. */
   appendAll(keys: LeafKeys, records: Uint8Array, version: number): number {
-    this.#makeRoom(keys, records.length);
-    const offset = this.#used;
+    this.#reserve(keys, records.length);
+    const offset = this.#usedBytes;
     this.#bytes.set(records, offset);
-    this.#used += records.length;
-    if (version > this.#version) this.#version = version;
+    this.#usedBytes += records.length;
+    if (version > this.#versionMax) this.#versionMax = version;
     return offset;
   }
 
   /** Ensures capacity for `size` more bytes. May update the offsets in `keys`. */
-  #makeRoom(keys: LeafKeys, size: number): void {
-    if (this.#used + size > this.#bytes.length) this.#move(keys, size);
+  #reserve(keys: LeafKeys, size: number): void {
+    if (this.#usedBytes + size > this.#bytes.length) this.#reallocate(keys, size);
   }
 
   /** Marks the record at `offset` as dead. */
-  bury(offset: number): void {
-    this.#dead += this.#end(offset) - offset;
-    const apart = this.#apart?.get(offset);
-    if (apart === undefined) return;
-    this.#apart!.delete(offset);
-    this.#apartBytes -= apart.bytes.length;
+  markDead(offset: number): void {
+    this.#deadBytes += this.#recordEnd(offset) - offset;
+    const outOfLine = this.#outOfLineValues?.get(offset);
+    if (outOfLine === undefined) return;
+    this.#outOfLineValues!.delete(offset);
+    this.#outOfLineBytes -= outOfLine.bytes.length;
     const { version } = this.#read(offset);
-    if (version <= this.#sharedVersion) this.#leftBytes += apart.bytes.length;
+    if (version <= this.#sharedVersion) this.#releasedBytes += outOfLine.bytes.length;
   }
 
   /** Compacts the log if more than half of it is dead, and updates the offsets in `keys`. */
-  reclaim(keys: LeafKeys): void {
-    if (2 * this.#dead > this.#used) this.#move(keys, 0);
+  compactIfSparse(keys: LeafKeys): void {
+    if (2 * this.#deadBytes > this.#usedBytes) this.#reallocate(keys, 0);
   }
 
   /** Returns a writable log that shares this buffer. This log must not be modified afterwards. */
   copy(): RecordLog {
-    const copy = this.#twin();
+    const copy = this.#clone();
     copy.#isShared = true;
-    copy.#sharedVersion = this.#version;
+    copy.#sharedVersion = this.#versionMax;
     return copy;
   }
 
   /** Returns a new log with only the records in `keys`, and updates their offsets. */
-  part(keys: LeafKeys): RecordLog {
-    const part = this.#twin();
+  extract(keys: LeafKeys): RecordLog {
+    const extracted = this.#clone();
     // Only the first extracted log counts the memory that this one releases.
-    part.#isShared = this.#isShared;
-    part.#leftBytes = this.takeLeftBytes();
-    part.#sharedVersion = this.#sharedVersion;
+    extracted.#isShared = this.#isShared;
+    extracted.#releasedBytes = this.takeReleasedBytes();
+    extracted.#sharedVersion = this.#sharedVersion;
     this.#isShared = false;
-    let living = 0;
+    let liveBytes = 0;
     for (let index = 0; index < keys.size; index++) {
       const offset = keys.offsetAt(index);
-      living += this.#end(offset) - offset;
+      liveBytes += this.#recordEnd(offset) - offset;
     }
-    part.#dead = this.#used - living;
-    part.#move(keys, 0);
-    return part;
+    extracted.#deadBytes = this.#usedBytes - liveBytes;
+    extracted.#reallocate(keys, 0);
+    return extracted;
   }
 
   /** Compares the key of a record with `key`; see `compareRecordKey`. */
-  keyOrder(offset: number, key: Span): number {
-    return recordKeyOrder(this.#bytes, offset, key);
+  compareKey(offset: number, key: ByteSpan): number {
+    return compareRecordKey(this.#bytes, offset, key);
   }
 
-  key(offset: number): Span {
-    const reader = new PieceReader(this.#bytes, offset);
+  key(offset: number): ByteSpan {
+    const reader = new FieldReader(this.#bytes, offset);
     reader.next();
     return reader;
   }
@@ -156,104 +157,119 @@ export class RecordLog {
     return this.#read(offset).expiresAt;
   }
 
-  item(offset: number): Item {
+  item(offset: number): StoredValue {
     const reader = this.#read(offset);
     const { version, expiresAt } = reader;
     if (reader.start === reader.end) {
-      const apart = this.#apart!.get(offset)!;
-      return new Item(apart, apart.isApart === true, version, expiresAt, apart.kept);
+      const outOfLine = this.#outOfLineValues!.get(offset)!;
+      return new StoredValue(
+        outOfLine,
+        outOfLine.isOutOfLine === true,
+        version,
+        expiresAt,
+        outOfLine.borrowed,
+      );
     }
     reader.start++; // skip the type byte
-    return new Item(reader, false, version, expiresAt);
+    return new StoredValue(reader, false, version, expiresAt);
   }
 
   /** Size of a record in a snapshot, where its value is always inline. */
   sizeOf(offset: number): number {
-    const size = this.#end(offset) - offset;
-    const apart = this.#apart?.get(offset);
-    return apart === undefined ? size : size - 1 + valueSize(apart);
+    const size = this.#recordEnd(offset) - offset;
+    const outOfLine = this.#outOfLineValues?.get(offset);
+    return outOfLine === undefined ? size : size - 1 + valueSize(outOfLine);
   }
 
   /** Writes a record of `size` bytes in snapshot format. Returns the end offset. */
-  write(offset: number, size: number, target: Uint8Array, at: number): number {
-    const apart = this.#apart?.get(offset);
-    if (apart === undefined) return copyBytes(this.#bytes, offset, offset + size, target, at);
-    const head = offset + size - valueSize(apart);
-    return putValue(target, copyBytes(this.#bytes, offset, head, target, at), apart);
+  write(offset: number, size: number, target: Uint8Array, targetOffset: number): number {
+    const outOfLine = this.#outOfLineValues?.get(offset);
+    if (outOfLine === undefined)
+      return copyBytes(this.#bytes, offset, offset + size, target, targetOffset);
+    const headerEnd = offset + size - valueSize(outOfLine);
+    return putValue(
+      target,
+      copyBytes(this.#bytes, offset, headerEnd, target, targetOffset),
+      outOfLine,
+    );
   }
 
   /** The value of the record at `offset`, if it is stored out of line. */
-  valueApart(offset: number): Span | undefined {
-    return this.#apart?.get(offset);
+  outOfLineValue(offset: number): ByteSpan | undefined {
+    return this.#outOfLineValues?.get(offset);
   }
 
   /** Like `write` for an out-of-line value, but omits the value's bytes, which must follow. */
-  writeHead(offset: number, target: Uint8Array, at: number): number {
-    const apart = this.#apart!.get(offset)!;
+  writeHeader(offset: number, target: Uint8Array, targetOffset: number): number {
+    const outOfLine = this.#outOfLineValues!.get(offset)!;
     // The empty value field takes one byte.
-    const head = this.#end(offset) - 1;
-    return putValueHead(target, copyBytes(this.#bytes, offset, head, target, at), apart);
+    const headerEnd = this.#recordEnd(offset) - 1;
+    return putValueHeader(
+      target,
+      copyBytes(this.#bytes, offset, headerEnd, target, targetOffset),
+      outOfLine,
+    );
   }
 
-  #twin(): RecordLog {
-    const twin = new RecordLog();
-    twin.#bytes = this.#bytes;
-    twin.#used = this.#used;
-    twin.#dead = this.#dead;
-    twin.#apart = this.#apart && new Map(this.#apart);
-    twin.#apartBytes = this.#apartBytes;
-    twin.#version = this.#version;
-    return twin;
+  #clone(): RecordLog {
+    const clone = new RecordLog();
+    clone.#bytes = this.#bytes;
+    clone.#usedBytes = this.#usedBytes;
+    clone.#deadBytes = this.#deadBytes;
+    clone.#outOfLineValues = this.#outOfLineValues && new Map(this.#outOfLineValues);
+    clone.#outOfLineBytes = this.#outOfLineBytes;
+    clone.#versionMax = this.#versionMax;
+    return clone;
   }
 
-  #keepApart(offset: number, value: Value): void {
-    (this.#apart ??= new Map<number, Value>()).set(offset, value);
-    this.#apartBytes += value.bytes.length;
+  #storeOutOfLine(offset: number, value: Value): void {
+    (this.#outOfLineValues ??= new Map<number, Value>()).set(offset, value);
+    this.#outOfLineBytes += value.bytes.length;
   }
 
   #read(offset: number): RecordReader {
     const reader = new RecordReader(this.#bytes, offset);
-    reader.record();
+    reader.readRecord();
     return reader;
   }
 
-  #end(offset: number): number {
+  #recordEnd(offset: number): number {
     return recordEnd(this.#bytes, offset);
   }
 
   /** Moves the live records to a new buffer with capacity for at least `size` more bytes. */
-  #move(keys: LeafKeys, size: number): void {
-    const needed = this.livingBytes + size;
+  #reallocate(keys: LeafKeys, size: number): void {
+    const needed = this.liveBytes + size;
     const spare = Math.max(needed >>> 1, spareBytesMin);
     const bytes = new Uint8Array(needed + spare);
-    if (this.#dead === 0) copyBytes(this.#bytes, 0, this.#used, bytes, 0);
-    else this.#moveLiving(keys, bytes);
-    if (this.#isShared) this.#leftBytes += this.#bytes.length;
+    if (this.#deadBytes === 0) copyBytes(this.#bytes, 0, this.#usedBytes, bytes, 0);
+    else this.#copyLiveRecords(keys, bytes);
+    if (this.#isShared) this.#releasedBytes += this.#bytes.length;
     this.#isShared = false;
     this.#bytes = bytes;
   }
 
   /** Copies the live records in key order, with one copy for each run of adjacent records. */
-  #moveLiving(keys: LeafKeys, bytes: Uint8Array): void {
-    const before = this.#apart;
-    this.#apart = undefined;
-    this.#apartBytes = 0;
+  #copyLiveRecords(keys: LeafKeys, bytes: Uint8Array): void {
+    const oldValues = this.#outOfLineValues;
+    this.#outOfLineValues = undefined;
+    this.#outOfLineBytes = 0;
     let start = 0;
     let end = 0;
-    let at = 0;
+    let targetOffset = 0;
     for (let index = 0; index < keys.size; index++) {
       const offset = keys.offsetAt(index);
       if (offset !== end) {
-        at = copyBytes(this.#bytes, start, end, bytes, at);
+        targetOffset = copyBytes(this.#bytes, start, end, bytes, targetOffset);
         start = offset;
       }
-      keys.setOffset(index, at + offset - start);
-      const value = before?.get(offset);
-      if (value !== undefined) this.#keepApart(at + offset - start, value);
-      end = this.#end(offset);
+      keys.setOffset(index, targetOffset + offset - start);
+      const value = oldValues?.get(offset);
+      if (value !== undefined) this.#storeOutOfLine(targetOffset + offset - start, value);
+      end = this.#recordEnd(offset);
     }
-    this.#used = copyBytes(this.#bytes, start, end, bytes, at);
-    this.#dead = 0;
+    this.#usedBytes = copyBytes(this.#bytes, start, end, bytes, targetOffset);
+    this.#deadBytes = 0;
   }
 }
 
@@ -262,18 +278,18 @@ function copyBytes(
   start: number,
   end: number,
   target: Uint8Array,
-  at: number,
+  targetOffset: number,
 ): number {
-  target.set(source.subarray(start, end), at);
-  return at + end - start;
+  target.set(source.subarray(start, end), targetOffset);
+  return targetOffset + end - start;
 }
 
 /** Returns the value in out-of-line form, or undefined if it is short enough to be inline. */
-function heldApart(value: Value): Value | undefined {
-  if (value.isApart === true) return value.kept ?? value;
+function toOutOfLine(value: Value): Value | undefined {
+  if (value.isOutOfLine === true) return value.borrowed ?? value;
   const length = value.end - value.start;
-  if (length < apartBytesMin) return undefined;
-  if (value.kept !== undefined) return value.kept;
+  if (length < outOfLineBytesMin) return undefined;
+  if (value.borrowed !== undefined) return value.borrowed;
   const bytes = new Uint8Array(1 + length);
   bytes[0] = replyType.bulk;
   copyBytes(value.bytes, value.start, value.end, bytes, 1);

@@ -2,29 +2,29 @@
  * A region of the keyspace: the sorted leaves for a fixed range of hashes. The number of leaves
  * grows with the number of keys, even if a hash tag puts them all in one slot.
  */
-import { placeCount } from './keyPlace.js';
+import { hashCount } from './keyPlace.js';
 import type { Leaf } from './leaf.js';
 
 export const regionCount = 1024;
-const regionSize = placeCount / regionCount;
+const hashesPerRegion = hashCount / regionCount;
 
 /** Converts a hash to its region's index, and a region's index to its first hash. */
-export const regionOf = (place: number) => Math.floor(place / regionSize);
-export const regionBegin = (number: number) => number * regionSize;
+export const regionOf = (hash: number) => Math.floor(hash / hashesPerRegion);
+export const regionFirstHash = (regionIndex: number) => regionIndex * hashesPerRegion;
 
-export const noRegions = () => Array.from<Region | undefined>({ length: regionCount });
+export const emptyRegions = () => Array.from<Region | undefined>({ length: regionCount });
 
 export class Region {
   /** The only generation in which this region may be modified. Frozen views share it afterwards. */
   readonly generation: number;
   readonly #leaves: Leaf[];
   /** The lowest hash of each leaf, stored contiguously so that a search is cache-friendly. */
-  readonly #begins: number[];
+  readonly #firstHashes: number[];
 
-  constructor(generation: number, leaves: Leaf[], begins: number[]) {
+  constructor(generation: number, leaves: Leaf[], firstHashes: number[]) {
     this.generation = generation;
     this.#leaves = leaves;
-    this.#begins = begins;
+    this.#firstHashes = firstHashes;
   }
 
   /** No leaf is empty, except the first leaf of a new region. */
@@ -33,25 +33,25 @@ export class Region {
   }
 
   /** Returns the index of the leaf that covers `hash`. */
-  indexOf(place: number): number {
+  indexOf(hash: number): number {
     let low = 0;
-    let high = this.#begins.length - 1;
+    let high = this.#firstHashes.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      if (this.#begins[middle]! <= place) low = middle;
+      if (this.#firstHashes[middle]! <= hash) low = middle;
       else high = middle - 1;
     }
     return low;
   }
 
   /** The lowest hash that the leaf at `index` covers; undefined past the last leaf. */
-  beginOf(index: number): number | undefined {
-    return this.#begins[index];
+  firstHashOf(index: number): number | undefined {
+    return this.#firstHashes[index];
   }
 
   /** Returns a shallow copy that may be modified in `generation`. */
   copy(generation: number): Region {
-    return new Region(generation, this.#leaves.slice(), this.#begins.slice());
+    return new Region(generation, this.#leaves.slice(), this.#firstHashes.slice());
   }
 
   replace(index: number, leaf: Leaf): void {
@@ -59,13 +59,13 @@ export class Region {
   }
 
   /** Inserts the upper half that was split from the leaf at `index`. */
-  addUpper(index: number, upper: Leaf): void {
+  insertAfter(index: number, upper: Leaf): void {
     this.#leaves.splice(index + 1, 0, upper);
-    this.#begins.splice(index + 1, 0, upper.begin);
+    this.#firstHashes.splice(index + 1, 0, upper.firstHash);
   }
 
   remove(index: number): void {
     this.#leaves.splice(index, 1);
-    this.#begins.splice(index, 1);
+    this.#firstHashes.splice(index, 1);
   }
 }

@@ -13,19 +13,19 @@ import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
 import { failure, type Reply, replyType } from '../redis/reply.js';
 import { keySlot, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
-import { CommandReader, headBytes, operation, scanFlag } from './kvCommand.js';
+import { CommandReader, commandHeaderBytes, operation, scanFlag } from './kvCommand.js';
 import type { Leaf } from './leaf.js';
 import {
-  MalformedPieces,
-  numberEnd,
-  numberSize,
-  PieceReader,
-  pieceEnd,
-  pieceSize,
-  putNumber,
+  FieldReader,
+  fieldEnd,
+  fieldSize,
+  MalformedDataError,
+  putVarint,
+  varintEnd,
+  varintSize,
 } from './pieces.js';
-import { PlacedRecords } from './placedRecords.js';
-import { placesOf, rangesLeft, slotOfPlace } from './slotRanges.js';
+import { MigratedRecords } from './placedRecords.js';
+import { hashRangeOf, readRanges, slotOfHash } from './slotRanges.js';
 
 /** Opcode of the query for a group's shard status. */
 const statusCode = 250;
@@ -33,18 +33,18 @@ const statusCode = 250;
 /** Opcode of the control commands of cross-group transactions. */
 const transactionCode = 121;
 /** First byte of their results. No reply type uses it. */
-const verdictCode = 0;
+const transactionResultType = 0;
 
 /** Opcode of the queries that validate a cross-group read, and first byte of their results. */
 const readingsCode = 122;
-const sameCode = 1;
+const readingsResultType = 1;
 
 /** Opcodes with several keys, grouped by the positions of the keys among the arguments. */
-const everyArgument = new Set<number>([operation.remove, operation.exists, operation.getAll]);
-const everySecond = new Set<number>([operation.setAll, operation.setAllIfAbsent]);
-const firstTwo = new Set<number>([operation.rename, operation.copy]);
+const keysInEveryArgument = new Set<number>([operation.remove, operation.exists, operation.getAll]);
+const keysInEverySecondArgument = new Set<number>([operation.setAll, operation.setAllIfAbsent]);
+const keysInFirstTwoArguments = new Set<number>([operation.rename, operation.copy]);
 /** For operations that accept slot ranges, the number of arguments before the ranges. */
-const beforeRanges = new Map<number, number>([
+const argumentsBeforeRanges = new Map<number, number>([
   [operation.clearSlots, 0],
   [operation.countSlots, 0],
   [operation.keys, 1],
@@ -52,15 +52,15 @@ const beforeRanges = new Map<number, number>([
 ]);
 
 /** All other operations have one key, their first argument, and take the fast path. */
-const ofSeveralKeys = new Set<number>([
+const multiKeyOpcodes = new Set<number>([
   operation.count,
-  ...everyArgument,
-  ...everySecond,
-  ...firstTwo,
-  ...beforeRanges.keys(),
+  ...keysInEveryArgument,
+  ...keysInEverySecondArgument,
+  ...keysInFirstTwoArguments,
+  ...argumentsBeforeRanges.keys(),
   operation.versions,
   operation.transaction,
-  operation.row,
+  operation.batch,
   operation.scan,
 ]);
 
@@ -69,111 +69,117 @@ const ofSeveralKeys = new Set<number>([
  * to. Returns `'all'` for a command that clears the store.
  */
 export function slotsOf(command: Uint8Array): readonly number[] | 'all' {
-  return slotsBetween(command, 0, command.length);
+  return slotsOfSpan(command, 0, command.length);
 }
 
-function slotsBetween(bytes: Uint8Array, start: number, end: number): readonly number[] | 'all' {
-  const code = bytes[start]!;
-  if (code === operation.clear) return 'all';
+function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly number[] | 'all' {
+  const opcode = bytes[start]!;
+  if (opcode === operation.clear) return 'all';
   try {
-    if (!ofSeveralKeys.has(code)) return [slotOfKey(bytes, start, end)];
-    const slots = slotsIn(end - start === bytes.length ? bytes : bytes.subarray(start, end));
+    if (!multiKeyOpcodes.has(opcode)) return [slotOfKey(bytes, start, end)];
+    const slots = slotsOfMultiKeyCommand(
+      end - start === bytes.length ? bytes : bytes.subarray(start, end),
+    );
     return slots.length > 1 ? [...new Set(slots)] : slots;
   } catch (error) {
     // Executing the command will report that it is malformed.
-    if (error instanceof MalformedPieces) return [];
+    if (error instanceof MalformedDataError) return [];
     throw error;
   }
 }
 
 /** Whether a command, or any command of a transaction, covers the whole keyspace. */
-export function isAboutAllKeys(command: Uint8Array): boolean {
-  const code = command[0]!;
-  if (code === operation.transaction) return commandsIn(command).some(isAboutAllKeys);
-  if (code === operation.clear || code === operation.count) return true;
-  return (beforeRanges.has(code) || code === operation.scan) && slotsOf(command).length === 0;
+export function coversAllKeys(command: Uint8Array): boolean {
+  const opcode = command[0]!;
+  if (opcode === operation.transaction) return commandsIn(command).some(coversAllKeys);
+  if (opcode === operation.clear || opcode === operation.count) return true;
+  return (
+    (argumentsBeforeRanges.has(opcode) || opcode === operation.scan) &&
+    slotsOf(command).length === 0
+  );
 }
 
 /** Returns the commands of a transaction. */
 function commandsIn(transaction: Uint8Array): readonly Uint8Array[] {
   const reader = new CommandReader(transaction);
   const commands: Uint8Array[] = [];
-  for (let left = reader.number(); left > 0; left--) {
+  for (let remaining = reader.varint(); remaining > 0; remaining--) {
     reader.next();
-    reader.number();
+    reader.varint();
   }
-  while (reader.hasMore) commands.push(reader.piece());
+  while (reader.hasMore) commands.push(reader.field());
   return commands;
 }
 
 /** Returns the slot of the first argument of the command in `bytes[start, end)`. */
 function slotOfKey(bytes: Uint8Array, start: number, end: number): number {
-  const keyEnd = pieceEnd(bytes, start + headBytes);
-  if (keyEnd > end) throw new MalformedPieces('a key is truncated');
-  return keySlot(bytes, numberEnd(bytes, start + headBytes), keyEnd);
+  const keyEnd = fieldEnd(bytes, start + commandHeaderBytes);
+  if (keyEnd > end) throw new MalformedDataError('a key is truncated');
+  return keySlot(bytes, varintEnd(bytes, start + commandHeaderBytes), keyEnd);
 }
 
-function slotsIn(command: Uint8Array): readonly number[] {
-  const code = command[0]!;
-  if (code === operation.transaction) return inTransaction(command);
-  if (code === operation.row) return inCommands(new CommandReader(command));
-  if (code === operation.scan) return [...scanned(command)];
-  if (code === operation.count) return [];
-  return beforeRanges.has(code) ? [...inRanges(command)] : named(command);
+function slotsOfMultiKeyCommand(command: Uint8Array): readonly number[] {
+  const opcode = command[0]!;
+  if (opcode === operation.transaction) return slotsOfTransaction(command);
+  if (opcode === operation.batch) return slotsOfCommands(new CommandReader(command));
+  if (opcode === operation.scan) return [...slotsOfScan(command)];
+  if (opcode === operation.count) return [];
+  return argumentsBeforeRanges.has(opcode) ? [...slotsOfRanges(command)] : slotsOfKeys(command);
 }
 
-function* scanned(command: Uint8Array): Generator<number> {
+function* slotsOfScan(command: Uint8Array): Generator<number> {
   const reader = new CommandReader(command);
-  const first = slotOfPlace(Number(reader.integer()));
+  const first = slotOfHash(Number(reader.integer()));
   reader.next();
   reader.next();
-  if (reader.hasMore && !reader.has(scanFlag.ranges)) {
-    yield* numbersIn({ first, last: Number(reader.integer()) });
+  if (reader.hasMore && !reader.hasFlag(scanFlag.ranges)) {
+    yield* slotsInRange({ first, last: Number(reader.integer()) });
   }
 }
 
-function* inRanges(command: Uint8Array): Generator<number> {
+function* slotsOfRanges(command: Uint8Array): Generator<number> {
   const reader = new CommandReader(command);
-  for (let left = beforeRanges.get(reader.code)!; left > 0; left--) reader.next();
-  for (const range of rangesLeft(reader) ?? []) yield* numbersIn(range);
+  for (let remaining = argumentsBeforeRanges.get(reader.opcode)!; remaining > 0; remaining--)
+    reader.next();
+  for (const range of readRanges(reader) ?? []) yield* slotsInRange(range);
 }
 
-function* numbersIn({ first, last }: Shards): Generator<number> {
+function* slotsInRange({ first, last }: Shards): Generator<number> {
   for (let slot = first; slot <= Math.min(last, slotCount - 1); slot++) yield slot;
 }
 
-function named(command: Uint8Array): readonly number[] {
+function slotsOfKeys(command: Uint8Array): readonly number[] {
   const slots: number[] = [];
   const reader = new CommandReader(command);
-  const { code } = reader;
-  const keysMax = firstTwo.has(code) ? 2 : Infinity;
+  const { opcode: code } = reader;
+  const keysMax = keysInFirstTwoArguments.has(code) ? 2 : Infinity;
   for (let keys = 0; keys < keysMax && reader.hasMore; keys++) {
     reader.next();
     slots.push(keySlot(reader.bytes, reader.start, reader.end));
-    if (everySecond.has(code) && reader.hasMore) reader.next();
+    if (keysInEverySecondArgument.has(code) && reader.hasMore) reader.next();
   }
   return slots;
 }
 
 /** Returns the slots of a transaction's watched keys and of its commands. */
-function inTransaction(command: Uint8Array): readonly number[] {
+function slotsOfTransaction(command: Uint8Array): readonly number[] {
   const watched: number[] = [];
   const reader = new CommandReader(command);
-  for (let left = reader.number(); left > 0; left--) {
+  for (let remaining = reader.varint(); remaining > 0; remaining--) {
     reader.next();
     watched.push(keySlot(reader.bytes, reader.start, reader.end));
-    reader.number();
+    reader.varint();
   }
-  return inCommands(reader, watched);
+  return slotsOfCommands(reader, watched);
 }
 
 /** Adds the slots of the reader's remaining commands to `slots`. */
-function inCommands(reader: CommandReader, slots: number[] = []): readonly number[] {
+function slotsOfCommands(reader: CommandReader, slots: number[] = []): readonly number[] {
   while (reader.hasMore) {
     reader.next();
     const { bytes, start, end } = reader;
-    const own = slotsBetween(bytes, start, end);
-    if (own !== 'all') for (const slot of own) slots.push(slot);
+    const commandSlots = slotsOfSpan(bytes, start, end);
+    if (commandSlots !== 'all') for (const slot of commandSlots) slots.push(slot);
   }
   return slots;
 }
@@ -183,34 +189,34 @@ function inCommands(reader: CommandReader, slots: number[] = []): readonly numbe
  * with one field per record, in snapshot format, and the next cursor. Keys with equal hashes stay
  * in one chunk.
  */
-export function giveSlots(
+export function exportSlots(
   keyspace: Keyspace,
   slots: Shards,
   from: Uint8Array | undefined,
   bytesMax: number,
 ): ShardPiece {
-  const { begin: first, end } = placesOf(slots);
-  const begin = from === undefined ? first : new PieceReader(from).number();
-  const found: [leaf: Leaf, index: number, size: number][] = [];
+  const { begin: first, end } = hashRangeOf(slots);
+  const begin = from === undefined ? first : new FieldReader(from).varint();
+  const records: [leaf: Leaf, index: number, size: number][] = [];
   let bytes = 0;
-  let latest = -1;
-  const next = keyspace.visitRecords(begin, (leaf, index, place) => {
-    if (place >= end || (bytes >= bytesMax && place !== latest)) return false;
-    latest = place;
+  let previousHash = -1;
+  const next = keyspace.visitRecords(begin, (leaf, index, hash) => {
+    if (hash >= end || (bytes >= bytesMax && hash !== previousHash)) return false;
+    previousHash = hash;
     const size = leaf.recordSize(index);
-    bytes += pieceSize(size);
-    found.push([leaf, index, size]);
+    bytes += fieldSize(size);
+    records.push([leaf, index, size]);
     return true;
   });
-  const piece = new Uint8Array(bytes);
-  let at = 0;
-  for (const [leaf, index, size] of found) {
-    at = leaf.putRecord(index, size, piece, putNumber(piece, at, size));
+  const chunk = new Uint8Array(bytes);
+  let offset = 0;
+  for (const [leaf, index, size] of records) {
+    offset = leaf.putRecord(index, size, chunk, putVarint(chunk, offset, size));
   }
-  if (next === undefined || next >= end) return { piece };
-  const place = new Uint8Array(numberSize(next));
-  putNumber(place, 0, next);
-  return { piece, next: place };
+  if (next === undefined || next >= end) return { piece: chunk };
+  const cursor = new Uint8Array(varintSize(next));
+  putVarint(cursor, 0, next);
+  return { piece: chunk, next: cursor };
 }
 
 /**
@@ -218,46 +224,46 @@ export function giveSlots(
  * prefix has at least one slot.
  */
 export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): number {
-  const { begin, end } = placesOf(slots);
+  const { begin, end } = hashRangeOf(slots);
   let bytes = 0;
-  const behind = keyspace.visitLeaves(begin, (leaf, first) => {
-    if (leaf.begin >= end) return end;
-    const isWhole = first === 0 && bytes + leaf.contentBytes <= bytesMax;
-    if (isWhole) bytes += leaf.contentBytes;
-    for (let index = first; !isWhole && index < leaf.size; index++) {
+  const firstExcludedHash = keyspace.visitLeaves(begin, (leaf, first) => {
+    if (leaf.firstHash >= end) return end;
+    const fitsEntirely = first === 0 && bytes + leaf.contentBytes <= bytesMax;
+    if (fitsEntirely) bytes += leaf.contentBytes;
+    for (let index = first; !fitsEntirely && index < leaf.size; index++) {
       bytes += leaf.recordSize(index);
-      if (bytes > bytesMax) return leaf.placeAt(index);
+      if (bytes > bytesMax) return leaf.hashAt(index);
     }
     return undefined;
   });
-  return Math.max(slots.first, slotOfPlace(Math.min(behind ?? end, end)) - 1);
+  return Math.max(slots.first, slotOfHash(Math.min(firstExcludedHash ?? end, end)) - 1);
 }
 
 /** Imports a chunk from `exportSlots`. Its keys get `version`. */
-export function takeSlots(keyspace: Keyspace, piece: Uint8Array, version: number): void {
-  keyspace.putRecords(new PlacedRecords(piece, version));
+export function importSlots(keyspace: Keyspace, chunk: Uint8Array, version: number): void {
+  keyspace.putRecords(new MigratedRecords(chunk, version));
 }
 
 /** Removes all keys in these slots. */
 export function dropSlots(keyspace: Keyspace, slots: Shards): void {
-  const { begin, end } = placesOf(slots);
-  keyspace.removePlaces(begin, end);
+  const { begin, end } = hashRangeOf(slots);
+  keyspace.removeHashRange(begin, end);
 }
 
 /** Encodes a Redis Cluster redirect. It names a group instead of an address. */
-export function slotRefusal(why: 'busy' | 'moved', slot: number, to: string): Reply {
-  if (why === 'moved') return failure(`MOVED ${slot} ${to}`);
+export function encodeRedirect(reason: 'busy' | 'moved', slot: number, to: string): Reply {
+  if (reason === 'moved') return failure(`MOVED ${slot} ${to}`);
   return failure(`TRYAGAIN slot ${slot} is on its way to ${to}`);
 }
 
-const refusalForm = /^(MOVED|TRYAGAIN) (?:slot )?(\d+)(?:.* (\S+))?/u;
+const redirectPattern = /^(MOVED|TRYAGAIN) (?:slot )?(\d+)(?:.* (\S+))?/u;
 
 /** Decodes a reply of `encodeRedirect`. Returns undefined for any other reply. */
-export function readSlotRefusal(reply: Reply): ShardObjection | undefined {
+export function decodeRedirect(reply: Reply): ShardObjection | undefined {
   // Fast path: few replies are errors that start with M or T.
   if (reply[0] !== replyType.error || (reply[1] !== 0x4d && reply[1] !== 0x54)) return undefined;
   const text = new TextDecoder().decode(reply.subarray(1));
-  const [, code, slot, to = ''] = refusalForm.exec(text) ?? [];
+  const [, code, slot, to = ''] = redirectPattern.exec(text) ?? [];
   if (code === undefined) return undefined;
   return { why: code === 'MOVED' ? 'moved' : 'busy', shard: Number(slot), to };
 }
@@ -278,6 +284,6 @@ export const slotCodec: ShardCodec<Uint8Array, Reply> = {
       ? (JSON.parse(text.slice(1)) as ShardVerdict | ShardStatus)
       : undefined;
   },
-  transactions: bytesTransactionCodec(transactionCode, verdictCode),
-  readings: bytesReadingsCodec(readingsCode, sameCode),
+  transactions: bytesTransactionCodec(transactionCode, transactionResultType),
+  readings: bytesReadingsCodec(readingsCode, readingsResultType),
 };

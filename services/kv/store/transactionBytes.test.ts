@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CommandReader } from './kvCommand.js';
-import { TransactionBytes } from './transactionBytes.js';
+import { TransactionEncoder } from './transactionBytes.js';
 
 /** Command lengths. With its length prefix, 1,022 bytes exactly fills the pooled buffer. */
 const length = fc.constantFrom(0, 1, 100, 510, 1_022, 3_000);
@@ -11,30 +11,30 @@ const step = fc.record({ which: fc.nat(2), length, isEnd: fc.boolean() });
 /** Describes each command of a transaction by its length and first byte. */
 function commandsIn(command: Uint8Array): string[] {
   const reader = new CommandReader(command);
-  expect(reader.number()).toBe(0);
+  expect(reader.varint()).toBe(0);
   const commands: string[] = [];
   while (reader.hasMore) {
-    const piece = reader.piece();
-    expect(piece.every((byte) => byte === piece[0])).toBe(true);
-    commands.push(`${piece.length} of ${piece[0]}`);
+    const field = reader.field();
+    expect(field.every((byte) => byte === field[0])).toBe(true);
+    commands.push(`${field.length} of ${field[0]}`);
   }
   return commands;
 }
 
 it('keeps the commands of interleaved encoders separate', () => {
-  const holds = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const builders = [0, 1, 2].map(() => ({
-      bytes: new TransactionBytes(),
+      bytes: new TransactionEncoder(),
       given: [] as string[],
     }));
     const encoded: { command: Uint8Array; given: readonly string[] }[] = [];
-    for (const [at, { which, length, isEnd }] of steps.entries()) {
+    for (const [index, { which, length, isEnd }] of steps.entries()) {
       const { bytes, given } = builders[which]!;
-      bytes.add(new Uint8Array(length).fill(at + 1));
-      given.push(`${length} of ${length === 0 ? undefined : at + 1}`);
+      bytes.add(new Uint8Array(length).fill(index + 1));
+      given.push(`${length} of ${length === 0 ? undefined : index + 1}`);
       if (isEnd) encoded.push({ command: bytes.encode([]).command, given: [...given] });
     }
     for (const { command, given } of encoded) expect(commandsIn(command)).toEqual(given);
   });
-  fc.assert(holds, { seed: 1, numRuns: 300 });
+  fc.assert(property, { seed: 1, numRuns: 300 });
 });

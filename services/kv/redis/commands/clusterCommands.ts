@@ -5,8 +5,8 @@
 import { keySlot, slotCount } from '../../store/keySlot.js';
 import { encodeCommand, operation } from '../../store/kvCommand.js';
 import { latin1Bytes } from '../../store/latin1.js';
-import { PieceReader } from '../../store/pieces.js';
-import { placesOf, rangeArguments } from '../../store/slotRanges.js';
+import { FieldReader } from '../../store/pieces.js';
+import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 import { notAnInteger } from '../errors.js';
 import {
   array,
@@ -73,7 +73,7 @@ const getKeys: Run = (request, session) => {
     return session.answer(failure('ERR Invalid slot or number of keys'));
   }
   const number = Number(slot);
-  const { begin } = placesOf({ first: number, last: number });
+  const { begin } = hashRangeOf({ first: number, last: number });
   const [from, most, last] = [begin, count, number].map((value) => latin1Bytes(String(value)));
   const query = encodeCommand(operation.scan, 0, from!, most!, latin1Bytes('*'), last!);
   session.query(query, { after: (reply) => keysIn(reply, number, Number(count)) });
@@ -82,12 +82,12 @@ const getKeys: Run = (request, session) => {
 /** Of what SCAN answers: the keys of a place are never parted, and so there may be too many. */
 function keysIn(scanned: Reply, slot: number, most: number): Reply {
   if (scanned[0] !== replyType.array) return scanned;
-  const answer = new PieceReader(scanned, 1);
+  const answer = new FieldReader(scanned, 1);
   answer.next();
-  const reader = new PieceReader(answer.piece(), 1);
+  const reader = new FieldReader(answer.field(), 1);
   const keys: Reply[] = [];
   while (reader.hasMore && keys.length < most) {
-    const key = reader.piece();
+    const key = reader.field();
     if (keySlot(key, 1) === slot) keys.push(key);
   }
   return array(keys);

@@ -1,9 +1,9 @@
 /** Commands on keys, whatever they hold. */
 
 import {
+  commandFromRequest,
   copyFlag,
   encodeCommand,
-  encodeRequest,
   expireFlag,
   expiryFlag,
   operation,
@@ -17,15 +17,16 @@ import { allKeys, type Command, command, oneKey, type Run, twoKeys } from './com
 import { expiryDigits } from './expiryArgument.js';
 
 const remove: Run = (request, session) =>
-  session.execute(encodeRequest(operation.remove, 0, request));
+  session.execute(commandFromRequest(operation.remove, 0, request));
 
 const exists: Run = (request, session) =>
-  session.query(encodeRequest(operation.exists, 0, request));
+  session.query(commandFromRequest(operation.exists, 0, request));
 
-const type: Run = (request, session) => session.query(encodeRequest(operation.type, 0, request));
+const type: Run = (request, session) =>
+  session.query(commandFromRequest(operation.type, 0, request));
 
 const persist: Run = (request, session) =>
-  session.execute(encodeRequest(operation.persist, 0, request));
+  session.execute(commandFromRequest(operation.persist, 0, request));
 
 /** EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT. */
 const expires =
@@ -42,8 +43,8 @@ const expires =
   };
 
 const conditionFlags: Readonly<Record<string, number>> = {
-  nx: expireFlag.ifNone,
-  xx: expireFlag.ifSome,
+  nx: expireFlag.ifNoExpiry,
+  xx: expireFlag.ifHasExpiry,
   gt: expireFlag.ifLater,
   lt: expireFlag.ifEarlier,
 };
@@ -57,7 +58,7 @@ function expireConditions(request: Request): { flags: number } | { error: Reply 
     }
     flags |= conditionFlags[word]!;
   }
-  const { ifNone, ifLater, ifEarlier } = expireFlag;
+  const { ifNoExpiry: ifNone, ifLater, ifEarlier } = expireFlag;
   if ((flags & ifNone) !== 0 && flags !== ifNone) {
     const what = 'NX and XX, GT or LT options at the same time are not compatible';
     return { error: failure(`ERR ${what}`) };
@@ -80,7 +81,7 @@ const expiry =
 const rename =
   (flags: number): Run =>
   (request, session) =>
-    session.execute(encodeRequest(operation.rename, flags, request));
+    session.execute(commandFromRequest(operation.rename, flags, request));
 
 /** COPY source destination [DB 0] [REPLACE]. */
 const copy: Run = (request, session) => {
@@ -100,7 +101,7 @@ const copy: Run = (request, session) => {
   if (latin1(argument(request, 1)) === latin1(argument(request, 2))) {
     return session.answer(failure('ERR source and destination objects are the same'));
   }
-  session.execute(encodeRequest(operation.copy, flags, request, 1, 3));
+  session.execute(commandFromRequest(operation.copy, flags, request, 1, 3));
 };
 
 const { seconds, absolute } = expiryFlag;

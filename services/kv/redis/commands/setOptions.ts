@@ -3,7 +3,7 @@
  * make.
  */
 
-import { encodeCommand, encodeRequest, operation, setFlag } from '../../store/kvCommand.js';
+import { commandFromRequest, encodeCommand, operation, setFlag } from '../../store/kvCommand.js';
 import { syntaxError } from '../errors.js';
 import type { Reply } from '../reply.js';
 import { argument, keyword, type Request } from '../request.js';
@@ -47,7 +47,8 @@ export function setWithOptions(
       return { error: syntaxError };
     }
   }
-  if (expiry === undefined) return { command: encodeRequest(operation.set, flags, request, 1, 3) };
+  if (expiry === undefined)
+    return { command: commandFromRequest(operation.set, flags, request, 1, 3) };
   const read = optionDigits(request, expiry, 'set', wallMs);
   if ('error' in read) return read;
   const [key, value] = [argument(request, 1), argument(request, 2)];

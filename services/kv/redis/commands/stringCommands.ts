@@ -1,7 +1,7 @@
 /** Commands on strings. */
 
 import { integerMin } from '../../store/integer.js';
-import { encodeCommand, encodeRequest, operation, setFlag } from '../../store/kvCommand.js';
+import { commandFromRequest, encodeCommand, operation, setFlag } from '../../store/kvCommand.js';
 import { latin1Bytes } from '../../store/latin1.js';
 import { notAnInteger, wrongArity } from '../errors.js';
 import { failure } from '../reply.js';
@@ -15,16 +15,16 @@ import { getWithExpiry, setWithOptions } from './setOptions.js';
 const executes =
   (code: number, flags = 0): Run =>
   (request, session) =>
-    session.execute(encodeRequest(code, flags, request));
+    session.execute(commandFromRequest(code, flags, request));
 
 /** A query whose arguments are asked as they are. */
 const asks =
   (code: number): Run =>
   (request, session) =>
-    session.query(encodeRequest(code, 0, request));
+    session.query(commandFromRequest(code, 0, request));
 
 const set: Run = (request, session) => {
-  if (request.count === 3) return session.execute(encodeRequest(operation.set, 0, request));
+  if (request.count === 3) return session.execute(commandFromRequest(operation.set, 0, request));
   const read = setWithOptions(request, session.front.port.wallMs());
   if ('error' in read) session.answer(read.error);
   else session.execute(read.command);
@@ -45,12 +45,12 @@ const setAll =
   (name: string, code: number): Run =>
   (request, session) => {
     if (request.count % 2 === 0) session.answer(wrongArity(name));
-    else session.execute(encodeRequest(code, 0, request));
+    else session.execute(commandFromRequest(code, 0, request));
   };
 
 /** GETEX: without an option it only reads. */
 const getExpiring: Run = (request, session) => {
-  if (request.count === 2) return session.query(encodeRequest(operation.get, 0, request));
+  if (request.count === 2) return session.query(commandFromRequest(operation.get, 0, request));
   const read = getWithExpiry(request, session.front.port.wallMs());
   if ('error' in read) session.answer(read.error);
   else session.execute(read.command);
@@ -58,14 +58,14 @@ const getExpiring: Run = (request, session) => {
 
 const getRange: Run = (request, session) => {
   const isRange = [2, 3].every((index) => integerArgument(request, index) !== undefined);
-  if (isRange) session.query(encodeRequest(operation.getRange, 0, request));
+  if (isRange) session.query(commandFromRequest(operation.getRange, 0, request));
   else session.answer(notAnInteger);
 };
 
 const setRange: Run = (request, session) => {
   const offset = integerArgument(request, 2);
   if (offset === undefined) session.answer(notAnInteger);
-  else session.execute(encodeRequest(operation.setRange, 0, request));
+  else session.execute(commandFromRequest(operation.setRange, 0, request));
 };
 
 /** INCR and DECR. */
@@ -92,7 +92,7 @@ function increment(request: Request, session: Session, amount: string): void {
   session.execute(encodeCommand(operation.increment, 0, key, latin1Bytes(amount)));
 }
 
-const setIfAbsent = setFlag.ifAbsent | setFlag.answerNumber;
+const setIfAbsent = setFlag.ifAbsent | setFlag.integerReply;
 
 export const stringCommands: readonly Command[] = [
   command('set', -3, 'write denyoom', oneKey, 'Sets a key to a string.', set),
@@ -166,7 +166,14 @@ export const stringCommands: readonly Command[] = [
     'Sets a key, and answers what it held.',
     executes(operation.set, setFlag.returnOld),
   ),
-  command('getdel', 2, 'write fast', oneKey, 'Takes a string out.', executes(operation.take)),
+  command(
+    'getdel',
+    2,
+    'write fast',
+    oneKey,
+    'Takes a string out.',
+    executes(operation.getAndRemove),
+  ),
   command('incr', 2, 'write denyoom fast', oneKey, 'Adds one.', incrementByOne('1')),
   command('decr', 2, 'write denyoom fast', oneKey, 'Subtracts one.', incrementByOne('-1')),
   command('incrby', 3, 'write denyoom fast', oneKey, 'Adds a number.', incrementBy),

@@ -1,5 +1,5 @@
 /** MULTI, EXEC, DISCARD, WATCH and UNWATCH: several commands as one entry of the log. */
-import { encodeRequest, operation } from '../../store/kvCommand.js';
+import { commandFromRequest, operation } from '../../store/kvCommand.js';
 import { transactionRefused } from '../errors.js';
 import { emptyArray, failure, nil, ok, type Reply, replyType, status } from '../reply.js';
 import { keptRequest, type Request } from '../request.js';
@@ -136,7 +136,7 @@ const watch: Run = (request, session) => {
     learn(reply);
     return reply[0] === replyType.array ? ok : reply;
   };
-  session.query(encodeRequest(operation.versions, 0, request), { after });
+  session.query(commandFromRequest(operation.versions, 0, request), { after });
 };
 
 const unwatch: Run = (_request, session) => {

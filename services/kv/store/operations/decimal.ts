@@ -10,11 +10,11 @@ export interface Decimal {
   readonly places: number;
 }
 
-const pattern = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d{1,5}))?$/iu;
+const decimalPattern = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d{1,5}))?$/iu;
 /** Redis also rejects longer numbers. */
-const textMax = 5 * 1024;
+const decimalLengthMax = 5 * 1024;
 /** The largest decimal exponent of a `long double`. */
-const powerMax = 4932;
+const exponentMax = 4932;
 const placesMax = 17;
 
 /** Parses the bytes from `start` to `end`. Returns undefined if they are not a valid number. */
@@ -23,13 +23,13 @@ export function parseDecimal(
   start = 0,
   end = bytes.length,
 ): Decimal | undefined {
-  if (end - start > textMax) return undefined;
-  const [, sign, whole = '', fraction = '', exponent = '0'] =
-    pattern.exec(latin1(bytes, start, end)) ?? [];
-  if (whole === '' && fraction === '') return undefined;
+  if (end - start > decimalLengthMax) return undefined;
+  const [, sign, integerPart = '', fraction = '', exponent = '0'] =
+    decimalPattern.exec(latin1(bytes, start, end)) ?? [];
+  if (integerPart === '' && fraction === '') return undefined;
   const power = Number(exponent);
-  if (Math.abs(power) > powerMax) return undefined;
-  const digits = BigInt(whole + fraction) * (sign === '-' ? -1n : 1n);
+  if (Math.abs(power) > exponentMax) return undefined;
+  const digits = BigInt(integerPart + fraction) * (sign === '-' ? -1n : 1n);
   const places = fraction.length - power;
   return places >= 0 ? { digits, places } : { digits: digits * 10n ** BigInt(-places), places: 0 };
 }
@@ -37,19 +37,20 @@ export function parseDecimal(
 /** Returns the sum without trailing zeros, or undefined if it is too large. */
 export function addDecimals(left: Decimal, right: Decimal): string | undefined {
   const places = Math.max(left.places, right.places);
-  const scaled = ({ digits, places: own }: Decimal) => digits * 10n ** BigInt(places - own);
-  const sum = rounded(scaled(left) + scaled(right), places);
-  const shown = Math.min(places, placesMax);
-  const text = String(sum < 0n ? -sum : sum).padStart(shown + 1, '0');
-  const point = text.length - shown;
-  if (point > powerMax) return undefined;
-  const fraction = text.slice(point).replace(/0+$/u, '');
+  const scaled = ({ digits, places: ownPlaces }: Decimal) =>
+    digits * 10n ** BigInt(places - ownPlaces);
+  const sum = roundDigits(scaled(left) + scaled(right), places);
+  const shownPlaces = Math.min(places, placesMax);
+  const text = String(sum < 0n ? -sum : sum).padStart(shownPlaces + 1, '0');
+  const pointIndex = text.length - shownPlaces;
+  if (pointIndex > exponentMax) return undefined;
+  const fraction = text.slice(pointIndex).replace(/0+$/u, '');
   const sign = sum < 0n ? '-' : '';
-  return `${sign}${text.slice(0, point)}${fraction === '' ? '' : `.${fraction}`}`;
+  return `${sign}${text.slice(0, pointIndex)}${fraction === '' ? '' : `.${fraction}`}`;
 }
 
 /** Rounds to `placesMax` decimal places, with halves away from zero. */
-function rounded(digits: bigint, places: number): bigint {
+function roundDigits(digits: bigint, places: number): bigint {
   if (places <= placesMax) return digits;
   const unit = 10n ** BigInt(places - placesMax);
   const half = digits < 0n ? -unit / 2n : unit / 2n;

@@ -2,7 +2,7 @@
 import { failure, integer, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import type { CommandReader } from '../kvCommand.js';
-import type { Span } from '../record.js';
+import type { ByteSpan } from '../record.js';
 
 /** Maximum length of a value. It affects the replicated state, so it is not configurable. */
 export const stringBytesMax = 8 * 1024 * 1024;
@@ -16,28 +16,28 @@ export const replyBytesMax = 15 * 1024 * 1024;
  * Executes a command on a keyspace. It must be deterministic, and must read all its arguments
  * before it changes anything. `version` is the version for written keys; queries get 0.
  */
-export type Operation = (keyspace: Keyspace, command: CommandReader, version: number) => Reply;
+export type KvOperation = (keyspace: Keyspace, command: CommandReader, version: number) => Reply;
 
-export const zero = integer(0);
-export const one = integer(1);
+export const zeroReply = integer(0);
+export const oneReply = integer(1);
 export const replyTooLong = failure(
   `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
 );
 
 /** Reads the next argument. */
-export function argument(command: CommandReader): Span {
+export function readArgument(command: CommandReader): ByteSpan {
   command.next();
   return { bytes: command.bytes, start: command.start, end: command.end };
 }
 
 /** Reads all remaining arguments. */
-export function argumentsOf(command: CommandReader): Span[] {
-  const all: Span[] = [];
-  while (command.hasMore) all.push(argument(command));
-  return all;
+export function readArguments(command: CommandReader): ByteSpan[] {
+  const args: ByteSpan[] = [];
+  while (command.hasMore) args.push(readArgument(command));
+  return args;
 }
 
 /** Reads a time in ms and adds it to `origin`. The result is capped at the largest safe integer. */
-export function expiryFrom(command: CommandReader, origin: number): number {
+export function readExpiry(command: CommandReader, origin: number): number {
   return Math.min(origin + Number(command.integer()), Number.MAX_SAFE_INTEGER);
 }

@@ -1,15 +1,15 @@
 /** The guarantees of SCAN across servers, and the atomicity of transactions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { keyPlace } from '../keyPlace.js';
+import { keyHash } from '../keyPlace.js';
 import { encodeCommand, operation } from '../kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
 import { latin1, latin1Bytes } from '../latin1.js';
-import { PieceReader } from '../pieces.js';
-import { TransactionBytes } from '../transactionBytes.js';
+import { FieldReader } from '../pieces.js';
+import { TransactionEncoder } from '../transactionBytes.js';
 
-const command = (code: number, ...parts: readonly (string | number)[]) =>
-  encodeCommand(code, 0, ...parts.map((part) => latin1Bytes(String(part))));
+const command = (opcode: number, ...parts: readonly (string | number)[]) =>
+  encodeCommand(opcode, 0, ...parts.map((part) => latin1Bytes(String(part))));
 
 function apply(store: KvStateMachine, index: number, bytes: Uint8Array): string {
   return latin1(store.apply(bytes, { index, term: 1, at: 0, random: () => 0 }));
@@ -17,11 +17,11 @@ function apply(store: KvStateMachine, index: number, bytes: Uint8Array): string 
 
 /** A step of a scan: the next cursor, and the keys. */
 function scan(store: KvStateMachine, cursor: string, count: number): [string, string[]] {
-  const reader = new PieceReader(store.query(command(operation.scan, cursor, count, '*')), 1);
-  const next = latin1(reader.piece()).slice(1);
-  const keys = new PieceReader(reader.piece(), 1);
+  const reader = new FieldReader(store.query(command(operation.scan, cursor, count, '*')), 1);
+  const next = latin1(reader.field()).slice(1);
+  const keys = new FieldReader(reader.field(), 1);
   const found: string[] = [];
-  while (keys.hasMore) found.push(latin1(keys.piece()).slice(1));
+  while (keys.hasMore) found.push(latin1(keys.field()).slice(1));
   return [next, found];
 }
 
@@ -29,47 +29,53 @@ describe('a scan', () => {
   it('returns each key that exists throughout exactly once, whichever server responds', () => {
     // Keys with the same tag share a slot, so their hashes sometimes collide.
     const key = fc.tuple(fc.constantFrom('', '{a}', '{b}'), fc.nat(3000)).map((k) => k.join(''));
-    const staying = fc.uniqueArray(key, { maxLength: 1500, size: 'max' });
-    const coming = fc.array(key, { maxLength: 300, size: 'max' });
+    const stableKeysArbitrary = fc.uniqueArray(key, { maxLength: 1500, size: 'max' });
+    const transientKeysArbitrary = fc.array(key, { maxLength: 300, size: 'max' });
     fc.assert(
-      fc.property(staying, coming, fc.integer({ min: 1, max: 400 }), (stay, come, count) => {
-        let index = 0;
-        const both = [kvStateMachine(), kvStateMachine()] as const;
-        const change = (code: number, ...parts: string[]) => {
-          index++;
-          for (const store of both) apply(store, index, command(code, ...parts));
-        };
-        for (const one of stay) change(operation.set, one, 'stays');
-        // The second store is restored from a snapshot of the first.
-        both[1].restore([...both[0].snapshot()]);
-        const seen: string[] = [];
-        let cursor = '0';
-        let step = 0;
-        do {
-          const [next, found] = scan(both[step++ % 2]!, cursor, count);
-          seen.push(...found);
-          cursor = next;
-          for (const one of come.splice(0, 5)) {
-            if (stay.includes(one)) continue;
-            change(step % 3 === 0 ? operation.remove : operation.set, one, 'comes and goes');
-          }
-        } while (cursor !== '0');
-        expect(new Set(seen).size).toBe(seen.length);
-        const all = new Set(seen);
-        expect(stay.filter((one) => !all.has(one))).toEqual([]);
-      }),
+      fc.property(
+        stableKeysArbitrary,
+        transientKeysArbitrary,
+        fc.integer({ min: 1, max: 400 }),
+        (stableKeys, transientKeys, count) => {
+          let index = 0;
+          const stores = [kvStateMachine(), kvStateMachine()] as const;
+          const change = (opcode: number, ...parts: string[]) => {
+            index++;
+            for (const store of stores) apply(store, index, command(opcode, ...parts));
+          };
+          for (const name of stableKeys) change(operation.set, name, 'stays');
+          // The second store is restored from a snapshot of the first.
+          stores[1].restore([...stores[0].snapshot()]);
+          const seen: string[] = [];
+          let cursor = '0';
+          let step = 0;
+          do {
+            const [next, found] = scan(stores[step++ % 2]!, cursor, count);
+            seen.push(...found);
+            cursor = next;
+            for (const name of transientKeys.splice(0, 5)) {
+              if (stableKeys.includes(name)) continue;
+              change(step % 3 === 0 ? operation.remove : operation.set, name, 'comes and goes');
+            }
+          } while (cursor !== '0');
+          expect(new Set(seen).size).toBe(seen.length);
+          const seenKeys = new Set(seen);
+          expect(stableKeys.filter((name) => !seenKeys.has(name))).toEqual([]);
+        },
+      ),
       { seed: 1, numRuns: 20 },
     );
   });
 
   it('returns keys with equal hashes together, since a cursor cannot separate them', () => {
     const store = kvStateMachine();
-    const alike = ['{a}77', '{a}785', '{a}3593'];
-    expect(new Set(alike.map((key) => keyPlace(latin1Bytes(key)))).size).toBe(1);
-    for (const [n, key] of alike.entries()) apply(store, n + 1, command(operation.set, key, ''));
+    const collidingKeys = ['{a}77', '{a}785', '{a}3593'];
+    expect(new Set(collidingKeys.map((key) => keyHash(latin1Bytes(key)))).size).toBe(1);
+    for (const [n, key] of collidingKeys.entries())
+      apply(store, n + 1, command(operation.set, key, ''));
     const [next, found] = scan(store, '0', 1);
     expect(next).toBe('0');
-    expect(found.toSorted()).toEqual(alike.toSorted());
+    expect(found.toSorted()).toEqual(collidingKeys.toSorted());
   });
 
   it('limits the number of keys per call, whatever the COUNT', () => {
@@ -84,7 +90,7 @@ describe('a scan', () => {
 
 describe('a transaction in the log', () => {
   it('changes nothing if it is truncated', () => {
-    const bytes = new TransactionBytes();
+    const bytes = new TransactionEncoder();
     bytes.add(command(operation.set, 'a', '1'));
     bytes.add(command(operation.set, 'b', '2'));
     const whole = bytes.encode([{ key: latin1Bytes('a'), version: 0 }]).command;
@@ -99,9 +105,9 @@ describe('a transaction in the log', () => {
 
   it('cannot be nested, and compares versions of any size', () => {
     const store = kvStateMachine();
-    const inner = new TransactionBytes();
+    const inner = new TransactionEncoder();
     inner.add(command(operation.set, 'a', '1'));
-    const outer = new TransactionBytes();
+    const outer = new TransactionEncoder();
     outer.add(inner.encode([]).command);
     expect(apply(store, 1, outer.encode([]).command)).toMatch(/-ERR transactions cannot be nested/);
     for (const version of [1, 127, 128, 2 ** 32, Number.MAX_SAFE_INTEGER - 1]) {

@@ -4,23 +4,23 @@
  */
 import { failure, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
-import { CommandReader, firstQuery, operation } from '../kvCommand.js';
-import { MalformedPieces } from '../pieces.js';
+import { CommandReader, firstQueryOpcode, operation } from '../kvCommand.js';
+import { MalformedDataError } from '../pieces.js';
 import * as keyOperations from './keyOperations.js';
 import * as keyspaceOperations from './keyspaceOperations.js';
-import type { Operation } from './operation.js';
+import type { KvOperation } from './operation.js';
 import * as stringOperations from './stringOperations.js';
-import { row, transaction } from './transaction.js';
+import { batch, transaction } from './transaction.js';
 
 /** Executes a command. A malformed command returns an error and changes nothing. */
 export function runOperation(keyspace: Keyspace, command: Uint8Array, version: number): Reply {
-  const code = command[0] ?? 0;
-  const run = operations[code];
-  if (run === undefined) return unknownOperation(code);
+  const opcode = command[0] ?? 0;
+  const run = operationsByOpcode[opcode];
+  if (run === undefined) return unknownOperation(opcode);
   try {
     return run(keyspace, new CommandReader(command), version);
   } catch (error) {
-    if (!(error instanceof MalformedPieces)) throw error;
+    if (!(error instanceof MalformedDataError)) throw error;
     return failure(`ERR malformed command: ${error.message}`);
   }
 }
@@ -32,34 +32,34 @@ export function runQuery(keyspace: Keyspace, query: Uint8Array): Reply {
 
 /** Whether a command is read-only: a query, or a transaction that contains only queries. */
 export function onlyReads(command: Uint8Array): boolean {
-  const code = command[0] ?? 0;
-  if (code !== operation.transaction) return code >= firstQuery;
+  const opcode = command[0] ?? 0;
+  if (opcode !== operation.transaction) return opcode >= firstQueryOpcode;
   try {
     const reader = new CommandReader(command);
     // A transaction with watched keys counts as a write: its log entry checks the versions.
-    let isSo = reader.number() === 0;
-    while (isSo && reader.hasMore) isSo = reader.piece()[0]! >= firstQuery;
-    return isSo;
+    let isReadOnly = reader.varint() === 0;
+    while (isReadOnly && reader.hasMore) isReadOnly = reader.field()[0]! >= firstQueryOpcode;
+    return isReadOnly;
   } catch (error) {
-    if (error instanceof MalformedPieces) return false;
+    if (error instanceof MalformedDataError) return false;
     throw error;
   }
 }
 
-const unknownOperation = (code: number) =>
-  failure(`ERR this release has no operation ${code}; upgrade all servers`);
+const unknownOperation = (opcode: number) =>
+  failure(`ERR this release has no operation ${opcode}; upgrade all servers`);
 
-const operations: readonly (Operation | undefined)[] = (() => {
-  const byCode: (Operation | undefined)[] = Array.from({ length: 256 });
-  const named: Record<keyof typeof operation, Operation> = {
+const operationsByOpcode: readonly (KvOperation | undefined)[] = (() => {
+  const byOpcode: (KvOperation | undefined)[] = Array.from({ length: 256 });
+  const byName: Record<keyof typeof operation, KvOperation> = {
     ...stringOperations,
     ...keyOperations,
     ...keyspaceOperations,
     transaction: transaction(runOperation),
-    row: row(runOperation),
+    row: batch(runOperation),
   };
-  for (const [name, code] of Object.entries(operation)) {
-    byCode[code] = named[name as keyof typeof operation];
+  for (const [name, opcode] of Object.entries(operation)) {
+    byOpcode[opcode] = byName[name as keyof typeof operation];
   }
-  return byCode;
+  return byOpcode;
 })();

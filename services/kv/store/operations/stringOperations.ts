@@ -11,52 +11,60 @@ import { array, bulk, integer, nil, ok, type Reply, replyType } from '../../redi
 import { addIntegers, parseInteger } from '../integer.js';
 import { setFlag } from '../kvCommand.js';
 import { latin1Bytes } from '../latin1.js';
-import { apartBytesMin, type Item, never, ofCommand, type Span, type Value } from '../record.js';
+import {
+  type ByteSpan,
+  noExpiry,
+  outOfLineBytesMin,
+  type StoredValue,
+  type Value,
+  valueFromCommand,
+} from '../record.js';
 import { addDecimals, parseDecimal } from './decimal.js';
 import {
-  argument,
-  argumentsOf,
-  expiryFrom,
-  type Operation,
-  one,
+  type KvOperation,
+  oneReply,
+  readArgument,
+  readArguments,
+  readExpiry,
   replyBytesMax,
   replyTooLong,
   stringBytesMax,
-  zero,
+  zeroReply,
 } from './operation.js';
 
 /** APPEND doubles a string's capacity, but adds at most this many spare bytes. */
-const roomBytesMax = 1024 * 1024;
+const spareBytesMax = 1024 * 1024;
 
-export const set: Operation = (keyspace, command, version) => {
-  const key = argument(command);
-  const value = ofCommand(argument(command));
+export const set: KvOperation = (keyspace, command, version) => {
+  const key = readArgument(command);
+  const value = valueFromCommand(readArgument(command));
   if (command.flags === 0) {
     keyspace.put(key, value, version);
     return ok;
   }
-  const before = keyspace.get(key);
-  let expiresAt = never;
-  if (command.has(setFlag.expiresAt)) expiresAt = expiryFrom(command, 0);
-  else if (command.has(setFlag.expiresIn)) expiresAt = expiryFrom(command, keyspace.now);
-  else if (command.has(setFlag.keepExpiry)) expiresAt = before?.expiresAt ?? never;
-  const isRefused =
-    (command.has(setFlag.ifAbsent) && before !== undefined) ||
-    (command.has(setFlag.ifPresent) && before === undefined);
-  if (!isRefused) keyspace.put(key, value, version, expiresAt);
-  if (command.has(setFlag.returnOld)) return before?.ownValue ?? nil;
-  if (command.has(setFlag.answerNumber)) return isRefused ? zero : one;
-  return isRefused ? nil : ok;
+  const existing = keyspace.get(key);
+  let expiresAt = noExpiry;
+  if (command.hasFlag(setFlag.expiresAt)) expiresAt = readExpiry(command, 0);
+  else if (command.hasFlag(setFlag.expiresIn)) expiresAt = readExpiry(command, keyspace.now);
+  else if (command.hasFlag(setFlag.keepExpiry)) expiresAt = existing?.expiresAt ?? noExpiry;
+  const isConditionUnmet =
+    (command.hasFlag(setFlag.ifAbsent) && existing !== undefined) ||
+    (command.hasFlag(setFlag.ifPresent) && existing === undefined);
+  if (!isConditionUnmet) keyspace.put(key, value, version, expiresAt);
+  if (command.hasFlag(setFlag.returnOld)) return existing?.detachedValue ?? nil;
+  if (command.hasFlag(setFlag.integerReply)) return isConditionUnmet ? zeroReply : oneReply;
+  return isConditionUnmet ? nil : ok;
 };
 
-export const append: Operation = (keyspace, command, version) => {
-  const key = argument(command);
-  const more = argument(command);
-  const before = keyspace.get(key);
-  const length = more.end - more.start + (before === undefined ? 0 : before.end - before.start);
+export const append: KvOperation = (keyspace, command, version) => {
+  const key = readArgument(command);
+  const suffix = readArgument(command);
+  const existing = keyspace.get(key);
+  const length =
+    suffix.end - suffix.start + (existing === undefined ? 0 : existing.end - existing.start);
   if (length > stringBytesMax) return stringTooLong;
-  const value = before === undefined ? more : joined(before, more, length);
-  keyspace.put(key, value, version, before?.expiresAt);
+  const value = existing === undefined ? suffix : concatenate(existing, suffix, length);
+  keyspace.put(key, value, version, existing?.expiresAt);
   return integer(length);
 };
 
@@ -64,113 +72,119 @@ export const append: Operation = (keyspace, command, version) => {
  * Appends in place if a long value has spare capacity. Bytes that were already returned in replies
  * do not change.
  */
-function joined(item: Item, more: Span, length: number): Value {
-  const isApart = length >= apartBytesMin;
+function concatenate(item: StoredValue, suffix: ByteSpan, length: number): Value {
+  const isOutOfLine = length >= outOfLineBytesMin;
   let { bytes } = item;
-  if (!item.isApart || bytes.length < 1 + length) {
-    bytes = new Uint8Array(1 + length + (isApart ? Math.min(length, roomBytesMax) : 0));
+  if (!item.isOutOfLine || bytes.length < 1 + length) {
+    bytes = new Uint8Array(1 + length + (isOutOfLine ? Math.min(length, spareBytesMax) : 0));
     bytes[0] = replyType.bulk;
     bytes.set(item.bytes.subarray(item.start, item.end), 1);
   }
-  bytes.set(more.bytes.subarray(more.start, more.end), 1 + length - (more.end - more.start));
-  return { bytes, start: 1, end: 1 + length, isApart };
+  bytes.set(
+    suffix.bytes.subarray(suffix.start, suffix.end),
+    1 + length - (suffix.end - suffix.start),
+  );
+  return { bytes, start: 1, end: 1 + length, isOutOfLine };
 }
 
-export const increment: Operation = (keyspace, command, version) => {
-  const key = argument(command);
+export const increment: KvOperation = (keyspace, command, version) => {
+  const key = readArgument(command);
   const amount = command.integer();
-  const before = keyspace.get(key);
-  const value = before === undefined ? 0 : parseInteger(before.bytes, before.start, before.end);
+  const existing = keyspace.get(key);
+  const value =
+    existing === undefined ? 0 : parseInteger(existing.bytes, existing.start, existing.end);
   if (value === undefined) return notAnInteger;
   const sum = addIntegers(value, amount);
   if (sum === undefined) return wouldOverflow;
   const bytes = latin1Bytes(String(sum));
-  keyspace.put(key, { bytes, start: 0, end: bytes.length }, version, before?.expiresAt);
+  keyspace.put(key, { bytes, start: 0, end: bytes.length }, version, existing?.expiresAt);
   return integer(sum);
 };
 
 /** INCRBYFLOAT. The sum is stored as exact decimal text. */
-export const incrementDecimal: Operation = (keyspace, command, version) => {
-  const key = argument(command);
-  const { bytes, start, end } = argument(command);
+export const incrementDecimal: KvOperation = (keyspace, command, version) => {
+  const key = readArgument(command);
+  const { bytes, start, end } = readArgument(command);
   const amount = parseDecimal(bytes, start, end);
-  const before = keyspace.get(key);
-  const value = before === undefined ? parseDecimal(noBytes) : decimalOf(before);
+  const existing = keyspace.get(key);
+  const value = existing === undefined ? parseDecimal(zeroText) : decimalOf(existing);
   if (value === undefined || amount === undefined) return noValidFloat;
   const sum = addDecimals(value, amount);
   if (sum === undefined) return wouldBeInfinite;
   const text = latin1Bytes(sum);
-  keyspace.put(key, { bytes: text, start: 0, end: text.length }, version, before?.expiresAt);
+  keyspace.put(key, { bytes: text, start: 0, end: text.length }, version, existing?.expiresAt);
   return bulk(text);
 };
 
-export const setAll: Operation = (keyspace, command, version) => {
-  const pairs: [Span, Value][] = [];
-  while (command.hasMore) pairs.push([argument(command), ofCommand(argument(command))]);
+export const setAll: KvOperation = (keyspace, command, version) => {
+  const pairs: [ByteSpan, Value][] = [];
+  while (command.hasMore)
+    pairs.push([readArgument(command), valueFromCommand(readArgument(command))]);
   for (const [key, value] of pairs) keyspace.put(key, value, version);
   return ok;
 };
 
 /** MSETNX: sets all keys, or none if any of them exists. */
-export const setAllIfAbsent: Operation = (keyspace, command, version) => {
-  const all = argumentsOf(command);
-  for (let index = 0; index < all.length; index += 2) {
-    if (keyspace.get(all[index]!) !== undefined) return zero;
+export const setAllIfAbsent: KvOperation = (keyspace, command, version) => {
+  const args = readArguments(command);
+  for (let index = 0; index < args.length; index += 2) {
+    if (keyspace.get(args[index]!) !== undefined) return zeroReply;
   }
-  for (let index = 0; index + 1 < all.length; index += 2) {
-    keyspace.put(all[index]!, ofCommand(all[index + 1]!), version);
+  for (let index = 0; index + 1 < args.length; index += 2) {
+    keyspace.put(args[index]!, valueFromCommand(args[index + 1]!), version);
   }
-  return one;
+  return oneReply;
 };
 
 /** SETRANGE: overwrites part of a string, padding with zero bytes if necessary. */
-export const setRange: Operation = (keyspace, command, version) => {
-  const key = argument(command);
+export const setRange: KvOperation = (keyspace, command, version) => {
+  const key = readArgument(command);
   const offset = Number(command.integer());
-  const part = argument(command);
-  const before = keyspace.get(key);
-  const length = before === undefined ? 0 : before.end - before.start;
-  const partLength = part.end - part.start;
+  const patch = readArgument(command);
+  const existing = keyspace.get(key);
+  const length = existing === undefined ? 0 : existing.end - existing.start;
+  const patchLength = patch.end - patch.start;
   if (offset < 0) return offsetOutOfRange;
-  if (partLength === 0) return integer(length);
-  if (offset + partLength > stringBytesMax) return stringTooLong;
-  const bytes = new Uint8Array(Math.max(length, offset + partLength));
-  if (before !== undefined) bytes.set(before.bytes.subarray(before.start, before.end));
-  bytes.set(part.bytes.subarray(part.start, part.end), offset);
-  keyspace.put(key, { bytes, start: 0, end: bytes.length }, version, before?.expiresAt);
+  if (patchLength === 0) return integer(length);
+  if (offset + patchLength > stringBytesMax) return stringTooLong;
+  const bytes = new Uint8Array(Math.max(length, offset + patchLength));
+  if (existing !== undefined) bytes.set(existing.bytes.subarray(existing.start, existing.end));
+  bytes.set(patch.bytes.subarray(patch.start, patch.end), offset);
+  keyspace.put(key, { bytes, start: 0, end: bytes.length }, version, existing?.expiresAt);
   return integer(bytes.length);
 };
 
-export const take: Operation = (keyspace, command) => {
-  const key = argument(command);
+export const getAndRemove: KvOperation = (keyspace, command) => {
+  const key = readArgument(command);
   const item = keyspace.get(key);
   if (item === undefined) return nil;
   keyspace.remove(key);
-  return item.ownValue;
+  return item.detachedValue;
 };
 
 /** GETEX: returns a value, and sets or removes its expiry. */
-export const getAndExpire: Operation = (keyspace, command, version) => {
-  const key = argument(command);
-  let expiresAt = never;
-  if (command.has(setFlag.expiresAt)) expiresAt = expiryFrom(command, 0);
-  else if (command.has(setFlag.expiresIn)) expiresAt = expiryFrom(command, keyspace.now);
+export const getAndExpire: KvOperation = (keyspace, command, version) => {
+  const key = readArgument(command);
+  let expiresAt = noExpiry;
+  if (command.hasFlag(setFlag.expiresAt)) expiresAt = readExpiry(command, 0);
+  else if (command.hasFlag(setFlag.expiresIn)) expiresAt = readExpiry(command, keyspace.now);
   const item = keyspace.get(key);
   if (item === undefined) return nil;
   if (item.expiresAt !== expiresAt) keyspace.put(key, item, version, expiresAt);
-  return item.ownValue;
+  return item.detachedValue;
 };
 
-export const get: Operation = (keyspace, command) => keyspace.get(argument(command))?.value ?? nil;
+export const get: KvOperation = (keyspace, command) =>
+  keyspace.get(readArgument(command))?.value ?? nil;
 
-export const length: Operation = (keyspace, command) => {
-  const item = keyspace.get(argument(command));
-  return item === undefined ? zero : integer(item.end - item.start);
+export const length: KvOperation = (keyspace, command) => {
+  const item = keyspace.get(readArgument(command));
+  return item === undefined ? zeroReply : integer(item.end - item.start);
 };
 
 /** GETRANGE. Both bounds are inclusive, and negative bounds count from the end. */
-export const getRange: Operation = (keyspace, command) => {
-  const item = keyspace.get(argument(command));
+export const getRange: KvOperation = (keyspace, command) => {
+  const item = keyspace.get(readArgument(command));
   const first = Number(command.integer());
   const last = Number(command.integer());
   if (item === undefined || (first < 0 && last < first)) return emptyString;
@@ -180,14 +194,14 @@ export const getRange: Operation = (keyspace, command) => {
   return from > to ? emptyString : bulk(item.bytes, item.start + from, item.start + to + 1);
 };
 
-export const getAll: Operation = (keyspace, command) => {
-  const values = argumentsOf(command).map((key) => keyspace.get(key)?.value ?? nil);
+export const getAll: KvOperation = (keyspace, command) => {
+  const values = readArguments(command).map((key) => keyspace.get(key)?.value ?? nil);
   let bytes = 0;
   for (const value of values) bytes += value.length;
   return bytes > replyBytesMax ? replyTooLong : array(values);
 };
 
-const noBytes = latin1Bytes('0');
+const zeroText = latin1Bytes('0');
 const emptyString: Reply = bulk(new Uint8Array(0));
 
-const decimalOf = ({ bytes, start, end }: Span) => parseDecimal(bytes, start, end);
+const decimalOf = ({ bytes, start, end }: ByteSpan) => parseDecimal(bytes, start, end);

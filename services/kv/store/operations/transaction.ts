@@ -6,29 +6,35 @@
  */
 import { array, failure, nilArray, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
-import { CommandReader, firstQuery, operation, setFlag } from '../kvCommand.js';
-import { pieceSize } from '../pieces.js';
-import { argument, argumentsOf, type Operation, replyBytesMax, zero } from './operation.js';
+import { CommandReader, firstQueryOpcode, operation, setFlag } from '../kvCommand.js';
+import { fieldSize } from '../pieces.js';
+import {
+  type KvOperation,
+  readArgument,
+  readArguments,
+  replyBytesMax,
+  zeroReply,
+} from './operation.js';
 
 type RunOperation = (keyspace: Keyspace, command: Uint8Array, version: number) => Reply;
 
-const tooMuch = failure(
+const repliesTooLong = failure(
   `ERR the replies of a transaction exceed ${replyBytesMax} bytes; this command was not run`,
 );
-const nested = failure('ERR transactions cannot be nested');
+const nestedTransaction = failure('ERR transactions cannot be nested');
 
 /** Creates the EXEC operation, which executes each command with `run`. */
 export const transaction =
-  (run: RunOperation): Operation =>
+  (run: RunOperation): KvOperation =>
   (keyspace, command, version) => {
-    const commands = commandsOf(command, keyspace);
+    const commands = readCommandsIfUnchanged(command, keyspace);
     if (commands === undefined) return nilArray;
-    const runWithin = within(run, keyspace, version);
-    let room = replyBytesMax;
-    const replies = commands.map((one) => {
-      const reply = runWithin(one, room);
-      if (reply !== undefined) room -= pieceSize(reply.length);
-      return reply ?? tooMuch;
+    const runLimited = limitedRunner(run, keyspace, version);
+    let bytesLeft = replyBytesMax;
+    const replies = commands.map((subcommand) => {
+      const reply = runLimited(subcommand, bytesLeft);
+      if (reply !== undefined) bytesLeft -= fieldSize(reply.length);
+      return reply ?? repliesTooLong;
     });
     return array(replies);
   };
@@ -37,69 +43,73 @@ export const transaction =
  * Creates the batch operation: independent commands that share one log entry. It stops before the
  * first command whose reply would make the total too long. The caller must resubmit the rest.
  */
-export const row =
-  (run: RunOperation): Operation =>
+export const batch =
+  (run: RunOperation): KvOperation =>
   (keyspace, command, version) => {
-    const runWithin = within(run, keyspace, version);
+    const runLimited = limitedRunner(run, keyspace, version);
     const replies: Reply[] = [];
-    let room = Number.POSITIVE_INFINITY;
-    for (const one of piecesLeft(command)) {
-      const reply = runWithin(one, room);
+    let bytesLeft = Number.POSITIVE_INFINITY;
+    for (const subcommand of readRemainingFields(command)) {
+      const reply = runLimited(subcommand, bytesLeft);
       if (reply === undefined) break;
       replies.push(reply);
-      room = Math.min(room, replyBytesMax) - pieceSize(reply.length);
+      bytesLeft = Math.min(bytesLeft, replyBytesMax) - fieldSize(reply.length);
     }
     return array(replies);
   };
 
 /** Runs a command if its reply fits in `bytesLeft`. Otherwise returns undefined without effect. */
-const within =
+const limitedRunner =
   (run: RunOperation, keyspace: Keyspace, version: number) =>
-  (command: Uint8Array, room: number): Reply | undefined => {
-    const code = command[0] ?? 0;
-    if (code === operation.transaction || code === operation.row) return nested;
+  (command: Uint8Array, bytesLeft: number): Reply | undefined => {
+    const opcode = command[0] ?? 0;
+    if (opcode === operation.transaction || opcode === operation.batch) return nestedTransaction;
     // A write must be checked before it runs; a read can be checked afterwards.
-    if (valueBytes(keyspace, command) > room) return undefined;
+    if (returnedValueBytes(keyspace, command) > bytesLeft) return undefined;
     const reply = run(keyspace, command, version);
-    return code >= firstQuery && reply.length > room ? undefined : reply;
+    return opcode >= firstQueryOpcode && reply.length > bytesLeft ? undefined : reply;
   };
 
 /**
  * The prepare check of a cross-group transaction. Returns the command's reply if its precondition
  * fails (a watched key has changed, or MSETNX finds a key), and undefined otherwise.
  */
-export function refusalOf(keyspace: Keyspace, command: Uint8Array): Reply | undefined {
+export function failedPrecondition(keyspace: Keyspace, command: Uint8Array): Reply | undefined {
   const reader = new CommandReader(command);
-  if (reader.code === operation.transaction) {
-    return commandsOf(reader, keyspace) === undefined ? nilArray : undefined;
+  if (reader.opcode === operation.transaction) {
+    return readCommandsIfUnchanged(reader, keyspace) === undefined ? nilArray : undefined;
   }
-  if (reader.code !== operation.setAllIfAbsent) return undefined;
-  const keys = argumentsOf(reader).filter((_, index) => index % 2 === 0);
-  return keys.some((key) => keyspace.get(key) !== undefined) ? zero : undefined;
+  if (reader.opcode !== operation.setAllIfAbsent) return undefined;
+  const keys = readArguments(reader).filter((_, index) => index % 2 === 0);
+  return keys.some((key) => keyspace.get(key) !== undefined) ? zeroReply : undefined;
 }
 
 /** Decodes all commands before any is run. Returns undefined if a watched key has changed. */
-function commandsOf(command: CommandReader, keyspace: Keyspace): Uint8Array[] | undefined {
+function readCommandsIfUnchanged(
+  command: CommandReader,
+  keyspace: Keyspace,
+): Uint8Array[] | undefined {
   let hasChanged = false;
-  for (let left = command.number(); left > 0; left--) {
-    const { version = 0 } = keyspace.get(argument(command)) ?? {};
-    if (version !== command.number()) hasChanged = true;
+  for (let remaining = command.varint(); remaining > 0; remaining--) {
+    const { version = 0 } = keyspace.get(readArgument(command)) ?? {};
+    if (version !== command.varint()) hasChanged = true;
   }
-  const commands = piecesLeft(command);
+  const commands = readRemainingFields(command);
   return hasChanged ? undefined : commands;
 }
 
-function piecesLeft(command: CommandReader): Uint8Array[] {
-  const pieces: Uint8Array[] = [];
-  while (command.hasMore) pieces.push(command.piece());
-  return pieces;
+function readRemainingFields(command: CommandReader): Uint8Array[] {
+  const fields: Uint8Array[] = [];
+  while (command.hasMore) fields.push(command.field());
+  return fields;
 }
 
 /** Length of the old value that a write returns (SET GET, GETDEL, GETEX); 0 for other commands. */
-function valueBytes(keyspace: Keyspace, command: Uint8Array): number {
-  const code = command[0];
-  const answersOld = code === operation.set && (command[1]! & setFlag.returnOld) !== 0;
-  if (!answersOld && code !== operation.take && code !== operation.getAndExpire) return 0;
-  const item = keyspace.get(argument(new CommandReader(command)));
+function returnedValueBytes(keyspace: Keyspace, command: Uint8Array): number {
+  const opcode = command[0];
+  const returnsOldValue = opcode === operation.set && (command[1]! & setFlag.returnOld) !== 0;
+  if (!returnsOldValue && opcode !== operation.getAndRemove && opcode !== operation.getAndExpire)
+    return 0;
+  const item = keyspace.get(readArgument(new CommandReader(command)));
   return item === undefined ? 0 : item.end - item.start;
 }
