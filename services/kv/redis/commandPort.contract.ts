@@ -1,6 +1,6 @@
 /**
- * What an implementation of the command port owes, as a suite, and the simplest one that keeps it:
- * a port over a single state machine, with a clock that the test moves.
+ * The contract test suite for `CommandPort`, and a minimal implementation for tests: a single state
+ * machine with a manual clock.
  */
 import { describe, expect, it } from 'vitest';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
@@ -15,8 +15,8 @@ export interface LocalPort extends CommandPort {
 }
 
 /**
- * Answers at once. Log time is the wall clock of the latest entry, and a tick is applied where one
- * is due.
+ * Creates a port that completes calls synchronously. Log time is the wall clock at the latest
+ * entry. A query first applies a tick if an expiry is due.
  */
 export function localPort(nowMs = 1_700_000_000_000): LocalPort {
   const store = kvStateMachine('local');
@@ -46,7 +46,7 @@ export function localPort(nowMs = 1_700_000_000_000): LocalPort {
   return port;
 }
 
-/** A port under test, and a way to let time pass on its clocks. */
+/** A port under test, with a function that advances its clocks. */
 export interface PortUnderTest {
   readonly port: CommandPort;
   readonly pass: (ms: number) => Promise<void> | void;
@@ -75,34 +75,34 @@ export function commandPortContract(name: string, make: () => Promise<PortUnderT
   };
 
   describe(`${name} as a command port`, () => {
-    it('answers a command with its result and an index that grows', () =>
+    it("returns each command's result with an increasing index", () =>
       withPort(async ({ port }) => {
         const first = await execute(port, set('a', '1'));
         const second = await execute(
           port,
           encodeCommand(operation.append, 0, bytes('a'), bytes('23')),
         );
-        if (first.type !== 'done' || second.type !== 'done') throw new Error('was not done');
+        if (first.type !== 'done' || second.type !== 'done') throw new Error('a command failed');
         expect(latin1(first.value)).toBe('+OK');
         expect(latin1(second.value)).toBe(':3');
         expect(second.index).toBeGreaterThan(first.index);
       }));
 
-    it('lets a query see what was acknowledged before it', () =>
+    it('lets a query see every write acknowledged before it', () =>
       withPort(async ({ port }) => {
         await execute(port, set('a', 'seen'));
         expect(await query(port, get('a'))).toBe('$seen');
         expect(await query(port, get('b'))).toBe('_');
       }));
 
-    it('keeps the order of commands that are given without waiting', () =>
+    it('applies concurrent commands in call order', () =>
       withPort(async ({ port }) => {
         const given = Array.from({ length: 100 }, (_, n) => execute(port, set('a', String(n))));
         await Promise.all(given);
         expect(await query(port, get('a'))).toBe('$99');
       }));
 
-    it('answers each call once', () =>
+    it('completes each call exactly once', () =>
       withPort(async ({ port }) => {
         let answers = 0;
         for (let n = 0; n < 10; n++) {
@@ -114,7 +114,7 @@ export function commandPortContract(name: string, make: () => Promise<PortUnderT
         await expect.poll(() => answers).toBe(20);
       }));
 
-    it('answers a query without what has expired, though nothing was written since', () =>
+    it('hides expired keys from a query even if nothing was written since', () =>
       withPort(async ({ port, pass }) => {
         const expiring = encodeCommand(
           operation.set,
@@ -129,7 +129,7 @@ export function commandPortContract(name: string, make: () => Promise<PortUnderT
         expect(await query(port, get('a'))).toBe('_');
       }));
 
-    it('says what it is', () =>
+    it('reports a status and a wall clock', () =>
       withPort(async ({ port }) => {
         expect(Object.keys(port.status()).length).toBeGreaterThan(0);
         expect(port.wallMs()).toBeGreaterThan(0);

@@ -1,18 +1,19 @@
 /**
- * The cluster behind a Redis front, as a port: commands go into the log, queries are answered from
- * the state, and each is answered once. `commandPortContract` says what an implementation owes.
+ * The interface through which the Redis front end reaches the cluster. Commands go into the log,
+ * queries read the state, and every call completes exactly once. `commandPortContract` tests
+ * implementations.
  */
 import type { SlotMap } from './slotMap.js';
 
 export interface CommandPort {
   /**
-   * Appends a command to the log. Answers with the state machine's result once it is applied, or
-   * why not. Commands that were given in this order take effect in this order.
+   * Appends a command to the log. `done` receives the state machine's result once the command is
+   * applied, or the reason for a failure. Commands take effect in the order of the calls.
    */
   execute(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
-   * Answers at a linearizable point: after everything that was acknowledged before this call,
-   * anywhere. A long answer is not made before `whenRoom` calls what it is given.
+   * Performs a linearizable read, which sees every write acknowledged before this call. `whenRoom`
+   * provides backpressure: a long result is not computed until it runs its callback.
    */
   query(
     query: Uint8Array,
@@ -20,68 +21,70 @@ export interface CommandPort {
     whenRoom?: (run: () => void) => void,
   ): void;
   /**
-   * For INFO: id, role, leader, term, commit and applied index, and so on, as lines. `keys` and
-   * `expires`, if given, also make its section on the keyspace.
+   * Fields for INFO: id, role, leader, term, commit index and so on. `keys` and `expires`, if
+   * present, also fill its Keyspace section.
    */
   status(): Readonly<Record<string, string | number>>;
   /** This server's wall clock (ms), for TIME, TTL and CLIENT LIST. */
   wallMs(): number;
-  /** Something long is arriving: a server that must be heard in time can speak in between. */
+  /** Called while a large request arrives, so that the server can send overdue heartbeats. */
   breathe?(): void;
-  /** What the data may take in memory. A port without it has no limit. */
+  /** Memory use and limit. If absent, there is no limit. */
   readonly memory?: DataMemory | undefined;
-  /** For RAFTCHART. A port without it has no server behind it that could be given orders. */
+  /** Implements the RAFTCHART commands. If absent, they return an error. */
   readonly operator?: Operator | undefined;
-  /** Who serves which slots. A port without it serves all of them by itself. */
+  /** The owners of the slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
 }
 
-/** How much memory the data takes on this server. */
+/** Memory use of the data on this server. */
 export interface DataMemory {
   readonly usedBytes: number;
-  /** `maxmemory`; 0: no limit. */
+  /** `maxmemory`; 0 means no limit. */
   readonly maxBytes: number;
-  /** Whether what may add to the data is refused: here, or on another server, it takes too much. */
+  /** Whether this or another server is over its limit, so that growing writes are rejected. */
   readonly isFull: boolean;
 }
 
 /**
- * What whoever operates a cluster may ask of one server of one group. Orders are begun and not
- * waited for; both answer why they cannot even be begun, in one line. The report tells how they
- * went.
+ * Administrative commands for one Raft server. `transfer` and `snapshot` only start their action:
+ * they return a one-line error if it cannot start, and `report` shows its progress.
  */
 export interface ServerOperator {
-  /** Hands leadership over, to the server that is named or to the one whose log is furthest. */
+  /** Transfers leadership to the given server, or to the most up-to-date follower. */
   transfer(to: string | undefined): string | undefined;
-  /** Takes a snapshot of this server's state, unless the newest one covers all of it. */
+  /** Takes a snapshot, unless the latest one is up to date. */
   snapshot(): string | undefined;
-  /** All that this server can say of itself, as what JSON can hold. */
+  /** The server's full status, as a JSON-serializable object. */
   report(): object;
-  /** Who belongs to the cluster, as the log of this server says; undefined: it does not run. */
+  /** The membership according to this server's log. Undefined if the server is not running. */
   members(): object | undefined;
   /**
-   * Begins a change of members, which is given as JSON, whoever leads. Answers the index in the log
-   * at which it begins; the report tells how far it is.
+   * Starts a membership change, given as JSON, on whichever server leads. `done` receives an error
+   * or the log index of the change; `report` shows its progress.
    */
   changeMembers(change: string, done: (refusal: string | undefined, index?: number) => void): void;
 }
 
-/** The same of a process, which may have servers of several groups: by itself, of the first one. */
+/**
+ * Administrative commands for a process, which may host servers of several groups. The inherited
+ * methods act on the server of the first group.
+ */
 export interface Operator extends ServerOperator {
-  /** By the names of their groups. */
+  /** The hosted servers, by group name. */
   readonly servers?: ReadonlyMap<string, ServerOperator>;
-  /** How the keys are divided among groups, and what is on its way, as what JSON can hold. */
+  /** Reports slot ownership and migrations in progress, as a JSON-serializable object. */
   shards?(done: (refusal: string | undefined, report?: object) => void): void;
   /**
-   * Has the plan changed by an event, which is given as JSON. Answers the new plan; what it says is
-   * done after that, and the report tells how far it is.
+   * Applies an event, given as JSON, to the shard plan. `done` receives the new plan. The
+   * migrations happen afterwards, and `shards` shows their progress.
    */
   plan?(event: string, done: (refusal: string | undefined, plan?: object) => void): void;
 }
 
 /**
- * What became of a command. *Not done*: it took no effect and never will. *Unknown*: it may have
- * taken effect, or may yet. Of a query both say only that there is no answer.
+ * The outcome of a command. `notDone`: it had no effect and never will. `unknown`: it may have
+ * taken effect, or may still. For a query, both only mean that there is no result.
  */
 export type PortOutcome =
   | PortAnswer
@@ -89,11 +92,11 @@ export type PortOutcome =
 
 export interface PortAnswer {
   readonly type: 'done';
-  /** That of the entry, or of the state that has answered; 0: no single one has. */
+  /** Log index of the entry, or of the state that was read; 0 if no single index applies. */
   readonly index: number;
   readonly value: Uint8Array;
-  /** Whose index it is, where there are several logs. */
+  /** The group whose log `index` refers to, if there are several groups. */
   readonly log?: string;
-  /** It was asked for again after its slot had moved: others may have been answered before that. */
+  /** Whether the request was retried after its slot moved. Later requests may have overtaken it. */
   readonly hasMoved?: boolean;
 }

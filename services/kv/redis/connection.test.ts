@@ -7,16 +7,15 @@ import type { FrontLimits } from './limits.js';
 
 interface Call {
   readonly isWrite: boolean;
-  /** Takes effect, if it has not yet, and is answered. */
+  /** Applies the call, if it has not been applied yet, and completes it. */
   finish(): void;
-  /** Is answered with this instead. */
+  /** Completes the call with this failure instead. */
   fail(type: 'notDone' | 'unknown'): void;
 }
 
 /**
- * A port whose calls the test finishes, in any order. Writes take effect in the order in which they
- * were given, at the latest when a later one does, as in a log; a read sees the state of the moment
- * in which it is finished.
+ * A port whose calls the test completes, in any order. As in a log, writes take effect in call
+ * order, at the latest when a later write does. A read sees the state at the time it is completed.
  */
 function heldPort() {
   const local = localPort();
@@ -64,20 +63,20 @@ function held(limits: Partial<FrontLimits> = {}) {
 }
 
 const get = encodeWords(['GET', 'a']);
-/** One that waits for the writes before it. */
+/** A read too long to go through the log, so it waits for earlier writes. */
 const longGet = encodeWords(['GET', 'x'.repeat(300)]);
 const set = (value: string) => encodeWords(['SET', 'a', value]);
 const kinds = (calls: readonly Call[]) =>
   calls.map((call) => (call.isWrite ? 'write' : 'read')).join(' ');
 
-/** One of the calls that wait. */
+/** Returns the pending call at `index`. */
 function call(calls: readonly Call[], place: number): Call {
   const found = calls.at(place);
-  if (found === undefined) throw new Error(`only ${calls.length} calls wait`);
+  if (found === undefined) throw new Error(`only ${calls.length} calls are pending`);
   return found;
 }
 
-/** Finishes calls, the one at `order[n]` of those that wait, until none is left. */
+/** Completes all pending calls, choosing each by the next number in `order`. */
 function finishAll(client: Conversation, calls: readonly Call[], order: readonly number[]): string {
   let replies = '';
   for (let n = 0; ; n++) {
@@ -88,7 +87,7 @@ function finishAll(client: Conversation, calls: readonly Call[], order: readonly
 }
 
 describe('a connection', () => {
-  it('answers as if commands ran one after the other, whatever the order of the answers', () => {
+  it('replies as if commands ran sequentially, whatever order the port completes them in', () => {
     const key = fc.constantFrom('a', 'b');
     const command = fc.oneof(
       fc.tuple(fc.constant('SET'), key, fc.constantFrom('x', 'yy')),
@@ -114,14 +113,14 @@ describe('a connection', () => {
     );
   });
 
-  it('sends writes and the reads behind them together, and a write once earlier reads are', () => {
+  it('sends reads together with earlier writes, and holds a write until earlier reads finish', () => {
     const { client, calls } = held();
     client.say(get + get + set('1') + get + set('2') + get);
     expect(kinds(calls)).toBe('read read');
     call(calls, 1).finish();
     expect(kinds(calls)).toBe('read');
     call(calls, 0).finish();
-    // The log keeps the order of what is in it, and has the reads as entries of their own.
+    // Reads behind a write become log entries, so the log preserves their order.
     expect(kinds(calls)).toBe('write write write write');
     call(calls, 3).finish();
     expect(client.turn()).toBe('$-1\r\n$-1\r\n');
@@ -129,7 +128,7 @@ describe('a connection', () => {
     expect(client.turn()).toBe('+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n');
   });
 
-  it('lets a long row of reads wait for the writes before it, and long reads, too', () => {
+  it('makes long reads and long runs of reads wait for earlier writes', () => {
     const { client, calls } = held();
     client.say(set('1') + get.repeat(20));
     expect(calls.length).toBe(1 + 16);
@@ -143,7 +142,7 @@ describe('a connection', () => {
     expect(kinds(calls)).toBe('read read');
   });
 
-  it('answers a command that did not happen, with the reason, and goes on', () => {
+  it('replies with the reason if a command was not executed, and continues', () => {
     const { client, calls } = held();
     client.say(set('1') + set('2') + get);
     call(calls, 0).fail('notDone');
@@ -156,7 +155,7 @@ describe('a connection', () => {
     expect(client.isClosed).toBe(false);
   });
 
-  it('closes where a write has an unknown outcome, after the replies before it', () => {
+  it('closes after the earlier replies if a write has an unknown outcome', () => {
     const { client, calls } = held();
     client.say(set('1') + set('2') + set('3') + longGet);
     call(calls, 1).fail('unknown');
@@ -170,7 +169,7 @@ describe('a connection', () => {
     expect(calls).toEqual([]);
   });
 
-  it('asks nothing behind a write with an unknown outcome', () => {
+  it('submits nothing after a write with an unknown outcome', () => {
     const { client, calls } = held();
     client.say(set('1') + longGet + set('2'));
     call(calls, 0).fail('unknown');
@@ -179,7 +178,7 @@ describe('a connection', () => {
     expect(client.isClosed).toBe(true);
   });
 
-  it('answers a read without an answer as one that did nothing', () => {
+  it('reports a read with an unknown outcome as not executed', () => {
     const { client, calls } = held();
     client.say(get);
     call(calls, 0).fail('unknown');
@@ -187,7 +186,7 @@ describe('a connection', () => {
     expect(client.isClosed).toBe(false);
   });
 
-  it('lets local commands wait for their turn, in the form of their time', () => {
+  it('queues replies to local commands, each in the protocol version of its request', () => {
     const { client, calls } = held();
     client.say(get + encodeWords(['HELLO', '3']) + get + encodeWords(['PING']));
     expect(client.turn()).toBe('');
@@ -196,7 +195,7 @@ describe('a connection', () => {
     expect(client.turn()).toMatch(/^\$-1\r\n%7\r\n.*\r\n_\r\n\+PONG\r\n$/s);
   });
 
-  it('reads no more than the bound of unanswered commands until they are answered', () => {
+  it('stops reading at the limit of pending commands', () => {
     const { client, calls } = held({ unansweredMax: 3 });
     client.say(set('1').repeat(5));
     expect(calls.length).toBe(3);
@@ -212,14 +211,14 @@ describe('a connection', () => {
     expect(client.isPaused).toBe(false);
   });
 
-  it('reads no more than the bound of unanswered bytes', () => {
+  it('stops reading at the limit of pending bytes', () => {
     const { client, calls } = held({ unansweredBytesMax: 1000 });
     client.say(set('x'.repeat(600)).repeat(4));
     expect(calls.length).toBe(2);
     expect(client.isPaused).toBe(true);
   });
 
-  it('counts answers that wait for their turn, too', () => {
+  it('counts queued replies towards the limit of pending bytes', () => {
     const { client, calls } = held({ unansweredBytesMax: 1000 });
     client.say(set('x'.repeat(600)));
     call(calls, 0).finish();
@@ -237,7 +236,7 @@ describe('a connection', () => {
     expect(client.turn().length).toBeGreaterThan(1800);
   });
 
-  it('writes and reads no more while the client does not take its answers', () => {
+  it('stops writing and reading while the client does not read its replies', () => {
     const { client, calls } = held({ unsentBytesMax: 100 });
     client.say(set('x'.repeat(150)) + get + get);
     client.isStalled = true;
@@ -256,7 +255,7 @@ describe('a connection', () => {
     expect(client.isPaused).toBe(false);
   });
 
-  it('answers a protocol error in its turn, and closes', () => {
+  it('reports a protocol error after the earlier replies, and closes', () => {
     const { client, calls } = held();
     client.say(`${set('1')}*x\r\n${set('2')}`);
     expect(calls.length).toBe(1);
@@ -266,14 +265,14 @@ describe('a connection', () => {
     expect(client.isClosed).toBe(true);
   });
 
-  it('refuses a command that is too long for the log, and does nothing', () => {
+  it('rejects a command that is too long for the log', () => {
     const { client, calls } = held({ commandBytesMax: 100 });
     expect(client.say(set('x'.repeat(100)))).toMatch(/^-ERR the command takes \d+ bytes, and 100/);
     expect(client.say(set('x'.repeat(90)))).toBe('');
     expect(calls.length).toBe(1);
   });
 
-  it('answers all that a client asked before it closed its half', () => {
+  it('replies to all requests sent before the client half-closed', () => {
     const { client, calls } = held({ unansweredMax: 2 });
     client.say(set('1').repeat(3));
     client.connection.inputOver();
@@ -285,14 +284,14 @@ describe('a connection', () => {
     expect(client.isClosed).toBe(true);
   });
 
-  it('closes at once where a client closes its half and nothing is asked', () => {
+  it('closes immediately if the client half-closes with no pending request', () => {
     const { client } = held();
     client.connection.inputOver();
     client.turn();
     expect(client.isClosed).toBe(true);
   });
 
-  it('answers what the port was asked, when it is drained, and gives up the rest', () => {
+  it('finishes requests in flight on shutdown, and drops the rest', () => {
     const { client, calls } = held();
     client.say(set('1') + longGet + set('2'));
     client.connection.drain();
@@ -304,7 +303,7 @@ describe('a connection', () => {
     expect(calls).toEqual([]);
   });
 
-  it('takes no notice of answers after it is gone', () => {
+  it('ignores results that arrive after it has closed', () => {
     const { client, calls } = held();
     client.say(set('1') + set('2') + longGet);
     client.connection.closed();

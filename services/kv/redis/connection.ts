@@ -1,10 +1,10 @@
 /**
- * One client's connection, without its socket: bytes in, bytes out.
+ * One client connection, independent of its socket: bytes in, bytes out.
  *
- * A command of the key-value service goes through the pipeline, which keeps the order of effects
- * and replies. What only concerns the connection is run when it is read, and its reply waits for
- * its turn. A write whose outcome is unknown is not answered at all: what precedes it goes out, and
- * the connection closes.
+ * Store commands go through the pipeline, which preserves the order of effects and replies.
+ * Commands that only concern the connection run as soon as they are parsed, and their replies wait
+ * in the same queue. A write with an unknown outcome gets no reply: the earlier replies are sent,
+ * and the connection is closed.
  */
 import { runCommand } from './commands/commandTable.js';
 import { Pipeline } from './pipeline.js';
@@ -13,30 +13,30 @@ import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
 import type { Client, Front, Session, Steps } from './session.js';
 
-/** A shorter chunk is all that has arrived: the event loop goes on by itself. */
+/** After a shorter chunk no more data is waiting, so the event loop will run timers anyway. */
 const longChunkBytes = 16 * 1024;
 
-/** The socket, as a connection sees it. */
+/** The socket operations that a connection needs. */
 export interface ConnectionOutput {
-  /** Sends bytes, which stay as they are. */
+  /** Sends bytes. The caller does not modify them afterwards. */
   write(bytes: Uint8Array): void;
-  /** Bytes that were written, and that the client has not taken yet. */
+  /** Bytes that were written but are still buffered. */
   unsentBytes(): number;
-  /** Stops, and goes on, feeding `push`. */
+  /** Backpressure: stops and resumes calls to `push`. */
   pause(): void;
   resume(): void;
-  /** There is something to write: `flush` is wanted soon, once for all that this turn brings. */
+  /** Requests one call of `flush` for all replies of this event-loop tick. */
   wake(): void;
-  /** Closes, after what was written is sent. */
+  /** Closes after the buffered bytes have been sent. */
   close(): void;
-  /** Closes at once. */
+  /** Closes immediately. */
   kill(): void;
 }
 
 export interface ConnectionOptions {
-  /** Unique in its front. */
+  /** Unique within the front end. */
   readonly id: number;
-  /** `host:port` of the client's end, and of ours. */
+  /** `host:port` of the remote and of the local end. */
   readonly address: string;
   readonly localAddress: string;
 }
@@ -48,11 +48,11 @@ export class Connection implements Session {
   readonly #requests: RequestParser;
   readonly #pipeline: Pipeline;
   #isPaused = false;
-  /** What comes next depends on a command that is not answered yet. */
+  /** Parsing is suspended until a pending command completes. */
   #isHeld = false;
   #isAwake = false;
   #isInputOver = false;
-  /** No more is read: what is answered goes out, and then the connection closes. */
+  /** No more requests are read. The connection closes once the pending replies are sent. */
   #isEnding = false;
   #isClosed = false;
 
@@ -69,7 +69,7 @@ export class Connection implements Session {
     this.client = newClient(front, options, { buffered, kill: () => this.#kill() });
   }
 
-  /** Takes bytes of the client, which nobody may change afterwards. */
+  /** Receives bytes from the client. The caller must not modify them afterwards. */
   push(chunk: Uint8Array): void {
     if (this.#isEnding) return;
     this.client.activeMs = this.front.port.wallMs();
@@ -78,13 +78,13 @@ export class Connection implements Session {
     this.#read();
   }
 
-  /** The client sends no more, but may still listen: what it has asked is answered. */
+  /** Handles a half-close by the client. Its pending requests still get replies. */
   inputOver(): void {
     this.#isInputOver = true;
     this.#read();
   }
 
-  /** Writes what is answered, in order. */
+  /** Writes the replies that are ready, in request order. */
   flush(writer: ReplyWriter): void {
     this.#isAwake = false;
     if (this.#isClosed) return;
@@ -96,14 +96,14 @@ export class Connection implements Session {
     this.#wakeIfReady();
   }
 
-  /** The client has taken what was written. */
+  /** Called when the socket's write buffer has drained. */
   drained(): void {
     this.#read();
     this.#wakeIfReady();
   }
 
   /**
-   * The socket is gone. What is in flight takes effect all the same; what was not asked does not.
+   * Called when the socket has closed. Requests in flight still take effect; queued ones do not.
    */
   closed(): void {
     this.#isEnding = true;
@@ -111,7 +111,9 @@ export class Connection implements Session {
     this.#pipeline.clear();
   }
 
-  /** Gives up what the port was not asked yet, and closes once the rest is answered. */
+  /**
+   * Graceful shutdown: drops requests not yet sent to the port, and closes after the others reply.
+   */
   drain(): void {
     this.#pipeline.giveUp();
     this.end();
@@ -138,7 +140,10 @@ export class Connection implements Session {
     this.#ask(false, query, steps);
   }
 
-  /** Sends a client elsewhere that knows slots, unless this command is a part of something. */
+  /**
+   * Submits a command to the pipeline, or redirects a cluster-aware client. A command with hooks is
+   * part of a larger operation and is never redirected.
+   */
   #ask(isWrite: boolean, command: Uint8Array, steps: Steps | undefined): void {
     const { client } = this;
     const mayGo = client.knowsSlots && steps === undefined;
@@ -154,9 +159,7 @@ export class Connection implements Session {
     };
   }
 
-  /**
-   * Runs requests, until there is no whole one, or a bound is reached: then the socket is paused.
-   */
+  /** Runs requests until no complete one is left. Pauses the socket if a limit is reached. */
   #read(): void {
     const requests = this.#requests;
     let hasRoom = this.#hasRoom();

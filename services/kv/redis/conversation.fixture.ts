@@ -1,6 +1,6 @@
 /**
- * A conversation with a Redis front, for tests: connections without sockets, on a port that the
- * test chooses, and a turn of the event loop that comes when the test says.
+ * Test clients for the Redis front end: connections without sockets, on any port, with event-loop
+ * ticks under the test's control.
  */
 
 import { latin1, latin1Bytes } from '../store/latin1.js';
@@ -19,22 +19,22 @@ export interface FrontOptions {
 
 export interface Conversation {
   readonly connection: Connection;
-  /** Sends bytes, and answers what has come back after the next turn. */
+  /** Sends raw bytes and returns the replies written by the next tick. */
   say(bytes: string): string;
-  /** Sends a request in the form that clients use. */
+  /** Sends a command as a RESP array and returns the replies written by the next tick. */
   ask(...words: readonly string[]): string;
-  /** Ends the turn: what is answered goes out, and is returned. */
+  /** Runs one event-loop tick and returns the replies written. */
   turn(): string;
-  /** Whether the connection was closed, or killed. */
+  /** Whether the connection was closed gracefully. */
   readonly isClosed: boolean;
   readonly isKilled: boolean;
   readonly isPaused: boolean;
-  /** Whether the client takes nothing, and how much it has not taken since. */
+  /** While `isStalled`, the client reads nothing, and written bytes accumulate in `unsentBytes`. */
   isStalled: boolean;
   unsent: number;
 }
 
-/** A front whose connections share a port. */
+/** Creates a front end whose connections share `port`. */
 export function testFront(port: CommandPort, options: FrontOptions = {}) {
   const limits = { ...defaultLimits, ...options.limits };
   const clients = new Map<number, Client>();
@@ -128,7 +128,7 @@ function outputTo(state: State, leave: () => void): ConnectionOutput {
   };
 }
 
-/** A request as clients send it. */
+/** Encodes a request as a RESP array. */
 export function encodeWords(words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }

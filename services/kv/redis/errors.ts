@@ -1,6 +1,6 @@
 /**
- * The error replies that several commands share, in Redis's words. A reply that is an error says
- * that the command was not executed.
+ * Error replies that several commands share, worded as in Redis. An error reply means that the
+ * command was not executed.
  */
 import { failure } from './reply.js';
 
@@ -26,7 +26,7 @@ export const transactionRefused = failure(
 
 export const notInTransaction = failure('ERR Command not allowed inside a transaction');
 
-/** What may add to the data is not executed while it takes more memory than it may. */
+/** Rejects commands that may grow the data while it exceeds the memory limit. */
 export const outOfMemory = failure("OOM command not allowed when used memory > 'maxmemory'.");
 
 export const wrongArity = (command: string) =>
@@ -35,10 +35,10 @@ export const wrongArity = (command: string) =>
 export const invalidExpireTime = (command: string) =>
   failure(`ERR invalid expire time in '${command}' command`);
 
-/** Keys of several groups in one command. */
+/** A command names keys of several groups. */
 export const crossSlot = failure("CROSSSLOT Keys in request don't hash to the same slot");
 
-/** The port says that nothing was done. */
+/** The port reported that the command was not executed. */
 export const clusterDown = (reason: string) =>
   failure(
     `CLUSTERDOWN The cluster has no leader just now; nothing was done, try again (${reason})`,

@@ -33,7 +33,7 @@ describe('globMatch', () => {
     expect(globMatch(pattern, text)).toBe(false);
   });
 
-  it('does not take forever over a pattern of many stars', () => {
+  it('does not take exponential time on a pattern with many stars', () => {
     expect(globMatch(`${'*a'.repeat(500)}b`, 'a'.repeat(2000))).toBe(false);
   });
 });

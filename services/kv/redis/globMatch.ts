@@ -1,21 +1,21 @@
 /**
- * Redis's glob patterns, as in KEYS, CONFIG GET and COMMAND LIST: `*`, `?`, `[abc]`, `[^a-z]`, and
- * a backslash before what means itself.
+ * Redis glob patterns, as in KEYS, CONFIG GET and COMMAND LIST: `*`, `?`, `[abc]`, `[^a-z]`, and
+ * backslash escapes.
  */
 
-/** Whether all of `text` matches, upper and lower case alike. */
+/** Whether the whole of `text` matches, ignoring case. */
 export function globMatch(pattern: string, text: string): boolean {
   return matches(parse(pattern.toLowerCase()), text.toLowerCase());
 }
 
-/** Tells whether all of a text matches, letter by letter: for a pattern that many are held to. */
+/** Compiles a pattern into a case-sensitive predicate. */
 export function globFilter(pattern: string): (text: string) => boolean {
   if (pattern === '*') return () => true;
   const tokens = parse(pattern);
   return (text) => matches(tokens, text);
 }
 
-/** Takes time in proportion to both lengths' product. */
+/** Runs in O(pattern length * text length). */
 function matches(tokens: readonly Token[], characters: string): boolean {
   let token = 0;
   let at = 0;
@@ -30,7 +30,7 @@ function matches(tokens: readonly Token[], characters: string): boolean {
       token++;
       at++;
     } else if (starToken >= 0) {
-      // The last star takes one character more; earlier ones need not be tried again.
+      // Backtrack: the last star consumes one more character. Earlier stars need no retry.
       token = starToken + 1;
       at = ++starAt;
     } else {
@@ -64,7 +64,7 @@ function parse(pattern: string): Token[] {
   return tokens;
 }
 
-/** Position of the bracket that closes the one at `open`, or the end. */
+/** Index of the bracket that closes the one at `open`, or the pattern's length. */
 function closing(pattern: string, open: number): number {
   for (let at = open + 1; at < pattern.length; at++) {
     if (pattern[at] === '\\') at++;

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { IncomingBytes } from './incomingBytes.js';
 
 describe('IncomingBytes', () => {
-  it('takes a chunk as it is where nothing waits', () => {
+  it('adopts a chunk without copying if the buffer is empty', () => {
     const incoming = new IncomingBytes();
     const chunk = new Uint8Array([1, 2, 3]);
     incoming.push(chunk, 0);
@@ -12,7 +12,7 @@ describe('IncomingBytes', () => {
     expect(incoming.end).toBe(1);
   });
 
-  it('keeps what waits, in order, whatever the chunks and however far they are read', () => {
+  it('keeps unread bytes in order, for any chunks and read positions', () => {
     const steps = fc.array(fc.tuple(fc.uint8Array({ maxLength: 20 }), fc.nat(30)), {
       maxLength: 40,
       size: 'max',
@@ -35,7 +35,7 @@ describe('IncomingBytes', () => {
     );
   });
 
-  it('takes no more memory than twice what waits, and the chunk', () => {
+  it('allocates at most twice the buffered bytes plus one chunk', () => {
     const incoming = new IncomingBytes();
     for (let n = 0; n < 5000; n++) {
       incoming.push(new Uint8Array(7), 0);
@@ -43,7 +43,7 @@ describe('IncomingBytes', () => {
     }
   });
 
-  it('keeps the chunks of a long unit apart until it is there', () => {
+  it('collects the chunks of a long message until it is complete', () => {
     const incoming = new IncomingBytes();
     incoming.push(new Uint8Array([9, 1, 2]), 0);
     const first = incoming.bytes;
@@ -58,7 +58,7 @@ describe('IncomingBytes', () => {
     expect(incoming.arrivedEnd).toBe(0);
   });
 
-  it('lets go of its buffer when cleared', () => {
+  it('releases its buffer when cleared', () => {
     const incoming = new IncomingBytes();
     incoming.push(new Uint8Array(100), 0);
     incoming.clear();

@@ -1,34 +1,34 @@
 /**
- * Bytes that arrive in chunks and are read in units that chunks do not respect. A chunk that finds
- * nothing waiting is taken as it is, without a copy; otherwise it is put behind what waits, in a
- * buffer that at least doubles, so that each byte is copied a bounded number of times however small
- * the chunks are. The chunks of a long unit lie apart until it is there, and are copied once.
+ * A receive buffer for messages that span chunks. If the buffer is empty, a chunk is adopted
+ * without a copy. Otherwise it is appended, and the buffer at least doubles when it grows, so
+ * copying takes amortized constant time per byte. The chunks of a long message are collected
+ * separately and copied once, when it is complete.
  */
 import { GatheredBytes } from '../../../actors/wire/gatheredBytes.js';
 
 const none = new Uint8Array(0);
-/** As much may come behind a long unit with its last chunk, of the next one. */
+/** Extra capacity for the start of the next message, which may arrive in the last chunk. */
 const behindBytes = 64 * 1024;
 
 export class IncomingBytes {
-  /** Valid up to `end`. A chunk of the caller's, or a buffer of our own. */
+  /** The buffered bytes, valid up to `end`. Either the caller's chunk or an owned buffer. */
   bytes: Uint8Array = none;
   end = 0;
   #isOurs = false;
-  /** A long unit that has not arrived whole, from what is kept before `end` on. */
+  /** An incomplete long message, including its part before `end`. */
   readonly #apart = new GatheredBytes();
-  /** How much of it comes behind `end`. */
+  /** Bytes of that message beyond `end`. */
   #apartBytes = 0;
 
-  /** Where all that has arrived ends. */
+  /** End offset of all received bytes, including the collected ones. */
   get arrivedEnd(): number {
     return this.end + this.#apartBytes;
   }
 
   /**
-   * Adds a chunk, which nobody may change afterwards, and keeps what stands from `keepFrom` on.
-   * Answers by how much positions have moved to the left. Nothing will be read before all up to
-   * `neededEnd` has arrived: until then, `end` may stay where it is.
+   * Adds a chunk, which the caller must not modify afterwards. Bytes before `keepFrom` may be
+   * discarded. Returns the amount by which offsets have shifted left. The caller needs all bytes up
+   * to `neededEnd`, so `end` may not advance until they have arrived.
    */
   push(chunk: Uint8Array, keepFrom: number, neededEnd = 0): number {
     if (this.arrivedEnd + chunk.length < neededEnd) {
@@ -57,7 +57,7 @@ export class IncomingBytes {
     return keepFrom;
   }
 
-  /** Lets go of the buffer: nothing waits. Positions begin at 0 again. */
+  /** Releases the buffer and resets offsets to 0. */
   clear(): void {
     this.bytes = none;
     this.end = 0;

@@ -8,20 +8,20 @@ function split(line: string): string[] | undefined {
 }
 
 describe('splitInline', () => {
-  it('splits at white space of any kind and amount', () => {
+  it('splits at any run of whitespace', () => {
     expect(split('  set\tkey \v value ')).toEqual(['set', 'key', 'value']);
     expect(split('')).toEqual([]);
     expect(split('   ')).toEqual([]);
   });
 
-  it('knows the escapes of double quotes', () => {
+  it('supports escapes in double quotes', () => {
     expect(split('a "b c" ""')).toEqual(['a', 'b c', '']);
     expect(split('"\\x00\\xfF\\n\\r\\t\\b\\a\\\\\\"\\q\\xg0"')).toEqual([
       '\x00\xff\n\r\t\b\x07\\"qxg0',
     ]);
   });
 
-  it("knows the one escape of single quotes: \\'", () => {
+  it('supports only an escaped quote in single quotes', () => {
     expect(split("'it\\'s \\n \\x41'")).toEqual(["it's \\n \\x41"]);
   });
 
@@ -29,7 +29,7 @@ describe('splitInline', () => {
     expect(split('key:"a b"')).toEqual(['key:a b']);
   });
 
-  it('refuses quotes that do not close, or that no space follows', () => {
+  it('rejects a quote that is unterminated or not followed by whitespace', () => {
     for (const line of ['"a', "'a", '"a"b', "'a'b", 'set """x"""', '"a\\"', "'a\\'"]) {
       expect(split(line), line).toBeUndefined();
     }

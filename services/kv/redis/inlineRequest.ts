@@ -1,6 +1,6 @@
 /**
- * Inline requests: a command typed as a line of words, as with telnet. Words may be quoted; double
- * quotes know the escapes `\n \r \t \b \a \\ \"` and `\xhh`, single quotes know `\'`.
+ * Inline requests: a command typed as a line of words, as with telnet. Words may be quoted. Double
+ * quotes support the escapes `\n \r \t \b \a \\ \"` and `\xhh`; single quotes only `\'`.
  */
 
 const space = 0x20;
@@ -8,7 +8,7 @@ const doubleQuote = 0x22;
 const singleQuote = 0x27;
 const backslash = 0x5c;
 
-/** Bytes behind a backslash, where they do not mean themselves. */
+/** Maps the character after a backslash to the byte that it stands for. */
 const escapes: Readonly<Record<number, number>> = {
   0x6e: 0x0a, // n
   0x72: 0x0d, // r
@@ -17,14 +17,14 @@ const escapes: Readonly<Record<number, number>> = {
   0x61: 0x07, // a
 };
 
-/** The words of a line, unquoted, one behind the other in `bytes`. */
+/** The unquoted words of a line, concatenated in `bytes`. */
 export interface InlineWords {
   readonly bytes: Uint8Array;
   readonly starts: number[];
   readonly ends: number[];
 }
 
-/** Splits the line from `start` to `end`, or answers undefined where its quotes are unbalanced. */
+/** Splits the line from `start` to `end` into words. Returns undefined for unbalanced quotes. */
 export function splitInline(line: Uint8Array, start: number, end: number): InlineWords | undefined {
   const words: InlineWords = { bytes: new Uint8Array(end - start), starts: [], ends: [] };
   let at = start;
@@ -33,7 +33,7 @@ export function splitInline(line: Uint8Array, start: number, end: number): Inlin
     while (at < end && isSpace(line[at]!)) at++;
     if (at >= end) return words;
     words.starts.push(written);
-    // Quotes may begin inside a word, but only a space may follow one that closes.
+    // A quote may open inside a word, but a closing quote must be followed by whitespace.
     while (at < end && !isSpace(line[at]!)) {
       const byte = line[at]!;
       if (byte !== doubleQuote && byte !== singleQuote) {
@@ -51,7 +51,7 @@ export function splitInline(line: Uint8Array, start: number, end: number): Inlin
   }
 }
 
-/** Copies what the quote at `start` encloses. Undefined: it does not close. */
+/** Unescapes the quoted text at `start` into `target`. Returns undefined if it is unterminated. */
 function unquote(
   line: Uint8Array,
   start: number,
@@ -80,7 +80,7 @@ function unquote(
   return undefined;
 }
 
-/** Blank, tab, line feed, vertical tab, form feed, carriage return; a NUL ends a word, too. */
+/** ASCII whitespace or NUL, which also ends a word. */
 function isSpace(byte: number): boolean {
   return byte === space || (byte >= 0x09 && byte <= 0x0d) || byte === 0;
 }

@@ -1,33 +1,28 @@
 /**
- * What one client, and all of them, may ask of a Redis front. Larger is refused before memory is
- * allocated.
+ * Resource limits of the Redis front end. Oversized requests are rejected before memory is
+ * allocated for them.
  */
 
 const mebibyte = 1024 * 1024;
 
 export interface FrontLimits {
-  /** Connections at a time. Default 10,000. */
+  /** Maximum number of open connections. Default 10,000. */
   readonly clientsMax: number;
-  /** Length of one argument, `proto-max-bulk-len`. Default 8 MiB. */
+  /** Maximum length of an argument (`proto-max-bulk-len`). Default 8 MiB. */
   readonly bulkBytesMax: number;
-  /**
-   * Length of a command as it goes into the log: its arguments and a few bytes each. Default 8 MiB.
-   */
+  /** Maximum size of a command in the log: its arguments plus a few bytes each. Default 8 MiB. */
   readonly commandBytesMax: number;
-  /** Length of a request as it arrives. Default 16 MiB. */
+  /** Maximum size of a request on the wire. Default 16 MiB. */
   readonly requestBytesMax: number;
-  /** Arguments of a request. Default 1,048,576. */
+  /** Maximum number of arguments in a request. Default 1,048,576. */
   readonly argumentsMax: number;
-  /** Length of an inline request, and of any line of the protocol. Default 64 KiB. */
+  /** Maximum length of an inline request or any other protocol line. Default 64 KiB. */
   readonly lineBytesMax: number;
-  /**
-   * Commands of one connection that are not yet answered; at the bound its socket is paused.
-   * Default 1,024.
-   */
+  /** Pending commands per connection at which its socket is paused. Default 1,024. */
   readonly unansweredMax: number;
-  /** Their bytes, and those of answers that wait for their turn; likewise. Default 16 MiB. */
+  /** Bytes of pending commands and queued replies at which a socket is paused. Default 16 MiB. */
   readonly unansweredBytesMax: number;
-  /** Bytes of answers that one connection's client has not taken yet; likewise. Default 16 MiB. */
+  /** Bytes in a socket's write buffer at which it is paused. Default 16 MiB. */
   readonly unsentBytesMax: number;
 }
 
@@ -43,5 +38,5 @@ export const defaultLimits: FrontLimits = {
   unsentBytesMax: 16 * mebibyte,
 };
 
-/** Lengths that an unauthenticated client may send: enough for AUTH and HELLO. */
+/** Limits for unauthenticated clients, enough for AUTH and HELLO. */
 export const unauthenticatedLimits = { argumentsMax: 10, bulkBytesMax: 16_384 } as const;

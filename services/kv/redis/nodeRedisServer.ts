@@ -1,8 +1,29 @@
 /**
- * The Redis front on a TCP port: sockets on one side, the cluster's port on the other.
+ * The Redis front end: serves RESP2 and RESP3 clients over TCP, and translates their requests into
+ * commands for the key-value store. It reaches the cluster only through a `CommandPort`
+ * (`commandPort.ts`), and this is its only file that uses sockets.
  *
- * What one turn of the event loop answers to a connection leaves in one write. A client that closes
- * its half after its last request is answered all the same.
+ * Path of a request:
+ * 1. `resp.ts` parses the bytes of a connection (`connection.ts`) into requests.
+ * 2. `commands/commandTable.ts` finds the command and checks arity, authentication and memory.
+ * 3. The handler replies directly (PING, HELLO), or encodes a store command or query.
+ *    Inside MULTI, `transaction.ts` queues it instead, and EXEC submits a single command.
+ * 4. `pipeline.ts` submits it to the port as early as ordering allows, and queues the reply.
+ * 5. `respReply.ts` serializes the replies, which are flushed once per event-loop tick.
+ *
+ * Invariants:
+ * - Replies leave in request order, and a connection's commands appear to run sequentially.
+ * - An error reply means that the command had no effect. If the outcome of a write is unknown,
+ *   the connection is closed without a reply, as it would be by a crash of Redis.
+ * - Memory per connection is bounded (`limits.ts`). At a limit, the socket is paused.
+ * - A client that half-closes after its last request still gets its replies.
+ *
+ * Any process serves any key. A connection is cluster-aware once it has sent CLUSTER SLOTS,
+ * READONLY or a similar command, and is then redirected with MOVED to a slot's leader
+ * (`slotMap.ts`).
+ *
+ * Limits: strings only, one database, and one user with an optional password. There is no pub/sub,
+ * scripting or eviction. CONFIG SET stores values but has no effect.
  */
 import { createServer, type Socket } from 'node:net';
 import type { CommandPort } from './commandPort.js';
@@ -13,46 +34,44 @@ import type { Client, Front } from './session.js';
 import { Settings } from './settings.js';
 
 const listenerOptions = {
-  // Half open, a client that has sent its last request can still be answered.
+  // A client that has sent its last request can still receive replies.
   allowHalfOpen: true,
   noDelay: true,
   keepAlive: true,
-  /** Silence after which the other end is asked for a sign of life, ms. */
+  /** Idle time before the first TCP keepalive probe, in ms. */
   keepAliveInitialDelay: 300_000,
 };
 
 export interface RedisServerOptions {
   readonly port: CommandPort;
-  /** Address to listen on. Default 127.0.0.1: whoever can connect can do everything. */
+  /** Address to listen on. Default 127.0.0.1, because every client has full access. */
   readonly host?: string;
-  /** Default 6379; 0: any that is free. */
+  /** Default 6379; 0 picks a free port. */
   readonly tcpPort?: number;
-  /** What clients must give with AUTH or HELLO. Default: nothing. */
+  /** Password that clients must send with AUTH or HELLO. Default: none. */
   readonly password?: string;
-  /** Whether all clients know slots, as Redis Cluster wants it. Default: no, any is served. */
+  /** Treats every client as cluster-aware, as Redis Cluster does. Default false. */
   readonly isForClusters?: boolean | undefined;
   readonly limits?: Partial<FrontLimits>;
-  /**
-   * How long `close`, and a connection that is closing, wait for the other end, ms. Default 2,000.
-   */
+  /** How long `close` and a closing connection wait for the client, in ms. Default 2,000. */
   readonly lingerMs?: number;
-  /** Told in a line what a person should know of: a connection refused, a failing listener. */
+  /** Logs a one-line notice for the operator, such as a rejected connection. */
   readonly report?: (line: string) => void;
 }
 
 export interface RedisServer {
-  /** Answers once connections are accepted, or with an error that says what to do. */
+  /** Calls `done` once connections are accepted, or with an error that suggests a remedy. */
   listen(done: (error?: Error) => void): void;
-  /** The TCP port that is listened on; 0 before that. */
+  /** The bound TCP port; 0 before listening. */
   readonly tcpPort: number;
   /**
-   * Accepts nothing more, answers what the cluster was asked already, closes. Idempotent: each
-   * `done` is called once all connections are gone.
+   * Stops accepting connections, finishes requests in flight and closes. Idempotent: each `done` is
+   * called once all connections have closed.
    */
   close(done: () => void): void;
 }
 
-/** Makes a server, which listens when told to. */
+/** Creates a server. It accepts connections once `listen` is called. */
 export function redisServer(options: RedisServerOptions): RedisServer {
   const host = options.host ?? '127.0.0.1';
   const wantedPort = options.tcpPort ?? 6379;
@@ -129,15 +148,15 @@ function newFront(
   };
 }
 
-/** The sockets of a server, and those of them that have something to write. */
+/** Tracks a server's sockets, and batches their flushes. */
 class Sockets {
   readonly clients = new Map<number, Client>();
-  /** Refused ones have no connection. */
+  /** Rejected sockets map to undefined. */
   readonly #connections = new Map<Socket, Connection | undefined>();
   readonly #writer = new ReplyWriter();
   readonly #lingerMs: number;
   readonly #report: (line: string) => void;
-  /** Somebody was refused, and a tenth of the places has not been free since. */
+  /** Suppresses repeated notices about the client limit until usage falls below 90%. */
   #isFull = false;
   readonly #onGone: (() => void)[] = [];
   #awake: Connection[] = [];
@@ -152,18 +171,21 @@ class Sockets {
 
   add(socket: Socket, front: Front): void {
     front.totals.connections++;
-    // A broken connection is the client's affair; 'close' follows.
+    // Socket errors are not logged. A 'close' event follows.
     socket.on('error', () => socket.destroy());
     if (this.#isDraining) return void socket.destroy();
     socket.on('close', () => this.#forget(socket));
     const { clientsMax } = front.limits;
     if (this.clients.size < clientsMax) return this.#serve(socket, front);
-    if (!this.#isFull) this.#report(`${clientsMax} are connected, the most; others are refused`);
+    if (!this.#isFull)
+      this.#report(`the limit of ${clientsMax} clients is reached; others are refused`);
     this.#isFull = true;
     this.#refuse(socket);
   }
 
-  /** Lets each connection answer what was asked already, and close; in the end they are cut. */
+  /**
+   * Shuts down every connection gracefully, and destroys the remaining sockets after `lingerMs`.
+   */
   drain(): void {
     this.#isDraining = true;
     for (const connection of this.#connections.values()) connection?.drain();
@@ -233,8 +255,8 @@ class Sockets {
 }
 
 /**
- * Ends our half, and goes on reading until the client has ended its own: a socket that is closed
- * with bytes unread is reset, and the client might lose the replies before that.
+ * Half-closes the socket, and keeps reading until the client closes too. Closing with unread data
+ * sends a reset, which could make the client lose replies.
  */
 function closeGently(socket: Socket, lingerMs: number): void {
   let timer: NodeJS.Timeout | undefined;

@@ -1,11 +1,11 @@
-/** A front whose data takes more memory than it may, sentence by sentence as Redis 7 answers. */
+/** Replies while the data exceeds the memory limit, worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
 import { localPort } from './commandPort.contract.js';
 import { testFront } from './conversation.fixture.js';
 
 const oom = "OOM command not allowed when used memory > 'maxmemory'.";
 
-/** A client of a front with a limit, and a key of so many bytes. */
+/** A client of a front end with a memory limit. `fill` writes a 60 kB value. */
 function client(maxBytes: number) {
   const port = localPort();
   const memory = {
@@ -28,8 +28,8 @@ function client(maxBytes: number) {
   };
 }
 
-describe('a front without memory for more', () => {
-  it('refuses what may add to the data, until there is room again', () => {
+describe('a front end over its memory limit', () => {
+  it('rejects commands that may grow the data until memory is freed', () => {
     const { ask, fill } = client(100_000);
     expect([fill('a'), fill('b'), fill('c')]).toEqual(['+OK', '+OK', `-${oom}`]);
     for (const line of ['INCR n', 'APPEND a x', 'MSET c 1', 'SETRANGE a 0 x', 'COPY a c']) {
@@ -39,7 +39,7 @@ describe('a front without memory for more', () => {
     expect(ask('INCR n')).toBe(':1');
   });
 
-  it('still reads, deletes and lets expire', () => {
+  it('still allows reads, deletions and expiries', () => {
     const { ask, fill } = client(0);
     fill('a');
     for (const [line, answer] of [
@@ -56,7 +56,7 @@ describe('a front without memory for more', () => {
     }
   });
 
-  it('discards a transaction in which something would add to the data', () => {
+  it('aborts a transaction that may grow the data', () => {
     const { ask, fill, other } = client(100_000);
     fill('a');
     expect([ask('MULTI'), ask('SET n 1')]).toEqual(['+OK', '+QUEUED']);
@@ -68,7 +68,7 @@ describe('a front without memory for more', () => {
     expect([ask('MULTI'), ask('DEL a'), ask('EXEC')]).toEqual(['+OK', '+QUEUED', '*1\r\n:1']);
   });
 
-  it('says in INFO how much there may be', () => {
+  it('reports the limit in INFO', () => {
     const { ask, fill } = client(1_572_864);
     fill('a');
     const info = ask('INFO memory');

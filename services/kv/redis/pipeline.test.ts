@@ -1,4 +1,4 @@
-/** The order of reads that are answered from different states, and what waits for room. */
+/** Monotonic reads within a connection, and backpressure for long replies. */
 import { describe, expect, it } from 'vitest';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
@@ -6,7 +6,7 @@ import type { CommandPort, PortOutcome } from './commandPort.js';
 import { Pipeline } from './pipeline.js';
 import { ReplyWriter } from './respReply.js';
 
-/** Reads `a`, `b` and so on of one connection, which the test answers. */
+/** A pipeline with one pending read per name. The test completes the reads. */
 function reading(names: readonly string[]) {
   const asked: [string, (outcome: PortOutcome) => void][] = [];
   const port = {
@@ -17,7 +17,7 @@ function reading(names: readonly string[]) {
   for (const name of names) {
     pipeline.ask(false, latin1Bytes(name), { protocol: 2, isSilent: false });
   }
-  /** Answers the latest question of this name from the state at `index`. */
+  /** Completes the latest read of `name` with the state at `index`. */
   const answer = (name: string, index: number) => {
     const at = asked.findLastIndex(([one]) => one === name);
     const [[, done]] = asked.splice(at, 1) as [(typeof asked)[number]];
@@ -36,7 +36,7 @@ function reading(names: readonly string[]) {
 }
 
 describe('reads of one connection', () => {
-  it('are asked again where one before them saw a newer state', () => {
+  it('are retried if an earlier read saw a newer state', () => {
     const { answer, open, written } = reading(['a', 'b', 'c']);
     answer('b', 5);
     answer('c', 8);
@@ -50,7 +50,7 @@ describe('reads of one connection', () => {
     expect(written()).toBe(':7\r\n:9\r\n:9\r\n');
   });
 
-  it('are asked again also where the newer one is written already', () => {
+  it('are also retried if the earlier reply has already been written', () => {
     const { answer, open, written } = reading(['a', 'b']);
     answer('a', 7);
     expect(written()).toBe(':7\r\n');
@@ -60,7 +60,7 @@ describe('reads of one connection', () => {
     expect(written()).toBe(':7\r\n');
   });
 
-  it('are asked once where they are answered in order', () => {
+  it('are not retried if they complete in order', () => {
     const { answer, open } = reading(['a', 'b', 'c']);
     for (const name of ['a', 'b', 'c']) answer(name, 3);
     expect(open()).toEqual([]);
@@ -70,7 +70,7 @@ describe('reads of one connection', () => {
 describe('commands whose replies may be long', () => {
   const bytesMax = 1_000;
 
-  /** So many of them in one pipeline, whose port answers when the test does. */
+  /** A pipeline with `count` GETDEL commands, which the test completes. */
   function taking(count: number) {
     const asked: ((outcome: PortOutcome) => void)[] = [];
     const execute = (_command: Uint8Array, done: (outcome: PortOutcome) => void) =>
@@ -86,7 +86,7 @@ describe('commands whose replies may be long', () => {
     return { pipeline, asked, answerAll };
   }
 
-  it('are asked one after another, and not before there is room, while replies are long', () => {
+  it('are submitted one at a time, and only with free capacity, while replies are long', () => {
     const { pipeline, asked, answerAll } = taking(6);
     expect(asked.length).toBe(1);
     answerAll(600);
@@ -97,7 +97,7 @@ describe('commands whose replies may be long', () => {
     expect(asked.length).toBe(1);
   });
 
-  it('are asked together once their replies have turned out to be short', () => {
+  it('are submitted together once their replies turn out to be short', () => {
     const { asked, answerAll } = taking(100);
     const together: number[] = [];
     while (asked.length > 0) {
@@ -108,7 +108,7 @@ describe('commands whose replies may be long', () => {
   });
 });
 
-it('sends what is about all keys alone, and counts them once everything before is done', () => {
+it('submits FLUSHALL alone, and DBSIZE only after earlier requests have completed', () => {
   const asked: [string, (outcome: PortOutcome) => void][] = [];
   const ask = (command: Uint8Array, done: (outcome: PortOutcome) => void) =>
     asked.push([Object.entries(operation).find(([, code]) => code === command[0])![0], done]);

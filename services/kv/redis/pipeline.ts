@@ -1,13 +1,13 @@
 /**
- * The requests of one connection that are not answered yet, in the order of their arrival.
+ * The queue of a connection's pending requests. Replies leave in request order, and effects appear
+ * to happen in that order too.
  *
- * Replies leave in that order, whatever the order of the answers. Effects keep it, too, as far as
- * the client can tell. Consecutive reads are in flight together, since they change nothing; a write
- * is asked only once the reads before it are answered. Consecutive writes are in flight together,
- * since the log keeps their order; and a small read behind them joins them there, as an entry that
- * changes nothing, instead of waiting a round trip for them and another one for itself. A long row
- * of reads waits: by itself it costs no disk anything. What the log may answer with a long reply
- * waits until there is room for it, since a log does not wait.
+ * - Consecutive reads are in flight together. A write waits until earlier reads have completed.
+ * - Consecutive writes are in flight together, since the log preserves their order.
+ * - A short read behind writes joins them in the log as a no-op entry, which saves a round trip.
+ *   A long run of reads waits instead, because plain reads cost no disk writes.
+ * - A logged command whose reply may be long waits for capacity before it is submitted, since
+ *   the log offers no backpressure.
  */
 import { isExclusive, mayBeLogged } from '../store/kvCommand.js';
 import type { CommandPort, PortAnswer, PortOutcome } from './commandPort.js';
@@ -19,38 +19,38 @@ import { mayAnswerLong, ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter } from './respReply.js';
 import type { Steps } from './session.js';
 
-/** How many reads in a row join the writes before them. */
+/** Maximum number of consecutive reads that follow writes through the log. */
 const loggedReadsMax = 16;
 
 export class Pipeline {
   readonly #port: CommandPort;
   readonly #onReady: () => void;
-  /** The oldest slot that is not written yet, and the newest. */
+  /** The oldest and the newest request whose reply has not been written. */
   #head: Slot | undefined = undefined;
   #tail: Slot | undefined = undefined;
-  /** The oldest slot that the port was not asked about. */
+  /** The oldest request that has not been submitted to the port. */
   #unasked: Slot | undefined = undefined;
   #inFlight = 0;
-  /** Whether what is in flight goes through the log: writes, and reads that have joined them. */
+  /** Whether the requests in flight go through the log: writes, and reads that joined them. */
   #isWriting = false;
-  /** Whether it is one that nothing may join. */
+  /** Whether the request in flight must be the only one. */
   #isAlone = false;
-  /** How many reads have joined since the last write. */
+  /** Number of reads submitted since the last write. */
   #loggedReads = 0;
   #isAsking = false;
-  /** A request is lost: what comes after it is neither asked nor answered. */
+  /** Set after a write with an unknown outcome. Later requests are dropped. */
   #hasLost = false;
   #count = 0;
   #bytes = 0;
   readonly #bytesMax: number;
-  /** Reads whose replies are not made, for want of room. */
+  /** Number of reads whose results are deferred by backpressure. */
   #unmade = 0;
   readonly #order = new ReadOrder();
   readonly #window: ReplyWindow;
 
   /**
-   * `onReady` is called when `isReady` may have become true. With `bytesMax` held, long replies are
-   * not made before their turn.
+   * `onReady` is called when `isReady` may have become true. While the queue holds `bytesMax`
+   * bytes, long replies are only produced for the oldest request.
    */
   constructor(port: CommandPort, onReady: () => void, bytesMax = Number.POSITIVE_INFINITY) {
     this.#port = port;
@@ -59,7 +59,7 @@ export class Pipeline {
     this.#window = new ReplyWindow(bytesMax);
   }
 
-  /** Requests that are not written yet, and their bytes. */
+  /** Number of requests whose replies have not been written. */
   get count(): number {
     return this.#count;
   }
@@ -72,24 +72,24 @@ export class Pipeline {
     return this.#head === undefined;
   }
 
-  /** Whether the oldest request is answered, or lost. */
+  /** Whether the oldest request has a reply or an unknown outcome. */
   get isReady(): boolean {
     return this.#head !== undefined && (this.#head.reply !== undefined || this.#head.isLost);
   }
 
-  /** Whether the oldest request's outcome is unknown: nothing more may be written. */
+  /** Whether the oldest request has an unknown outcome, so that no more replies may be written. */
   get isLost(): boolean {
     return this.#head?.isLost === true;
   }
 
-  /** A request that is answered already. */
+  /** Queues a reply that is already known. */
   answer(reply: Reply, form: ReplyForm): void {
     if (this.#hasLost) return;
     this.#append(false, undefined, reply, form);
     if (this.isReady) this.#onReady();
   }
 
-  /** A request for the port. */
+  /** Queues a request for the port. */
   ask(isWrite: boolean, command: Uint8Array, form: ReplyForm, steps?: Steps): void {
     if (this.#hasLost) return;
     const slot = this.#append(isWrite, command, undefined, form);
@@ -98,7 +98,7 @@ export class Pipeline {
     this.#askOn();
   }
 
-  /** Writes the replies that are due, until the writer holds `bytesMax` or more. */
+  /** Writes ready replies in order, until the writer holds at least `bytesMax` bytes. */
   writeTo(writer: ReplyWriter, bytesMax: number): void {
     let slot = this.#head;
     while (slot?.reply !== undefined && writer.length < bytesMax) {
@@ -107,7 +107,7 @@ export class Pipeline {
       this.#bytes -= slot.size;
       this.#order.written(slot);
       const { next }: Slot = slot;
-      // Once the collector takes one for old, it would keep all that come after it.
+      // Unlink, so that a node in the old generation does not keep its successors alive.
       slot.next = undefined;
       slot = next;
     }
@@ -117,12 +117,12 @@ export class Pipeline {
     this.#askOn();
   }
 
-  /** Forgets what the port was not asked yet, and what came after it. */
+  /** Drops the first request not yet submitted to the port, and all requests after it. */
   giveUp(): void {
     if (this.#unasked !== undefined) this.#cutBefore(this.#unasked);
   }
 
-  /** Forgets everything. What is in flight takes effect all the same. */
+  /** Drops all requests. Those in flight still take effect. */
   clear(): void {
     this.#head = undefined;
     this.#tail = undefined;
@@ -164,8 +164,7 @@ export class Pipeline {
   }
 
   /**
-   * Gives the port what may go out now. A port that answers at once comes back here through
-   * `#settle`.
+   * Submits queued requests until one has to wait. A synchronous port re-enters through `#settle`.
    */
   #askOn(): void {
     if (this.#isAsking) return;
@@ -214,7 +213,10 @@ export class Pipeline {
     this.#port.query(query, done, (make) => this.#whenRoom(slot, make));
   }
 
-  /** Whether a read saw no older state than those before it; what it overtook is asked again. */
+  /**
+   * Whether a read saw a state at least as new as earlier reads did. Later reads that saw an older
+   * state are retried.
+   */
   #isInOrder(slot: Slot, { index, log, hasMoved }: PortAnswer): boolean {
     slot.index = index;
     slot.log = log;
@@ -238,7 +240,7 @@ export class Pipeline {
     this.#look(slot, query);
   }
 
-  /** The oldest request must always get its reply, or nothing would go on. */
+  /** The oldest request is exempt from the limit, or the pipeline would deadlock. */
   #hasRoomFor(slot: Slot): boolean {
     return slot === this.#head || this.#bytes < this.#bytesMax;
   }
@@ -267,7 +269,7 @@ export class Pipeline {
     if (outcome.type === 'done') {
       slot.reply = outcome.value;
     } else if (outcome.type === 'notDone' || !slot.isWrite) {
-      // A read that nobody has answered did nothing, either.
+      // A read has no effect, so an unknown outcome is reported as a failure.
       slot.reply = clusterDown(outcome.reason);
     } else {
       slot.isLost = true;
@@ -285,7 +287,7 @@ export class Pipeline {
     if (this.#inFlight === 0 || slot.mayBeLong) this.#askOn();
   }
 
-  /** Forgets `first` and what follows. */
+  /** Drops `first` and all requests after it. */
   #cutBefore(first: Slot): void {
     this.#unasked = undefined;
     let last: Slot | undefined;

@@ -1,24 +1,24 @@
-/** A request in the pipeline of its connection. */
+/** An entry of a connection's pipeline. */
 import type { PlacedRead } from './readOrder.js';
 import type { Reply } from './reply.js';
 import type { RespVersion } from './respReply.js';
 import type { Steps } from './session.js';
 
-/** A request on its way. */
+/** A request whose reply has not been written yet. */
 export interface Slot extends PlacedRead {
   readonly isWrite: boolean;
-  /** What the port is to be given; undefined once it was, or where there is nothing to ask. */
+  /** The command to submit. Undefined once submitted, or if the reply was known from the start. */
   command: Uint8Array | undefined;
-  /** What it was given of a read that may be asked again. */
+  /** The query of a read, kept in case it must be retried. */
   query: Uint8Array | undefined;
   reply: Reply | undefined;
-  /** It may have taken effect, or not: there will be no reply. */
+  /** The write may or may not have taken effect, so there will be no reply. */
   isLost: boolean;
-  /** Makes its reply, once there is room. */
+  /** Produces the reply of a read that backpressure has deferred. */
   make: (() => void) | undefined;
-  /** It went into the log, and its reply may be long. */
+  /** Whether it went through the log and may have a long reply. */
   mayBeLong: boolean;
-  /** Bytes that it holds. */
+  /** Bytes held by the command and its reply. */
   size: number;
   readonly version: RespVersion;
   readonly isSilent: boolean;
@@ -26,7 +26,7 @@ export interface Slot extends PlacedRead {
   next: Slot | undefined;
 }
 
-/** How a request's reply is to be written. */
+/** How to write a request's reply. */
 export interface ReplyForm {
   readonly protocol: RespVersion;
   readonly isSilent: boolean;

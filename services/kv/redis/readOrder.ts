@@ -1,30 +1,29 @@
 /**
- * The order in which the reads of one connection see the state. Reads that are in flight together
- * may be answered from different states: a long answer is made late, and then from a newer state
- * than short ones behind it.
+ * Detects violations of monotonic reads within a connection. Concurrent reads may see different
+ * states: a long reply that backpressure defers comes from a newer state than the short ones behind
+ * it.
  *
- * In a cluster of several groups each has a state and a log of its own, and reads of different ones
- * have no order.
+ * Each group has its own log, so only reads from the same group are compared.
  */
 
-/** A read among the requests of its connection. */
+/** A read in its connection's queue. */
 export interface PlacedRead {
   readonly place: number;
-  /** That of the state that answered it; 0 before, and where no state did. */
+  /** Log index of the state that was read; 0 if pending or not applicable. */
   index: number;
-  /** Whose index it is. */
+  /** The group whose log `index` refers to. */
   log: string | undefined;
   readonly next: PlacedRead | undefined;
 }
 
 export type ReadPlace = 'inOrder' | 'older' | 'late';
 
-/** What is known of the reads that one log's state has answered. */
+/** High watermarks of the completed reads from one log. */
 interface Marks {
-  /** The last place, and the highest index. */
+  /** The highest sequence number and the highest log index. */
   place: number;
   index: number;
-  /** The highest index of what the client has got. */
+  /** The highest log index among the replies already written. */
   writtenIndex: number;
 }
 
@@ -43,9 +42,9 @@ export class ReadOrder {
   }
 
   /**
-   * How a read stands that was just answered from the state at its index: in order; from an older
-   * state than one before it; or late, so that those behind it may be older. `head` is the oldest
-   * request that is not written.
+   * Classifies a read that just completed. `older`: it saw an older state than an earlier read.
+   * `late`: it completed out of order, so later reads may have seen older states. `head` is the
+   * oldest request in the queue.
    */
   place(read: PlacedRead, head: PlacedRead | undefined): ReadPlace {
     const { place, index, log } = read;

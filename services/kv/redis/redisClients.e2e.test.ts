@@ -1,4 +1,4 @@
-/** Real clients on real sockets, against a front over one state machine. */
+/** Real Redis clients over TCP, against a front end with a single state machine. */
 import { connect, createServer } from 'node:net';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
@@ -30,7 +30,7 @@ async function start(options: Partial<RedisServerOptions> = {}) {
 
 const patiently = { interval: 5, timeout: patienceMs };
 
-/** By default it gives up after five seconds. */
+/** Raises node-redis's connect timeout, which defaults to five seconds. */
 const nodeRedisSocket = (port: number) =>
   ({ host: '127.0.0.1', port, connectTimeout: patienceMs }) as const;
 
@@ -58,7 +58,7 @@ async function raw(tcpPort: number) {
   };
 }
 
-/** The conversation that every client library has to manage. */
+/** The calls that `checkClient` needs from a client library. */
 interface AnyClient {
   call(...words: readonly (string | Buffer)[]): Promise<unknown>;
   callForBytes(...words: readonly (string | Buffer)[]): Promise<unknown>;
@@ -140,7 +140,7 @@ describe('ioredis', () => {
   });
 });
 
-/** A front whose first write is lost: nobody knows whether it took effect. It did. */
+/** Starts a server whose first write takes effect but is reported with an unknown outcome. */
 async function startForgetful() {
   const local = localPort();
   const lost = { isLeft: true };
@@ -156,8 +156,8 @@ async function startForgetful() {
   return start({ port });
 }
 
-describe('a write whose answer is lost', () => {
-  it('is sent again by ioredis, unless it is told twice not to', async () => {
+describe('a write with an unknown outcome', () => {
+  it('is resent by ioredis unless both of its retry options are off', async () => {
     const patient = new Redis({ port: (await startForgetful()).tcpPort, host: '127.0.0.1' });
     closing.push(() => patient.disconnect());
     expect(await patient.incr('n')).toBe(2);
@@ -175,7 +175,7 @@ describe('a write whose answer is lost', () => {
     expect(await careful.get('n')).toBe('1');
   });
 
-  it('is an error of node-redis', async () => {
+  it('is reported as an error by node-redis', async () => {
     const redis = createClient({ socket: nodeRedisSocket((await startForgetful()).tcpPort) });
     redis.on('error', () => {});
     await redis.connect();
@@ -186,7 +186,7 @@ describe('a write whose answer is lost', () => {
 });
 
 describe('ioredis', () => {
-  it('finds the front by way of a Sentinel, and takes it for a master', async () => {
+  it('finds the server through a Sentinel and accepts it as a master', async () => {
     const { tcpPort } = await start();
     const place = `*2\r\n$9\r\n127.0.0.1\r\n$${String(tcpPort).length}\r\n${tcpPort}\r\n`;
     const answer = (asked: string) => {
@@ -208,7 +208,7 @@ describe('ioredis', () => {
     expect(await redis.set('a', '1')).toBe('OK');
   });
 
-  it('has transactions, and keys that are watched', async () => {
+  it('supports MULTI and WATCH', async () => {
     const { tcpPort } = await start();
     const redis = new Redis({ port: tcpPort, host: '127.0.0.1' });
     closing.push(() => redis.disconnect());
@@ -246,7 +246,7 @@ describe('node-redis', () => {
 });
 
 describe.skipIf(withoutTools)('redis-cli and redis-benchmark', () => {
-  it('speak to it, one command, many, and in RESP3', async () => {
+  it('redis-cli works with single commands, piped commands and RESP3', async () => {
     const { tcpPort } = await start();
     const cli = async (args: readonly string[], input?: string) =>
       (await run('redis-cli', ['-p', String(tcpPort), ...args], input)).stdout.trim();
@@ -262,7 +262,7 @@ describe.skipIf(withoutTools)('redis-cli and redis-benchmark', () => {
     expect(await cli(['DBSIZE'])).toBe('1002');
   });
 
-  it('measure it', async () => {
+  it('redis-benchmark runs without errors', async () => {
     const { tcpPort, port } = await start();
     const args = ['-p', String(tcpPort), '-n', '5000', '-c', '20', '-P', '16', '-q', '-r', '100'];
     const { stdout, error } = await run('redis-benchmark', [...args, '-t', 'set,get,incr,mset']);
@@ -276,7 +276,7 @@ describe.skipIf(withoutTools)('redis-cli and redis-benchmark', () => {
 });
 
 describe('a socket', () => {
-  it('is served inline requests, a byte at a time', async () => {
+  it('can send inline requests one byte at a time', async () => {
     const { tcpPort } = await start();
     const client = await raw(tcpPort);
     client.socket.setNoDelay(true);
@@ -290,7 +290,7 @@ describe('a socket', () => {
     ['*1\r\nfoo\r\n', "expected '$', got 'f'"],
     ['set """a""" b\r\n', 'unbalanced quotes in request'],
     ['x'.repeat(70_000), 'too big inline request'],
-  ])('is told of a protocol error after earlier replies, and closed', async (text, error) => {
+  ])('receives a protocol error after earlier replies, and is closed', async (text, error) => {
     const { tcpPort } = await start();
     const client = await raw(tcpPort);
     client.send(`PING\r\n${text}`);
@@ -307,7 +307,7 @@ describe('a socket', () => {
     expect(client.received()).toMatch(/^%7\r\n.*\+RESET\r\n\$-1\r\n\+OK\r\n$/s);
   });
 
-  it('is answered after it has closed its own half', async () => {
+  it('receives its replies after half-closing', async () => {
     const { tcpPort } = await start();
     const client = await raw(tcpPort);
     client.socket.end(encodeWords(['SET', 'a', '1']).repeat(5000));
@@ -315,7 +315,7 @@ describe('a socket', () => {
     expect(client.received()).toBe('+OK\r\n'.repeat(5000));
   });
 
-  it('that takes no answers does not make the server keep them all', async () => {
+  it('that reads no replies does not make the server buffer them all', async () => {
     const { tcpPort, port } = await start({ limits: { unsentBytesMax: 1_000_000 } });
     const client = await raw(tcpPort);
     client.send(encodeWords(['SET', 'a', 'x'.repeat(500_000)]));
@@ -338,7 +338,7 @@ describe('a socket', () => {
       .toBe(5 + 1000 * (500_000 + '$500000\r\n\r\n'.length));
   });
 
-  it('may be one of a thousand', async () => {
+  it('is served alongside 999 others', async () => {
     const { tcpPort } = await start();
     const clients = await Promise.all(Array.from({ length: 1000 }, () => raw(tcpPort)));
     for (const client of clients) client.send('PING\r\n');
@@ -346,7 +346,7 @@ describe('a socket', () => {
     await expect.poll(answered, patiently).toBe(1000);
   });
 
-  it('is refused beyond the limit, as Redis does', async () => {
+  it('is rejected beyond the client limit, as in Redis', async () => {
     const { tcpPort } = await start({ limits: { clientsMax: 1 } });
     const first = await raw(tcpPort);
     first.send('PING\r\n');
@@ -365,7 +365,7 @@ describe('a socket', () => {
       .toBe('+PONG\r\n');
   });
 
-  it('that breaks off in the middle hurts nobody', async () => {
+  it('that is reset mid-request does not affect others', async () => {
     const { tcpPort } = await start();
     const [first, second] = [await raw(tcpPort), await raw(tcpPort)];
     first.send(encodeWords(['GET', 'a']).repeat(1000));
@@ -386,7 +386,7 @@ describe('a socket', () => {
 });
 
 describe('redisServer', () => {
-  it('says in a line that its port is taken', async () => {
+  it('reports a port that is in use in one line', async () => {
     const { tcpPort } = await start();
     const other = redisServer({ port: localPort(), tcpPort });
     const error = await new Promise<Error | undefined>((resolve) => other.listen(resolve));
@@ -397,7 +397,7 @@ describe('redisServer', () => {
     await closed(other);
   });
 
-  it('closes more than once, and leaves the port free', async () => {
+  it('can be closed repeatedly, and frees the port', async () => {
     const { server, tcpPort } = await start();
     const client = await raw(tcpPort);
     await Promise.all([closed(server), closed(server)]);
@@ -408,7 +408,7 @@ describe('redisServer', () => {
     await new Promise((resolve) => next.close(resolve));
   });
 
-  it('answers what was asked before it closes', async () => {
+  it('finishes requests in flight before it closes', async () => {
     const local = localPort();
     const held: (() => void)[] = [];
     const port: CommandPort = {

@@ -1,4 +1,4 @@
-/** The programs that come with Redis, for tests that want clients which others have written. */
+/** Runs redis-cli and redis-benchmark, for tests with third-party clients. */
 import { type ExecFileException, execFile } from 'node:child_process';
 
 export interface Ran {
@@ -11,7 +11,7 @@ export const run = (program: string, args: readonly string[], input = '') =>
     const child = execFile(program, args, { maxBuffer: 2 ** 26 }, (error, stdout) =>
       resolve({ stdout, error }),
     );
-    // One that is asked for its version is gone before it has read anything.
+    // With `--version`, the program exits without reading its input.
     child.stdin?.on('error', () => {});
     child.stdin?.end(input);
   });
@@ -22,5 +22,5 @@ const isInstalled = async (program: string) =>
 export const withoutTools =
   !(await isInstalled('redis-cli')) || !(await isInstalled('redis-benchmark'));
 if (withoutTools) {
-  console.warn('redis-cli or redis-benchmark is not installed: their tests are left out.');
+  console.warn('redis-cli or redis-benchmark is not installed: skipping their tests.');
 }

@@ -1,19 +1,18 @@
 /**
- * Replies: what a command answers, as bytes that know nothing of a connection's protocol version.
+ * The internal encoding of replies, which is independent of a connection's RESP version.
  *
- * The first byte is the type byte of RESP3; what follows is the content without RESP's lengths and
- * line ends:
+ * The first byte is the RESP3 type byte. The content follows, without RESP's lengths and line ends:
  *
- * - `+` a status, `-` an error, `=` a text to be shown as it is: UTF-8
- * - `:` an integer: its decimal digits
- * - `$` a byte string: the bytes
- * - `_` nothing; `N` nothing where an array might stand, which RESP2 tells apart
- * - `*` an array, `~` a set, `%` a map (keys and values in turn): one piece for each element,
- *   itself a reply
- * - `V` a version of the protocol as a byte, and a reply that is written in it, whatever the
- *   connection speaks: a transaction may change that between two of its answers
+ * - `+` status, `-` error, `=` verbatim text: UTF-8
+ * - `:` integer: decimal digits
+ * - `$` bulk string: the bytes
+ * - `_` null; `N` null array, which RESP2 distinguishes
+ * - `*` array, `~` set, `%` map (alternating keys and values): one length-prefixed reply per
+ *   element
+ * - `V` a RESP version byte, then a reply to write in that version. HELLO inside a transaction
+ *   can change the version between two elements.
  *
- * Replies are shared and remembered: whoever holds one never changes it.
+ * Replies are shared and cached, so they must never be modified.
  */
 import { latin1Bytes } from '../store/latin1.js';
 import { fieldSize, putBytes, putField } from '../store/pieces.js';
@@ -41,12 +40,15 @@ export function status(text: string): Reply {
   return typed(replyType.status, utf8.encode(text));
 }
 
-/** An error; the text begins with its code, as in `ERR syntax error`. Line ends become spaces. */
+/**
+ * An error reply. The text starts with its code, as in `ERR syntax error`. Line breaks become
+ * spaces.
+ */
 export function failure(text: string): Reply {
   return typed(replyType.error, utf8.encode(text.replaceAll(/[\r\n]/gu, ' ')));
 }
 
-/** A byte string; `bytes` from `start` to `end` are copied. */
+/** A bulk string with a copy of `bytes[start, end)`. */
 export function bulk(bytes: Uint8Array, start = 0, end = bytes.length): Reply {
   const reply = new Uint8Array(1 + end - start);
   reply[0] = replyType.bulk;
@@ -58,7 +60,7 @@ export function bulkText(text: string): Reply {
   return typed(replyType.bulk, utf8.encode(text));
 }
 
-/** A text of several lines, which RESP3 marks as meant for people. */
+/** Multi-line text, which RESP3 marks as human-readable. */
 export function verbatim(text: string): Reply {
   return typed(replyType.verbatim, utf8.encode(text));
 }
@@ -77,7 +79,7 @@ export function setOf(elements: readonly Reply[]): Reply {
   return aggregate(replyType.set, elements);
 }
 
-/** A map from texts, in this order. */
+/** A map with string keys, in the given order. */
 export function map(entries: readonly (readonly [string, Reply])[]): Reply {
   return aggregate(
     replyType.map,

@@ -1,7 +1,7 @@
 /**
- * How many commands of one connection may be on their way at a time whose replies may be long: as
- * many as there is room for, if their replies are like the last one. Of a new connection nothing is
- * known: one goes first, and each short reply doubles the number.
+ * Flow control for commands whose replies may be long. The window is the number of such commands
+ * that a connection may have in flight. It starts at 1 and doubles with each reply, but never
+ * exceeds the number of replies of the latest size that fit in the buffer.
  */
 import { operation, setFlag } from '../store/kvCommand.js';
 
@@ -10,7 +10,7 @@ export class ReplyWindow {
   #inFlight = 0;
   #inFlightMax = 1;
 
-  /** `bytesMax`: room for replies. */
+  /** `bytesMax` is the buffer space for replies. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
@@ -23,7 +23,7 @@ export class ReplyWindow {
     this.#inFlight++;
   }
 
-  /** The reply to one of them has so many bytes. */
+  /** Records a reply of `bytes` bytes and resizes the window. */
   answered(bytes: number): void {
     this.#inFlight--;
     const fitting = Math.floor(this.#bytesMax / (bytes + 1));
@@ -31,7 +31,7 @@ export class ReplyWindow {
   }
 }
 
-/** Whether the log answers a command with what a client has stored, however long that is. */
+/** Whether a command's reply can contain stored values, which may be of any length. */
 export function mayAnswerLong(command: Uint8Array): boolean {
   switch (command[0]) {
     case operation.set:

@@ -1,16 +1,13 @@
 /**
- * A request as a client sent it: its arguments, the command's name first, as positions in a buffer.
- * Positions and views are valid until the next request is read: what is to last is copied.
+ * A parsed client request: the offsets of its arguments in a buffer, starting with the command
+ * name. Offsets and views are valid only until the next request is parsed.
  */
 import { parseInteger } from '../store/integer.js';
 import { latin1 } from '../store/latin1.js';
 
 export interface Request {
   readonly bytes: Uint8Array;
-  /**
-   * How many arguments there are, at least 1. Entries of `starts` and `ends` beyond it are left
-   * over.
-   */
+  /** Number of arguments, at least 1. Further entries of `starts` and `ends` are stale. */
   readonly count: number;
   readonly starts: readonly number[];
   readonly ends: readonly number[];
@@ -21,22 +18,22 @@ export function argument(request: Request, index: number): Uint8Array {
   return request.bytes.subarray(request.starts[index], request.ends[index]);
 }
 
-/** An argument as a keyword: in lower case, to be compared. */
+/** An argument in lower case, for comparison with keywords. */
 export function keyword(request: Request, index: number): string {
   return latin1(request.bytes, request.starts[index], request.ends[index]).toLowerCase();
 }
 
-/** An argument as text for people: UTF-8, with what is none of it replaced. */
+/** An argument decoded as UTF-8, with invalid sequences replaced. */
 export function argumentText(request: Request, index: number): string {
   return utf8.decode(argument(request, index));
 }
 
-/** An argument as an integer of 64 bits, or undefined where it is none. */
+/** An argument as a 64-bit integer, or undefined if it is not one. */
 export function integerArgument(request: Request, index: number): number | bigint | undefined {
   return parseInteger(request.bytes, request.starts[index], request.ends[index]);
 }
 
-/** The request in bytes of its own, valid for ever. */
+/** Returns a copy of the request that stays valid. */
 export function keptRequest({ bytes, count, starts, ends }: Request): Request {
   const from = starts[0]!;
   const shifted = (positions: readonly number[]) =>

@@ -4,7 +4,7 @@ import { latin1, latin1Bytes } from '../store/latin1.js';
 import { defaultLimits } from './limits.js';
 import { type RequestLimits, RequestParser } from './resp.js';
 
-/** Feeds the chunks, and answers the requests and the error that they make. */
+/** Feeds the chunks to a parser, and returns the parsed requests and any protocol error. */
 function parse(chunks: Iterable<Uint8Array>, limits: Partial<RequestLimits> = {}) {
   const parser = new RequestParser({ ...defaultLimits, ...limits });
   const requests: string[][] = [];
@@ -43,7 +43,7 @@ const binary = fc.uint8Array({ maxLength: 40 }).map((bytes) => latin1(bytes));
 const lengths = fc.array(fc.integer({ min: 1, max: 30 }));
 
 describe('RequestParser', () => {
-  it('reads the same requests however the stream is cut', () => {
+  it('parses the same requests however the stream is chunked', () => {
     const array = fc.array(binary, { minLength: 1, maxLength: 6 });
     const line = fc.array(fc.stringMatching(/^[a-z]{1,8}$/), { maxLength: 4 });
     const request = fc.oneof(
@@ -63,7 +63,7 @@ describe('RequestParser', () => {
     );
   });
 
-  it('answers the same to any bytes, however they are cut, and never throws', () => {
+  it('gives the same result for any bytes however they are chunked, and never throws', () => {
     const alphabet = fc.constantFrom(...'*$-0123\r\n"\'aG \x00'.split(''));
     const noise = fc.string({ unit: alphabet, maxLength: 60, size: 'max' });
     fc.assert(
@@ -86,18 +86,18 @@ describe('RequestParser', () => {
     expect(parse(cut(latin1Bytes(text), [11, 3, 40])).requests).toEqual([['get', 'a'], words]);
   });
 
-  it('reads a request of a mebibyte that comes byte by byte in linear time', () => {
+  it('parses a 1 MiB request that arrives byte by byte in linear time', () => {
     const text = encode(['set', 'key', 'x'.repeat(2 ** 20)]);
     expect(parse(cut(latin1Bytes(text), [1])).requests[0]?.[2]?.length).toBe(2 ** 20);
   });
 
-  it('looks through a line that comes byte by byte in linear time', () => {
+  it('scans a line that arrives byte by byte in linear time', () => {
     const word = 'x'.repeat(2 ** 20);
     const limits = { lineBytesMax: 2 ** 20 };
     expect(parse(cut(latin1Bytes(`${word}\n`), [1]), limits).requests).toEqual([[word]]);
   });
 
-  it('lets go of what it has read', () => {
+  it('releases the buffer of a parsed request', () => {
     const parser = new RequestParser(defaultLimits);
     parser.push(latin1Bytes(encode(['set', 'key', 'x'.repeat(10_000)])));
     expect(parser.next()).toBe(true);
@@ -107,17 +107,17 @@ describe('RequestParser', () => {
     expect(parser.bytes.length).toBeLessThan(100);
   });
 
-  describe('says what Redis says to', () => {
+  describe('reports the same error as Redis for', () => {
     const cases: readonly (readonly [what: string, text: string, error: string])[] = [
       ['too many arguments', '*1048577\r\n', 'invalid multibulk length'],
       ['a huge number of arguments', '*3000000000\r\n', 'invalid multibulk length'],
-      ['a count that is none', '*x\r\n', 'invalid multibulk length'],
+      ['a count that is none', '*x\r\n', 'a non-numeric count'],
       ['an empty count', '*\r\n', 'invalid multibulk length'],
       ['a count with a leading zero', '*03\r\n', 'invalid multibulk length'],
       ['a negative length', '*1\r\n$-10\r\n', 'invalid bulk length'],
       ['a length beyond the limit', '*1\r\n$8388609\r\n', 'invalid bulk length'],
-      ['a length that is none', '*1\r\n$blabla\r\n', 'invalid bulk length'],
-      ['what is no bulk string', '*1\r\nfoo\r\n', "expected '$', got 'f'"],
+      ['a non-numeric length', '*1\r\n$blabla\r\n', 'invalid bulk length'],
+      ['an element that is not a bulk string', '*1\r\nfoo\r\n', "expected '$', got 'f'"],
       ['a value without a length', '*2\r\n$1\r\na\r\nfooz\r\n', "expected '$', got 'f'"],
       ['open quotes', 'set """key""" value\r\n', 'unbalanced quotes in request'],
       ['an endless inline request', 'x'.repeat(65_537), 'too big inline request'],
@@ -134,13 +134,13 @@ describe('RequestParser', () => {
     expect(parseText(`${'x'.repeat(65_535)}\n`).requests.length).toBe(1);
   });
 
-  it('refuses a request that is too long as a whole before its bytes are there', () => {
+  it('rejects an oversized request before its bytes have arrived', () => {
     const large = `$8388608\r\n${'x'.repeat(8_388_608)}\r\n`;
     expect(errorOf(`*3\r\n${large}$8000000\r\n`)).toBeUndefined();
     expect(errorOf(`*3\r\n${large}$8388600\r\n`)).toMatch('too big request');
   });
 
-  it('allows little to a client that has not said who it is', () => {
+  it('applies tight limits to an unauthenticated client', () => {
     const parser = () => {
       const one = new RequestParser(defaultLimits);
       one.isTrusted = false;
@@ -156,7 +156,7 @@ describe('RequestParser', () => {
     expect(long.protocolError).toBe('ERR Protocol error: unauthenticated bulk length');
   });
 
-  it('reads what came before an error, and nothing after it', () => {
+  it('parses requests before an error, and none after it', () => {
     const { requests, error } = parseText(`${encode(['ping'])}*x\r\n${encode(['ping'])}`);
     expect(requests).toEqual([['ping']]);
     expect(error).toMatch('invalid multibulk length');

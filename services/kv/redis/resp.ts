@@ -1,10 +1,9 @@
 /**
- * The request side of RESP: what clients send, read as it arrives. RESP2 and RESP3 clients send
- * alike: an array of byte strings, or an inline line.
+ * An incremental parser for RESP requests, which are the same in RESP2 and RESP3: an array of bulk
+ * strings, or an inline line.
  *
- * Feed chunks to `push`; `next` answers whether another request is complete, which then stands in
- * the parser's own fields. After a protocol error, whose text is Redis's, nothing more is read: the
- * sender of the bytes that follow cannot be understood any more.
+ * Feed chunks to `push`. When `next` returns true, the parser's own fields hold the request. After
+ * a protocol error, which is worded as in Redis, the parser reads nothing more.
  */
 
 import { parseInteger } from '../store/integer.js';
@@ -25,7 +24,7 @@ const lineFeed = 0x0a;
 const zero = 0x30;
 const nine = 0x39;
 const unknownLength = -1;
-/** Room for positions that is kept from one request to the next. */
+/** Longer offset arrays are released instead of being reused for the next request. */
 const keptPositions = 1024;
 
 export class RequestParser implements Request {
@@ -33,22 +32,19 @@ export class RequestParser implements Request {
   count = 0;
   starts: number[] = [];
   ends: number[] = [];
-  /** What was wrong, as an error reply's text; undefined: nothing. */
+  /** Text of the error reply after a protocol error. */
   protocolError: string | undefined = undefined;
-  /** Whether the client has said who it is: until then it may send little. */
+  /** Unauthenticated clients may send only small requests. */
   isTrusted = true;
 
   readonly #limits: RequestLimits;
   readonly #incoming = new IncomingBytes();
-  /** Where the request that is being read begins, and how far it is read. */
+  /** Start offset of the current request, and the read offset. */
   #begin = 0;
   #at = 0;
-  /**
-   * How far a line's end was looked for, so that a line that comes byte by byte is looked through
-   * once.
-   */
+  /** How far the search for a line end has got, so that no byte is scanned twice. */
   #searched = 0;
-  /** Arguments still to come of an array; 0: a request begins at `#at`. */
+  /** Number of arguments still to read. If 0, a request starts at `#offset`. */
   #expected = 0;
   #bulkLength = unknownLength;
 
@@ -56,7 +52,7 @@ export class RequestParser implements Request {
     this.#limits = limits;
   }
 
-  /** Takes what has arrived. Nobody may change `chunk` afterwards. */
+  /** Adds received bytes. The caller must not modify `chunk` afterwards. */
   push(chunk: Uint8Array): void {
     const isInBulk = this.#bulkLength !== unknownLength;
     const neededEnd = isInBulk ? this.#at + this.#bulkLength + 2 : 0;
@@ -71,12 +67,12 @@ export class RequestParser implements Request {
     }
   }
 
-  /** Bytes that have arrived and are not read. */
+  /** Bytes received but not yet parsed. */
   get waitingBytes(): number {
     return this.#incoming.arrivedEnd - this.#at;
   }
 
-  /** Reads the next request, if it has arrived as a whole. */
+  /** Parses the next request. Returns false if none is complete. */
   next(): boolean {
     while (this.protocolError === undefined) {
       if (this.#expected > 0) return this.#readArguments();
@@ -94,7 +90,7 @@ export class RequestParser implements Request {
     return false;
   }
 
-  /** Nothing waits: the last chunk need not be kept. */
+  /** Releases the buffer and resets the offsets. */
   #letGo(): false {
     this.#incoming.clear();
     this.#begin = 0;
@@ -103,9 +99,7 @@ export class RequestParser implements Request {
     return false;
   }
 
-  /**
-   * False: the line is not complete, or wrong. An empty array is no request, and is passed over.
-   */
+  /** Returns false if the line is incomplete or invalid. An empty array is skipped. */
   #readArrayHead(): boolean {
     const count = this.#readNumber('too big mbulk count string');
     if (count === undefined) return false;
@@ -155,8 +149,8 @@ export class RequestParser implements Request {
   }
 
   /**
-   * The number behind the type byte at `#at`; the line is passed over. Undefined: the line is not
-   * complete, or too long, which is reported as `tooLong`. NaN: it is no number.
+   * Reads the line at `#offset` as a type byte and a number. Returns NaN if the number is invalid,
+   * and undefined if the line is incomplete or too long; the latter fails with `tooLongMessage`.
    */
   #readNumber(tooLong: string): number | undefined {
     const { bytes, end } = this.#incoming;
@@ -176,7 +170,7 @@ export class RequestParser implements Request {
     return this.#readUnusualNumber(tooLong);
   }
 
-  /** A line that is incomplete, negative or wrong. */
+  /** Slow path for a line that is incomplete, negative or invalid. */
   #readUnusualNumber(tooLong: string): number | undefined {
     const lineEnd = this.#findInLine(carriageReturn, tooLong);
     if (lineEnd === undefined || lineEnd + 1 >= this.#incoming.end) return undefined;
@@ -185,7 +179,7 @@ export class RequestParser implements Request {
     return value === undefined ? Number.NaN : Number(value);
   }
 
-  /** A line of words; empty ones are passed over, with `count` 0. */
+  /** Parses an inline request. An empty line sets `count` to 0. */
   #readInline(): boolean {
     const lineEnd = this.#findInLine(lineFeed, 'too big inline request');
     if (lineEnd === undefined) return false;
@@ -201,7 +195,7 @@ export class RequestParser implements Request {
     return true;
   }
 
-  /** Position of `byte` in the line that begins at `#at`, once it has arrived. */
+  /** Returns the offset of `byte` in the line that starts at `#offset`, if it has arrived. */
   #findInLine(byte: number, tooLong: string): number | undefined {
     const { bytes, end } = this.#incoming;
     const lineMax = this.#at + this.#limits.lineBytesMax;

@@ -56,7 +56,7 @@ describe('ReplyWriter', () => {
     expect(written(reply, 3)).toBe(resp3);
   });
 
-  it('writes the length of any bulk string right', () => {
+  it('writes the correct length of any bulk string', () => {
     for (const length of [0, 9, 10, 99, 100, 999, 1000, 65_535, 65_536, 100_000]) {
       const text = written(bulk(new Uint8Array(length)), 2);
       expect(text.slice(0, text.indexOf('\r'))).toBe(`$${length}`);
@@ -64,7 +64,7 @@ describe('ReplyWriter', () => {
     }
   });
 
-  it('keeps what was taken while it goes on, across slabs', () => {
+  it('never overwrites buffers that were taken, across slabs', () => {
     const sizes = fc.array(fc.tuple(fc.integer({ min: 0, max: 40_000 }), fc.boolean()), {
       maxLength: 30,
       size: 'max',
@@ -88,7 +88,7 @@ describe('ReplyWriter', () => {
     );
   });
 
-  it('answers a reply that it cannot read with an error in its place', () => {
+  it('writes an error in place of a malformed reply', () => {
     const unknownType = new Uint8Array([1, 2, 3]);
     const cutOff = new Uint8Array([0x2a, 5, 0x2b]);
     const halfWritten = new Uint8Array([0x2a, 2, 0x3a, 0x31, 1, 99]);

@@ -1,36 +1,35 @@
 /**
- * The reply side of RESP: replies as a connection's protocol version writes them.
+ * Serializes replies as RESP2 or RESP3.
  *
- * Many connections share one writer: each has its replies written in one go, and takes them as few
- * runs of bytes. They come from a slab that is given away piece by piece and never written twice;
- * a long byte string is a run of its own, the very bytes of the reply: clients that are slow to
- * take a value share it with the store.
+ * Connections share one writer: each writes its replies and then takes them as a few buffers. The
+ * buffers are slices of a slab that is never overwritten. A long bulk string is passed on without a
+ * copy, so slow clients share a value with the store.
  */
 import { FieldReader, MalformedDataError, putBytes } from '../store/pieces.js';
 import { failure, type Reply, replyType } from './reply.js';
 
-/** Versions of the protocol: RESP2, until a client asks for RESP3 with HELLO. */
+/** A connection uses RESP2 until the client selects RESP3 with HELLO. */
 export type RespVersion = 2 | 3;
 
 const slabBytes = 64 * 1024;
-/** From this length on a byte string is not copied. */
+/** Longer bulk strings are not copied. */
 const longBytesMin = 32 * 1024;
-/** More than a type byte, the digits of a length and two line ends take. */
+/** Upper bound on the size of a type byte, a length and two line ends. */
 const framingBytes = 32;
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
 const zero = 0x30;
 const minusOne = [0x2d, 0x31] as const;
 const textMark = [0x74, 0x78, 0x74, 0x3a] as const; // txt:
-/** Arrays in arrays go no deeper than this in any reply that a server of this version makes. */
+/** Maximum nesting depth. No reply of this release is deeper. */
 const depthMax = 8;
 
 export class ReplyWriter {
   #slab = new Uint8Array(slabBytes);
-  /** What is in between is written, and not taken yet. */
+  /** The range of the slab that has been written but not yet taken. */
   #start = 0;
   #at = 0;
-  /** What is written before that, and not taken yet. */
+  /** Completed buffers before that range, also not yet taken. */
   #runs: Uint8Array[] = [];
   #runBytes = 0;
 
@@ -52,7 +51,7 @@ export class ReplyWriter {
     }
   }
 
-  /** Gives away what was written, in order. */
+  /** Returns the written buffers in order, and resets the writer. */
   take(): readonly Uint8Array[] {
     this.#endRun(this.#slab.subarray(this.#start, this.#at));
     this.#start = this.#at;
@@ -117,7 +116,7 @@ export class ReplyWriter {
     this.#lineEnd();
   }
 
-  /** RESP2 says it as the length of what is not there. */
+  /** RESP2 encodes null as a length of -1. */
   #writeNil(type: number, version: RespVersion): void {
     this.#reserve(framingBytes);
     if (version === 3) {
@@ -153,7 +152,7 @@ export class ReplyWriter {
     }
   }
 
-  /** A type byte, a length, and the end of the line. */
+  /** Writes a type byte, a length and a line end. */
   #head(type: number, length: number): void {
     this.#slab[this.#at++] = type;
     let scale = 1;
@@ -169,10 +168,7 @@ export class ReplyWriter {
     this.#slab[this.#at++] = lineFeed;
   }
 
-  /**
-   * Makes room for `bytes` more behind what is not taken yet; that is all which moves to a new
-   * slab.
-   */
+  /** Ensures space for `bytes` more bytes. Only the range not yet taken moves to a new slab. */
   #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#slab.length) return;
     const written = this.#at - this.#start;

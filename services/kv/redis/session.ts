@@ -1,4 +1,4 @@
-/** What commands see of the connection that they came over, and of the front that it belongs to. */
+/** The state that command handlers see: their connection, and the front end that it belongs to. */
 import type { CommandPort } from './commandPort.js';
 import type { FrontLimits } from './limits.js';
 import type { Reply } from './reply.js';
@@ -6,37 +6,37 @@ import type { RespVersion } from './respReply.js';
 import type { Settings } from './settings.js';
 import type { Transaction, Watching } from './transaction.js';
 
-/** What a command wants done around its way to the cluster. */
+/** Callbacks around a command's round trip to the cluster. */
 export interface Steps {
-  /** Called just before it goes out: everything before it that reads is answered. */
+  /** Called just before the command is submitted. For a write, all earlier reads have completed. */
   readonly before?: () => void;
-  /** Makes the client's reply of the cluster's, or of the error that says why there is none. */
+  /** Maps the cluster's reply, or the error in its place, to the client's reply. */
   readonly after: (reply: Reply) => Reply;
 }
 
-/** One connection, as the command that is run now sees it. */
+/** A connection, as seen by the running command. */
 export interface Session {
   readonly client: Client;
   readonly front: Front;
-  /** Answers at once; the reply waits for its turn. */
+  /** Queues a reply behind those of earlier requests. */
   answer(reply: Reply): void;
-  /** Has a command of the key-value service put into the log, and answers with its result. */
+  /** Submits a store command to the log, and replies with its result. */
   execute(command: Uint8Array, steps?: Steps): void;
-  /** Asks the state, and answers with the answer. */
+  /** Submits a query, and replies with its result. */
   query(query: Uint8Array, steps?: Steps): void;
-  /** Reads no more until what this answers is called, which `after` has to do. */
+  /** Stops parsing requests until the returned function is called. */
   hold(): () => void;
-  /** Reads no more; closes once everything before is answered. */
+  /** Stops reading, and closes once all pending replies have been sent. */
   end(): void;
 }
 
-/** What is known of a client, and what it has chosen. */
+/** Per-connection state and client settings. */
 export interface Client {
   readonly id: number;
-  /** `host:port` of the client's end, and of ours. */
+  /** `host:port` of the remote and of the local end. */
   readonly address: string;
   readonly localAddress: string;
-  /** Wall clock in ms. */
+  /** Wall-clock times of the connect and of the latest input, in ms. */
   readonly connectedMs: number;
   activeMs: number;
   name: string;
@@ -44,41 +44,41 @@ export interface Client {
   libraryVersion: string;
   protocol: RespVersion;
   isAuthenticated: boolean;
-  /** CLIENT REPLY. `skip`: on, but for the next command. */
+  /** CLIENT REPLY mode. `skip` suppresses only the next command's reply. */
   replies: 'on' | 'off' | 'skip';
-  /** Whether the command that is run now stays without a reply. */
+  /** Whether the current command's reply is suppressed. */
   isSilent: boolean;
   isNotEvicted: boolean;
   isNotTouching: boolean;
   lastCommand: string;
-  /** It has asked who serves which slots, or does so in general: it can be sent there. */
+  /** Whether the client understands slots, and so can be redirected with MOVED. */
   knowsSlots: boolean;
-  /** What MULTI has begun. */
+  /** The transaction opened by MULTI, if any. */
   transaction: Transaction | undefined;
   watching: Watching | undefined;
-  /** Bytes of requests that are not read yet, and of answers that the client has not taken. */
+  /** Bytes of unparsed requests and of unsent replies. */
   readonly buffered: () => { readonly requestBytes: number; readonly answerBytes: number };
-  /** Closes the connection at once. */
+  /** Closes the connection immediately. */
   kill(): void;
 }
 
-/** What the connections of a front share. */
+/** State shared by all connections of a Redis front end. */
 export interface Front {
   readonly port: CommandPort;
   readonly limits: FrontLimits;
-  /** Whether all clients know slots: they are treated as Redis Cluster does. */
+  /** Whether every client is treated as cluster-aware, as in Redis Cluster. */
   readonly isForClusters: boolean;
-  /** What AUTH asks for; undefined: nothing. */
+  /** The password that AUTH requires, if any. */
   readonly password: string | undefined;
   readonly settings: Settings;
   readonly clients: ReadonlyMap<number, Client>;
   readonly tcpPort: number;
-  /** Wall clock in ms. */
+  /** Wall-clock time of the start, in ms. */
   readonly startedMs: number;
-  /** What the server's process holds in memory: on its heap and beside it, and all told. */
+  /** Memory use of the process: heap plus external memory, and resident set size. */
   memory(): { readonly usedBytes: number; readonly residentBytes: number };
-  /** The next number of chance, in [0, 1). */
+  /** Returns a random number in [0, 1). */
   random(): number;
-  /** Since the start, or CONFIG RESETSTAT. */
+  /** Counters since the start or the last CONFIG RESETSTAT. */
   readonly totals: { connections: number; commands: number };
 }

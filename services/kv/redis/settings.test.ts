@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Settings } from './settings.js';
 
-describe('Settings', () => {
-  it('remember what is set, and show it by pattern', () => {
+describe('ConfigSettings', () => {
+  it('stores settings and finds them by pattern', () => {
     const settings = new Settings({ maxclients: '10' });
     expect(
       settings.set([
@@ -17,7 +17,7 @@ describe('Settings', () => {
     ]);
   });
 
-  it('refuse what means something and cannot be set, and then set none', () => {
+  it('rejects a read-only setting, and then stores none', () => {
     const settings = new Settings({ maxclients: '10' });
     const wrong = settings.set([
       ['other', '1'],
@@ -27,7 +27,7 @@ describe('Settings', () => {
     expect(settings.matching(['other'])).toEqual([]);
   });
 
-  it('take no more than they have room for', () => {
+  it('limits the length and number of settings', () => {
     const settings = new Settings({});
     expect(settings.set([['name', 'x'.repeat(5000)]])?.why).toMatch('longer than');
     let refused = 0;

@@ -1,12 +1,12 @@
 /**
- * What CONFIG GET shows and CONFIG SET remembers. Settings are kept by this front alone, until it
- * stops, and change nothing: tools ask for them, and expect to be told what they set.
+ * The values of CONFIG GET and CONFIG SET. They are local to this front end, are not persisted, and
+ * have no effect: tools only expect to read back what they set.
  */
 import { globMatch } from './globMatch.js';
 
-/** How many settings may be remembered beside those that are here from the start. */
+/** Maximum number of settings that clients may add to the built-in ones. */
 const rememberedMax = 1000;
-/** How long a name and a value may be, in characters. */
+/** Maximum length of a name or value, in characters. */
 const textMax = 4096;
 
 export class Settings {
@@ -22,20 +22,20 @@ export class Settings {
   ]);
   readonly #roomFor: number;
 
-  /** `fixed` are those that mean something here: they are shown, and cannot be set. */
+  /** `fixed` holds the settings that reflect real behaviour. They are read-only. */
   constructor(fixed: Readonly<Record<string, string>>) {
     this.#fixed = new Map(Object.entries(fixed));
     for (const name of this.#fixed.keys()) this.#remembered.delete(name);
     this.#roomFor = this.#remembered.size + rememberedMax;
   }
 
-  /** Names and values of those whose name matches one of the patterns. */
+  /** Returns the settings whose names match any of the patterns. */
   matching(patterns: readonly string[]): [string, string][] {
     const all = [...this.#fixed, ...this.#remembered];
     return all.filter(([name]) => patterns.some((pattern) => globMatch(pattern, name)));
   }
 
-  /** Remembers all of them, or none: then answers what is wrong with which. */
+  /** Stores all pairs, or none. On failure, returns the offending name and the reason. */
   set(pairs: readonly (readonly [string, string])[]): { name: string; why: string } | undefined {
     const added = new Set<string>();
     for (const [name, value] of pairs) {

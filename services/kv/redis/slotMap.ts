@@ -1,49 +1,53 @@
 /**
- * Who serves the slots of a cluster, for clients that know slots: they ask for it with CLUSTER, and
- * are told of another process where theirs has nothing to do with a slot.
+ * The assignment of slots to processes, for cluster-aware clients. It backs the CLUSTER commands
+ * and MOVED redirects.
  */
 import type { Shards } from '../../shards/shardRanges.js';
 import { slotCount } from '../store/keySlot.js';
 import type { Reply } from './reply.js';
 
 export interface SlotMap {
-  /** The process that is asked, as {@link SlotProcess} has it. */
+  /** This process's id; see {@link SlotProcess}. */
   readonly id: string;
-  /** Number of the plan by which slots are divided; 0: the cluster is one group. */
+  /** Number of the current shard plan; 0 if the cluster is a single group. */
   readonly number: number;
   /**
-   * Answers with the groups, in the order in which they were founded: within a second or so, also
-   * where some cannot be asked.
+   * Calls `done` with the groups in creation order. Takes about a second at most, even if some
+   * groups are unreachable.
    */
   groups(done: (groups: readonly SlotGroup[]) => void): void;
-  /** What this process leads; undefined where there is one group, for which any process answers. */
+  /**
+   * The slots that this process leads. Undefined with a single group, where any process serves all.
+   */
   own(): readonly Shards[] | undefined;
   /**
-   * What a client is answered that knows slots, and asks for one that another process leads:
-   * `MOVED`, with its address. Undefined while nobody else is known to lead it.
+   * Returns the `MOVED` reply for a command whose slot another process leads. Returns undefined if
+   * no other leader is known.
    */
   redirection(command: Uint8Array): Reply | undefined;
 }
 
-/** A group, with what it serves at this moment. */
+/** A group and the slots that it currently serves. */
 export interface SlotGroup {
   readonly name: string;
   readonly slots: readonly Shards[];
-  /** Whether it has a leader, as far as is known here. */
+  /** Whether the group has a leader, as far as this process knows. */
   readonly isServed: boolean;
-  /** Processes that serve it, one at least: its leader's first, if that is known. */
+  /** The group's processes, at least one. The leader, if known, comes first. */
   readonly processes: readonly SlotProcess[];
 }
 
-/** A process as clients know it. */
+/** A process, as shown to clients. */
 export interface SlotProcess {
-  /** 40 hexadecimal digits: the same whoever is asked, and after a restart. */
+  /** 40 hexadecimal digits. The same on every process and across restarts. */
   readonly id: string;
-  /** `host:port` of its Redis front; undefined: the process that is asked, by whatever address. */
+  /**
+   * `host:port` of its Redis front end. Undefined means the address that the client connected to.
+   */
   readonly address: string | undefined;
 }
 
-/** That of a port which serves all slots by itself. */
+/** The slot map of a port that serves all slots itself. */
 export const soleSlotMap: SlotMap = {
   id: '0'.repeat(40),
   number: 0,
@@ -55,6 +59,6 @@ export const soleSlotMap: SlotMap = {
   redirection: () => undefined,
 };
 
-/** What clients are told that they talk to. One group is a server like any other to them. */
+/** The server mode reported to clients. A single group appears as a standalone server. */
 export const modeOf = (slots: SlotMap | undefined) =>
   (slots?.number ?? 0) > 0 ? 'cluster' : 'standalone';

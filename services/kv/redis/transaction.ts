@@ -1,10 +1,10 @@
 /**
- * What a client has begun with MULTI and WATCH: the commands that wait for EXEC, and the keys that
- * must not change until then.
+ * A client's MULTI and WATCH state: the commands queued for EXEC, and the keys that must not change
+ * until then.
  *
- * Commands of the key-value service are written down as they come, and go into the log as one
- * command. What only concerns the connection or this server (PING, HELLO, CONFIG) is kept aside and
- * run once the others have taken effect.
+ * Store commands are encoded as they arrive, and go into the log as one command. Local commands,
+ * which concern only the connection or this server (PING, HELLO, CONFIG), are deferred and run
+ * after the store commands have taken effect.
  */
 import { latin1 } from '../store/latin1.js';
 import { FieldReader } from '../store/pieces.js';
@@ -13,32 +13,32 @@ import { array, inVersion, type Reply, replyType } from './reply.js';
 import { argument, type Request } from './request.js';
 import type { RespVersion } from './respReply.js';
 
-/** A command that is kept aside: its place among the others, and what runs it. */
+/** A deferred local command and its position in the transaction. */
 interface Aside {
   readonly place: number;
   readonly answer: () => Reply;
 }
 
-/** About what a command that is kept aside takes in memory besides its bytes. */
+/** Approximate memory overhead of a deferred command, in bytes. */
 const asideBytes = 250;
 
 export class Transaction {
-  /** A command was refused: EXEC will do nothing, and nothing more is kept. */
+  /** Set once a command has been rejected. EXEC will fail, and nothing more is queued. */
   isRefused = false;
-  /** A command that may add to the data is among them. */
+  /** Whether a queued command may grow the data. */
   mayGrow = false;
-  /** How many commands wait. */
+  /** Number of queued commands. */
   count = 0;
   #bytes = new TransactionEncoder();
   #aside: Aside[] = [];
   #asideBytes = 0;
 
-  /** Bytes that it holds. */
+  /** Memory held by the queued commands, in bytes. */
   get length(): number {
     return this.#bytes.length + this.#asideBytes;
   }
 
-  /** Whether no command of the key-value service is in it. */
+  /** Whether the transaction contains no store command. */
   get isLocal(): boolean {
     return this.#bytes.length === 0;
   }
@@ -54,13 +54,13 @@ export class Transaction {
     this.#asideBytes = 0;
   }
 
-  /** Queues a command of the key-value service. */
+  /** Queues a store command. */
   add(command: Uint8Array): void {
     this.count++;
     this.#bytes.add(command);
   }
 
-  /** Queues what is run once the others have taken effect, and holds so many bytes till then. */
+  /** Queues a local command, which holds `bytes` of memory until it runs. */
   addAside(answer: () => Reply, bytes: number): void {
     this.#aside.push({ place: this.count++, answer });
     this.#asideBytes += bytes + asideBytes;
@@ -71,9 +71,9 @@ export class Transaction {
   }
 
   /**
-   * The answer of EXEC: `stored` is that of the key-value service, which may be an error, or
-   * nothing where a watched key has changed. Runs what is aside, and writes each answer as `client`
-   * speaks by then; the whole is written as `version` says.
+   * Builds the reply to EXEC. `storeReply` is an array, an error, or null if a watched key changed.
+   * For an array, runs the deferred commands and merges their replies in. The array is written in
+   * `version`, and each element in the client's protocol version at that point.
    */
   answerWith(stored: Reply, version: RespVersion, client: { protocol: RespVersion }): Reply {
     if (stored[0] !== replyType.array || this.#aside.length === 0) return stored;
@@ -91,13 +91,13 @@ export class Transaction {
   }
 }
 
-/** No key has it: a key whose version is not known counts as changed. */
+/** Matches no real version, so a key whose version is unknown counts as changed. */
 const unknownVersion = Number.MAX_SAFE_INTEGER;
 
 /** The keys that a client watches. */
 export class Watching {
   readonly #keys = new Map<string, WatchedKey>();
-  /** What they take in a transaction. */
+  /** Encoded size of the keys in a transaction, in bytes. */
   length = 0;
 
   get count(): number {
@@ -108,14 +108,14 @@ export class Watching {
     return [...this.#keys.values()];
   }
 
-  /** There were too many: until UNWATCH every one counts as changed. */
+  /** Marks every key as changed. Called when too many keys are watched. */
   loseTrack(): void {
     for (const one of this.#keys.values()) one.version = unknownVersion;
   }
 
   /**
-   * Watches the keys of a request from now on, and answers what is to be told their versions. One
-   * that is watched already stays as it was seen first.
+   * Starts watching the keys of a request. Returns a callback for the reply with their versions. A
+   * key that is already watched keeps its first version.
    */
   add(request: Request): (versions: Reply) => void {
     const added: (WatchedKey | undefined)[] = [];

@@ -1,5 +1,5 @@
 /**
- * The release of Redis whose commands and words the front follows. Clients choose by it what they
- * may send.
+ * The Redis version whose commands and messages the front end follows. Clients use it to decide
+ * which commands to send.
  */
 export const redisVersion = '7.4.0';

@@ -1,4 +1,4 @@
-/** AUTH and HELLO: who a client is, and which version of the protocol it speaks. */
+/** AUTH and HELLO: authentication and protocol negotiation. */
 
 import { syntaxError, wrongPassword } from '../errors.js';
 import { bulkText, emptyArray, failure, integer, map, ok, type Reply } from '../reply.js';
@@ -20,12 +20,12 @@ const notAuthenticated = failure(
 );
 const unsupportedVersion = failure('NOPROTO unsupported protocol version');
 const versionNotAnInteger = failure('ERR Protocol version is not an integer or out of range');
-/** A name that could not be listed by CLIENT LIST, whose fields are separated by spaces. */
+/** Client names must not break the space-separated format of CLIENT LIST. */
 export const badClientName = failure(
   'ERR Client names cannot contain spaces, newlines or special characters.',
 );
 
-/** Whether a name, or what else CLIENT LIST shows, is printable and without spaces. */
+/** Whether a text is printable ASCII without spaces, as CLIENT LIST requires. */
 export const isListable = (text: string) => /^[!-~]*$/u.test(text);
 
 export const auth: Run = (request, session) => {
@@ -92,14 +92,14 @@ function helloOptions(request: Request): HelloOptions | { error: Reply } {
   return options;
 }
 
-/** Without a password configured, the default user may give any. */
+/** If no password is configured, the default user may send any. */
 function isAuthentic(session: Session, user: string, password: Uint8Array): boolean {
   if (user !== defaultUser) return false;
   const configured = session.front.password;
   return configured === undefined || isSame(new TextEncoder().encode(configured), password);
 }
 
-/** Compares all of `given`, so that the time taken does not tell how much of it is right. */
+/** Compares all of `candidate`, so that timing does not reveal how much of it is correct. */
 function isSame(secret: Uint8Array, given: Uint8Array): boolean {
   let difference = secret.length ^ given.length;
   for (let index = 0; index < given.length; index++) {

@@ -1,4 +1,4 @@
-/** Commands on the connection: who the client is, and how it wants to be served. */
+/** Connection commands: AUTH, HELLO, PING, SELECT, RESET, CLIENT and others. */
 
 import { databaseOutOfRange, notAnInteger, syntaxError, wrongArity } from '../errors.js';
 import { bulk, bulkText, failure, integer, nil, ok, status, verbatim } from '../reply.js';
@@ -68,7 +68,7 @@ const setLibrary: Run = (request, session) => {
   session.answer(ok);
 };
 
-/** CLIENT REPLY: only ON is itself answered. */
+/** CLIENT REPLY. Only ON produces a visible reply. */
 const reply: Run = (request, session) => {
   const { client } = session;
   const word = keyword(request, 2);
@@ -85,7 +85,7 @@ const reply: Run = (request, session) => {
   }
 };
 
-/** CLIENT NO-EVICT and NO-TOUCH: remembered; nothing is evicted, or aged by being touched. */
+/** CLIENT NO-EVICT and NO-TOUCH. The flags are stored but have no effect. */
 const switches =
   (choice: 'isNotEvicted' | 'isNotTouching'): Run =>
   (request, session) => {
@@ -109,23 +109,23 @@ const sub = (name: string, arity: number, summary: string, run: Run) =>
   command(`client|${name}`, arity, always, noKeys, summary, run);
 
 export const clientCommands: readonly Command[] = [
-  command('hello', -1, beforeAuth, noKeys, 'Chooses the version of the protocol.', hello),
-  command('auth', -2, beforeAuth, noKeys, 'Says who the client is.', auth),
-  command('ping', -1, 'fast', noKeys, 'Answers PONG, or its argument.', ping),
-  command('echo', 2, 'loading stale fast', noKeys, 'Answers its argument.', echo),
+  command('hello', -1, beforeAuth, noKeys, 'Selects the protocol version.', hello),
+  command('auth', -2, beforeAuth, noKeys, 'Authenticates the connection.', auth),
+  command('ping', -1, 'fast', noKeys, 'Returns PONG, or its argument.', ping),
+  command('echo', 2, 'loading stale fast', noKeys, 'Returns its argument.', echo),
   command('quit', -1, beforeAuth, noKeys, 'Closes the connection.', quit),
-  command('reset', 1, beforeAuth, noKeys, 'Makes the connection as new.', reset),
-  command('select', 2, 'loading stale fast', noKeys, 'Chooses database 0, the only one.', select),
-  container('client', -2, 'The connections of this server.', [
-    sub('id', 2, 'The number of this connection.', id),
-    sub('info', 2, 'What is known of this connection.', info),
-    sub('list', -2, 'What is known of all connections, or of those with an id.', listClients),
-    sub('getname', 2, 'The name of this connection.', getName),
+  command('reset', 1, beforeAuth, noKeys, 'Resets the connection.', reset),
+  command('select', 2, 'loading stale fast', noKeys, 'Selects database 0, the only one.', select),
+  container('client', -2, 'Manages the connections of this server.', [
+    sub('id', 2, 'Returns the id of this connection.', id),
+    sub('info', 2, 'Describes this connection.', info),
+    sub('list', -2, 'Describes all connections, or those with the given ids.', listClients),
+    sub('getname', 2, 'Returns the name of this connection.', getName),
     sub('setname', 3, 'Names this connection.', setName),
-    sub('setinfo', 4, 'Says which library the client is.', setLibrary),
+    sub('setinfo', 4, 'Sets the name or version of the client library.', setLibrary),
     sub('kill', -3, 'Closes connections.', killClients),
-    sub('reply', 3, 'Whether commands are answered: ON, OFF, or SKIP for the next.', reply),
-    sub('no-evict', 3, 'Remembered; nothing is evicted.', switches('isNotEvicted')),
-    sub('no-touch', 3, 'Remembered; nothing ages.', switches('isNotTouching')),
+    sub('reply', 3, 'Turns replies ON or OFF, or SKIPs the next one.', reply),
+    sub('no-evict', 3, 'Accepted, but has no effect.', switches('isNotEvicted')),
+    sub('no-touch', 3, 'Accepted, but has no effect.', switches('isNotTouching')),
   ]),
 ];

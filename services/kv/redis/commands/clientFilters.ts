@@ -1,6 +1,4 @@
-/**
- * CLIENT LIST and CLIENT KILL: which connections are meant. They see those of this server alone.
- */
+/** CLIENT LIST and CLIENT KILL with their filters. They only see this server's connections. */
 
 import { syntaxError } from '../errors.js';
 import { failure, integer, ok, type Reply, verbatim } from '../reply.js';
@@ -40,7 +38,7 @@ function listFilter(request: Request): { matches: Filter } | { error: Reply } {
 
 export const killClients: Run = (request, session) => {
   if (request.count === 3) {
-    // The old form may kill the connection that asks.
+    // The legacy form may kill the caller's own connection.
     const address = argumentText(request, 2);
     const killed = kill(session, [(client) => client.address === address], false);
     return session.answer(killed === 0 ? failure('ERR No such client') : ok);
@@ -97,7 +95,7 @@ function killFilter(
   }
 }
 
-/** Every connection here is a normal one. */
+/** Every connection is of type `normal`. */
 function typeFilter(request: Request, index: number): { matches: Filter } | { error: Reply } {
   const type = keyword(request, index);
   if (clientTypes.includes(type)) return { matches: () => type === 'normal' };
@@ -111,7 +109,7 @@ function kill(session: Session, filters: readonly Filter[], skipsAsker: boolean)
     const isAsker = client === session.client;
     if ((isAsker && skipsAsker) || !filters.every((matches) => matches(client))) continue;
     killed++;
-    // Whoever kills its own connection is answered first.
+    // A client that kills itself gets its reply first.
     if (isAsker) session.end();
     else client.kill();
   }

@@ -1,7 +1,4 @@
-/**
- * The line of CLIENT LIST and CLIENT INFO: what there is to know of a connection, in Redis's
- * fields.
- */
+/** Formats a connection as a line of CLIENT LIST or CLIENT INFO, with the fields of Redis. */
 import type { Client } from '../session.js';
 
 type Field = readonly [name: string, value: string | number];
@@ -19,7 +16,7 @@ export function clientLine(client: Client, nowMs: number): string {
     ['id', client.id],
     ['addr', client.address],
     ['laddr', client.localAddress],
-    // The runtime does not tell the number of a socket.
+    // Node does not expose a socket's file descriptor.
     ['fd', -1],
     ['name', client.name],
     ['age', seconds(client.connectedMs)],
@@ -43,7 +40,7 @@ export function clientLine(client: Client, nowMs: number): string {
   return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
 }
 
-/** In bytes. Redis counts buffers that it keeps for each client; here there are none. */
+/** Sizes in bytes. Fields for per-client buffers that only Redis has are 0. */
 function memoryFields({ transaction, watching, buffered }: Client): readonly Field[] {
   const { requestBytes, answerBytes } = buffered();
   const queuedBytes = transaction?.length ?? 0;

@@ -8,7 +8,7 @@ import type { SlotGroup, SlotMap } from '../slotMap.js';
 
 const [first, second] = ['1'.repeat(40), '2'.repeat(40)];
 
-/** Two groups: each process leads one of them, and follows in the other. */
+/** Two groups. Each process leads one and follows in the other. */
 const groups: readonly SlotGroup[] = [
   {
     name: 'main',
@@ -33,7 +33,7 @@ const groups: readonly SlotGroup[] = [
   },
 ];
 
-/** A client of a process, which is part of a cluster or stands alone. */
+/** A client of a clustered process or, without `slots`, of a standalone one. */
 function client(slots?: Partial<SlotMap>, options?: FrontOptions) {
   const all: SlotMap = {
     id: first,
@@ -46,7 +46,7 @@ function client(slots?: Partial<SlotMap>, options?: FrontOptions) {
   const port = slots === undefined ? localPort() : { ...localPort(), slots: all };
   const conversation = testFront(port, options).connect();
   const ask = (line: string) => conversation.ask(...line.split(' ')).trimEnd();
-  /** An answer in short: its values, without the lengths of RESP. */
+  /** The values of a reply, without RESP's length headers. */
   const values = (line: string) =>
     ask(line)
       .split('\r\n')
@@ -56,7 +56,7 @@ function client(slots?: Partial<SlotMap>, options?: FrontOptions) {
 }
 
 describe('CLUSTER', () => {
-  it('says who serves which slots', () => {
+  it('reports which process serves which slots', () => {
     const { values } = client({});
     const one = `10.0.0.1 :7001 ${first}`;
     const other = `fe80::2 :7002 ${second}`;
@@ -82,7 +82,7 @@ describe('CLUSTER', () => {
     expect(values('INFO cluster')).toBe('# Cluster cluster_enabled:1');
   });
 
-  it('has those follow that lead no group', () => {
+  it('shows a process that leads no group as a replica', () => {
     const led = groups.map((group) => ({ ...group, processes: groups[0]!.processes }));
     const { values } = client({ groups: (done) => done(led) });
     const both = `10.0.0.1 :7001 ${first} fe80::2 :7002 ${second}`;
@@ -96,7 +96,7 @@ describe('CLUSTER', () => {
     expect(values(`CLUSTER REPLICAS ${first}`)).toContain(`${second} fe80::2:7002@0 slave`);
   });
 
-  it('has maps and texts where RESP3 has them', () => {
+  it('uses maps and verbatim strings in RESP3', () => {
     const { ask } = client({});
     expect(ask('HELLO 3')).toContain('\r\n$4\r\nmode\r\n$7\r\ncluster\r\n');
     const slots = ask('CLUSTER SLOTS');
@@ -108,7 +108,7 @@ describe('CLUSTER', () => {
     expect(ask('CLUSTER NODES')).toMatch(/^=\d+\r\ntxt:1{40} /u);
   });
 
-  it('says how it is', () => {
+  it('reports the cluster state', () => {
     const info = client({}).ask('CLUSTER INFO');
     for (const line of ['state:ok', 'slots_assigned:16384', 'known_nodes:2', 'size:2']) {
       expect(info).toContain(`cluster_${line}\r\n`);
@@ -121,7 +121,7 @@ describe('CLUSTER', () => {
     }
   });
 
-  it('answers in order where it has to ask around, and nothing behind it before', () => {
+  it('holds back later replies while it fetches the topology', () => {
     let answer = () => {};
     const { conversation, ask } = client({
       groups(done) {
@@ -133,7 +133,7 @@ describe('CLUSTER', () => {
     expect(conversation.turn()).toBe('*0\r\n+PONG\r\n');
   });
 
-  it('works where there is one server', () => {
+  it('works on a standalone server', () => {
     const { ask, values } = client();
     const id = '0'.repeat(40);
     expect(values('CLUSTER SLOTS')).toBe(`:0 :16383 server :6379 ${id}`);
@@ -143,7 +143,7 @@ describe('CLUSTER', () => {
     expect(ask('INFO cluster')).toContain('cluster_enabled:0');
   });
 
-  it('knows slots, and their keys', () => {
+  it('computes slots, and counts and lists their keys', () => {
     const { ask, values } = client();
     ask('MSET {a}1 x {a}2 y {b}1 z');
     const slot = keySlot(latin1Bytes('a'));
@@ -158,7 +158,7 @@ describe('CLUSTER', () => {
     expect(ask(`CLUSTER GETKEYSINSLOT ${slot} 0`)).toBe('*0');
   });
 
-  it('refuses as Redis does', () => {
+  it('returns the same errors as Redis', () => {
     const { ask } = client();
     const notAnInteger = '-ERR value is not an integer or out of range';
     for (const [asked, answer] of [
@@ -186,7 +186,7 @@ describe('CLUSTER', () => {
 describe('a client that asks for a slot of another process', () => {
   const redirection: SlotMap['redirection'] = () => failure('MOVED 15495 10.0.0.9:7009');
 
-  it('is sent there once it has shown that it knows slots', () => {
+  it('is redirected once it has shown that it is cluster-aware', () => {
     for (const sign of ['READONLY', 'READWRITE', 'ASKING', 'CLUSTER SLOTS', 'CLUSTER NODES']) {
       const { ask } = client({ redirection });
       expect(ask('SET a 1')).toBe('+OK');
@@ -198,14 +198,14 @@ describe('a client that asks for a slot of another process', () => {
     }
   });
 
-  it('is sent there from the beginning where all clients know slots', () => {
+  it('is redirected from the start if all clients are treated as cluster-aware', () => {
     const { ask } = client({ redirection }, { isForClusters: true });
     expect(ask('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
     ask('RESET');
     expect(ask('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
   });
 
-  it('is served if it only asks how the cluster is, and in a transaction', () => {
+  it('is not redirected after CLUSTER INFO or MYID, nor in a transaction', () => {
     const { ask } = client({ redirection });
     ask('CLUSTER INFO');
     ask('CLUSTER MYID');
@@ -216,10 +216,10 @@ describe('a client that asks for a slot of another process', () => {
   });
 });
 
-describe('what is about all keys', () => {
+describe('commands on the whole keyspace', () => {
   const own = [{ first: 0, last: 8_000 }];
 
-  it('is about those of this process to clients that know slots', () => {
+  it("cover only this process's slots for a cluster-aware client", () => {
     const { ask, values } = client({ own: () => own });
     // Their slots are 15495, 3300, 7365 and 11298.
     expect(ask('MSET a 1 b 2 c 3 d 4')).toBe('+OK');
@@ -234,7 +234,7 @@ describe('what is about all keys', () => {
     expect(values('KEYS *')).toBe('d a');
   });
 
-  it('is about none where a process leads no group', () => {
+  it('cover no keys on a process that leads no group', () => {
     const { ask } = client({ own: () => [] }, { isForClusters: true });
     ask('SET a 1');
     const answers = ['DBSIZE', 'KEYS *', 'RANDOMKEY', 'SCAN 0', 'FLUSHALL'].map((line) =>

@@ -1,6 +1,6 @@
 /**
- * CLUSTER and its relatives: for clients that know slots, and send each command to a process that
- * leads the group which has its keys. Any other process sees to it, too.
+ * CLUSTER and related commands, for cluster-aware clients that send each command to the leader of
+ * its keys' group. This is optional: any process forwards any command.
  */
 import { keySlot, slotCount } from '../../store/keySlot.js';
 import { encodeCommand, operation } from '../../store/kvCommand.js';
@@ -33,7 +33,7 @@ import { type Command, command, container, noKeys, type Run } from './command.js
 
 const slotMapOf = (session: Session) => session.front.port.slots ?? soleSlotMap;
 
-/** Answers with what is made of the cluster as it is, once that is known. */
+/** Fetches the cluster's topology and replies with `format` of it. */
 function tell(session: Session, make: (view: ClusterView) => Reply): void {
   const map = slotMapOf(session);
   const { localAddress: ownAddress } = session.client;
@@ -44,7 +44,7 @@ function tell(session: Session, make: (view: ClusterView) => Reply): void {
   });
 }
 
-/** The same for a client that chooses a process by it: from now on it understands `MOVED`. */
+/** A handler for a topology command. It marks the client as cluster-aware, enabling `MOVED`. */
 const where =
   (make: (view: ClusterView) => Reply): Run =>
   (_request, session) => {
@@ -79,7 +79,10 @@ const getKeys: Run = (request, session) => {
   session.query(query, { after: (reply) => keysIn(reply, number, Number(count)) });
 };
 
-/** Of what SCAN answers: the keys of a place are never parted, and so there may be too many. */
+/**
+ * Extracts at most `countMax` keys from a SCAN reply, which may have more because of hash
+ * collisions.
+ */
 function keysIn(scanned: Reply, slot: number, most: number): Reply {
   if (scanned[0] !== replyType.array) return scanned;
   const answer = new FieldReader(scanned, 1);
@@ -107,7 +110,7 @@ const failureReports: Run = (request, session) => {
 
 const unknownNode = (id: string) => failure(`ERR Unknown node ${id}`);
 
-/** There is no bus between the processes. */
+/** There is no cluster bus. */
 const links: Run = (_request, session) => session.answer(emptyArray);
 
 const understand: Run = (_request, session) => {
@@ -116,7 +119,7 @@ const understand: Run = (_request, session) => {
 };
 
 const stale = 'stale';
-/** What is answered later cannot be put aside for EXEC. */
+/** Commands that reply asynchronously cannot be deferred to EXEC. */
 const later = 'stale no_multi';
 const connection = 'loading stale fast';
 
@@ -124,20 +127,20 @@ const sub = (name: string, arity: number, flags: string, summary: string, run: R
   command(`cluster|${name}`, arity, flags, noKeys, summary, run);
 
 export const clusterCommands: readonly Command[] = [
-  container('cluster', -2, 'Who serves which slots.', [
-    sub('slots', 2, later, 'Ranges of slots, and who serves them.', where(slotsReply)),
-    sub('shards', 2, later, 'Groups, their slots, and who serves them.', where(shardsReply)),
-    sub('nodes', 2, later, 'The processes, and what each of them leads.', where(nodesReply)),
-    sub('info', 2, later, 'Whether every slot is served.', info),
+  container('cluster', -2, 'Describes which processes serve which slots.', [
+    sub('slots', 2, later, 'Lists slot ranges and their processes.', where(slotsReply)),
+    sub('shards', 2, later, 'Lists groups, slots and processes.', where(shardsReply)),
+    sub('nodes', 2, later, 'Lists processes and their slots.', where(nodesReply)),
+    sub('info', 2, later, 'Reports whether every slot is served.', info),
     sub('myid', 2, stale, 'The id of this process.', myId),
     sub('keyslot', 3, stale, 'The slot of a key.', keySlotOf),
-    sub('countkeysinslot', 3, 'readonly stale', 'How many keys a slot has.', countKeys),
+    sub('countkeysinslot', 3, 'readonly stale', 'Counts the keys in a slot.', countKeys),
     sub('getkeysinslot', 4, 'readonly stale', 'Keys of a slot.', getKeys),
-    sub('replicas', 3, later, 'Who follows a process.', replicas),
+    sub('replicas', 3, later, 'Lists the followers of a process.', replicas),
     sub('count-failure-reports', 3, later, 'Always 0.', failureReports),
-    sub('links', 2, stale, 'None: there is no bus.', links),
+    sub('links', 2, stale, 'Always empty: there is no cluster bus.', links),
   ]),
-  command('readonly', 1, connection, noKeys, 'Every process answers reads anyway.', understand),
-  command('readwrite', 1, connection, noKeys, 'The reverse, and as little.', understand),
-  command('asking', 1, 'fast', noKeys, 'Never needed: no slot is half here.', understand),
+  command('readonly', 1, connection, noKeys, 'Marks the client as cluster-aware.', understand),
+  command('readwrite', 1, connection, noKeys, 'Marks the client as cluster-aware.', understand),
+  command('asking', 1, 'fast', noKeys, 'Marks the client as cluster-aware.', understand),
 ];

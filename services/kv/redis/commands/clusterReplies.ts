@@ -1,4 +1,4 @@
-/** What a cluster looks like, in the forms in which Redis tells it: SLOTS, SHARDS, NODES, INFO. */
+/** Formats the cluster's topology as the replies of CLUSTER SLOTS, SHARDS, NODES and INFO. */
 import { joined, type Shards } from '../../../shards/shardRanges.js';
 import { slotCount } from '../../store/keySlot.js';
 import { array, bulkText, integer, map, type Reply, verbatim } from '../reply.js';
@@ -7,14 +7,14 @@ import type { SlotGroup, SlotProcess } from '../slotMap.js';
 /** The cluster as one connection sees it. */
 export interface ClusterView {
   readonly groups: readonly SlotGroup[];
-  /** The plan's number. */
+  /** Number of the current shard plan. */
   readonly number: number;
-  /** The process that was asked, and the address at which the client has found it. */
+  /** This process's id, and the address that the client connected to. */
   readonly ownId: string;
   readonly ownAddress: string;
 }
 
-/** By range of slots: first, last, and whoever serves them. */
+/** CLUSTER SLOTS: for each slot range, its bounds and its nodes. */
 export function slotsReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
   const ranges = view.groups.flatMap((group) =>
@@ -32,7 +32,7 @@ export function slotsReply(view: ClusterView): Reply {
   );
 }
 
-/** By group: its slots, and whoever serves them. */
+/** CLUSTER SHARDS: for each group, its slots and its nodes. */
 export function shardsReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
   return array(
@@ -58,13 +58,13 @@ export function shardsReply(view: ClusterView): Reply {
   );
 }
 
-/** A line for each process: what it leads are its slots. */
+/** CLUSTER NODES: one line per process, with the slots of the groups that it leads. */
 export function nodesReply(view: ClusterView): Reply {
   const lines = nodesOf(view).map((node) => lineOf(node, view));
   return verbatim(lines.map((line) => `${line}\n`).join(''));
 }
 
-/** Those that follow the process with this id; undefined where none has it. */
+/** CLUSTER REPLICAS: the followers of a process. Returns undefined for an unknown id. */
 export function replicasReply(view: ClusterView, id: string): Reply | undefined {
   const nodes = nodesOf(view);
   if (!nodes.some(({ server }) => server.id === id)) return undefined;
@@ -95,13 +95,13 @@ export function infoReply(view: ClusterView): Reply {
 
 interface Node {
   readonly server: SlotProcess;
-  /** Of the groups that it leads. */
+  /** The slots of the groups that it leads. */
   readonly slots: readonly Shards[];
-  /** Whom it follows, if it leads nothing. */
+  /** If it leads no group, the id of the leader that it follows. */
   readonly master: string | undefined;
 }
 
-/** Whoever leads the group, and those that follow it and lead nothing. */
+/** The group's leader, followed by that process's replicas. */
 function serversOf({ processes }: SlotGroup, nodes: readonly Node[]): readonly Node[] {
   const leader = processes[0]?.id;
   return nodes
@@ -110,8 +110,8 @@ function serversOf({ processes }: SlotGroup, nodes: readonly Node[]): readonly N
 }
 
 /**
- * Each process once, though it may serve several groups. A node of Redis is a master or follows
- * one: clients would make two of a process that were both.
+ * Lists each process once, even if it serves several groups. A Redis node is either a master or a
+ * replica, and clients would count a process with both roles twice.
  */
 function nodesOf({ groups }: ClusterView): readonly Node[] {
   const processes = new Map(groups.flatMap((group) => group.processes.map((one) => [one.id, one])));
@@ -123,7 +123,7 @@ function nodesOf({ groups }: ClusterView): readonly Node[] {
   });
 }
 
-/** `id host:port@bus flags master ping pong epoch link slots`. There is no bus. */
+/** `id host:port@bus flags master ping pong epoch link slots`. The bus port is always 0. */
 function lineOf({ server, slots, master }: Node, view: ClusterView): string {
   const { host, port } = endpointOf(server, view);
   const role = master === undefined ? 'master' : 'slave';
@@ -137,7 +137,7 @@ function endpointOf({ address }: SlotProcess, { ownAddress }: ClusterView) {
   const whole = address ?? ownAddress;
   const colon = whole.lastIndexOf(':');
   const host = whole.slice(0, colon).replace(/^\[(.*)\]$/u, '$1');
-  // An address of version 4 as a socket of version 6 has it.
+  // Strip the prefix of an IPv4-mapped IPv6 address.
   return { host: host.replace(/^::ffff:/u, ''), port: Number(whole.slice(colon + 1)) };
 }
 

@@ -1,9 +1,10 @@
-/** A command of the Redis front, as a line of its family's table. */
+/** The definition of a Redis command, as listed in the command tables. */
 import type { Request } from '../request.js';
 import type { Session } from '../session.js';
 
 /**
- * Positions of the keys among the arguments: first, last (-1: the last argument), step; 0: none.
+ * Positions of the keys among the arguments: first, last and step. A last of -1 means the final
+ * argument; all zeros means no keys.
  */
 export type KeyPositions = readonly [first: number, last: number, step: number];
 
@@ -13,24 +14,27 @@ export const twoKeys: KeyPositions = [1, 2, 1];
 export const allKeys: KeyPositions = [1, -1, 1];
 export const keysAndValues: KeyPositions = [1, -1, 2];
 
-/** Runs a command: answers, executes or queries once. The request is not valid afterwards. */
+/**
+ * Handles a command by calling one of `reply`, `execute` and `query`, once. It must not retain
+ * `request`.
+ */
 export type Run = (request: Request, session: Session) => void;
 
 export interface Command {
-  /** In lower case; a subcommand's begins with its container's: `client|id`. */
+  /** In lower case. A subcommand is prefixed with its container, as in `client|id`. */
   readonly name: string;
-  /** The number of arguments, the name included; negative: at least so many. */
+  /** Number of arguments, including the name. A negative value gives the minimum. */
   readonly arity: number;
-  /** Redis's flags; `no_auth`: allowed before AUTH. */
+  /** Redis command flags. `no_auth` allows the command before AUTH. */
   readonly flags: readonly string[];
   readonly keys: KeyPositions;
   readonly summary: string;
-  /** Undefined: the second argument names one of `subcommands`. */
+  /** Undefined if the second argument must name one of `subcommands`. */
   readonly run: Run | undefined;
   readonly subcommands: readonly Command[];
 }
 
-/** A line of a table. `flags` are separated by spaces. */
+/** Defines a command. `flags` are separated by spaces. */
 export function command(
   name: string,
   arity: number,
@@ -42,7 +46,7 @@ export function command(
   return { name, arity, flags: flags.split(' '), keys, summary, run, subcommands: [] };
 }
 
-/** A command whose second argument says what to do. One with a `run` of its own may do without. */
+/** Defines a command with subcommands. `run`, if given, handles a call without a subcommand. */
 export function container(
   name: string,
   arity: number,

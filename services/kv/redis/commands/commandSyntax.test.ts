@@ -1,10 +1,10 @@
-/** What is told of the commands is what they take, in COMMAND DOCS and in the manual. */
+/** COMMAND DOCS and the manual must agree with the command table. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { type Argument, commandArguments } from './commandSyntax.js';
 import { commands } from './commandTable.js';
 
-/** How many words an argument has at least. */
+/** The minimum number of words that an argument takes. */
 function wordsOf({ type, token, parts = [], isOptional = false }: Argument): number {
   if (isOptional) return 0;
   if (type === 'oneof') return Math.min(...parts.map(wordsOf));
@@ -14,8 +14,8 @@ function wordsOf({ type, token, parts = [], isOptional = false }: Argument): num
 
 const manual = readFileSync(new URL('../../../../docs/redis.md', import.meta.url), 'utf8');
 
-describe('the arguments that are documented', () => {
-  it('are as many as each command needs', () => {
+describe('the documented arguments', () => {
+  it("match each command's arity", () => {
     for (const one of commands.flatMap((top) => [top, ...top.subcommands])) {
       if (one.run === undefined) continue;
       const words = commandArguments(one.name).reduce((sum, part) => sum + wordsOf(part), 0);
@@ -24,7 +24,7 @@ describe('the arguments that are documented', () => {
     }
   });
 
-  it('are read with their brackets, bars and dots', () => {
+  it('are parsed from brackets, bars and ellipses', () => {
     expect(commandArguments('mset')).toEqual([
       {
         name: 'group',
@@ -56,7 +56,7 @@ describe('the arguments that are documented', () => {
   });
 });
 
-it('has every command in the manual, and no other', () => {
+it('lists exactly the implemented commands in the manual', () => {
   const table = manual.split('## Commands')[1]!.split('\n\n')[1]!;
   const words = [...table.matchAll(/`([^`]+)`/gu)].flatMap(([, word = '']) => word.split(' '));
   const subcommands = commands.flatMap((top) => top.subcommands.map(({ name }) => name));

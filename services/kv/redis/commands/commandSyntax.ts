@@ -1,9 +1,9 @@
 /**
- * The arguments of each command, as one would write them down for a person, and as COMMAND DOCS
- * answers them: redis-cli shows them while one types.
+ * The argument syntax of each command, and its translation for COMMAND DOCS, which redis-cli uses
+ * for hints.
  *
- * Small words are names, capitals are to be typed, brackets hold what may be left out, a bar stands
- * between alternatives, and dots behind what may come again.
+ * Notation: lower-case words are placeholders and upper-case words are literals. `[]` marks an
+ * optional part, `{}` a group, `|` alternatives, and `...` repetition.
  */
 import { array, bulkText, map, type Reply, setOf, status } from '../reply.js';
 
@@ -11,7 +11,7 @@ const until = 'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-
 const when = '[NX|XX|GT|LT]';
 const flush = '[ASYNC|SYNC]';
 
-/** By the command's name. Those that are missing take no arguments. */
+/** Syntax by command name. Commands that are not listed take no arguments. */
 const commandSyntax: Readonly<Record<string, string>> = {
   set: `key value [NX|XX] [GET] [${until}|KEEPTTL]`,
   get: 'key',
@@ -90,7 +90,9 @@ const commandSyntax: Readonly<Record<string, string>> = {
   'raftchart|plan': 'event',
 };
 
-/** The types of Redis, by the names above; the others are strings. */
+/**
+ * Redis argument types by placeholder. Others are strings, unless listed in `integerPlaceholders`.
+ */
 const types: Readonly<Record<string, string>> = {
   key: 'key',
   newkey: 'key',
@@ -106,27 +108,27 @@ const integers = new Set(
 );
 for (const name of ['destination-db', 'protover', 'client-id']) integers.add(name);
 
-/** A word, a bar, dots, or a bracket. */
+/** Matches a word, a bar, an ellipsis or a bracket. */
 const token = /[[\]{}|]|\.{3}|[^\s[\]{}|.]+/gu;
 
-/** An argument, or several that belong together. */
+/** An argument, or a group of arguments. */
 export interface Argument {
   readonly name: string;
-  /** One of Redis's: what it is, or `pure-token`, `oneof`, `block`. */
+  /** A Redis argument type, such as `key`, `integer`, `pure-token`, `oneof` or `block`. */
   readonly type: string;
-  /** What is typed before it, or instead of it. */
+  /** The literal that precedes the argument or, for a `pure-token`, constitutes it. */
   readonly token?: string;
   readonly parts?: readonly Argument[];
   readonly isOptional?: boolean;
   readonly isMultiple?: boolean;
 }
 
-/** What a command takes, besides its name. */
+/** Returns the parsed arguments of a command. */
 export function commandArguments(name: string): readonly Argument[] {
   return new SyntaxReader(commandSyntax[name]?.match(token) ?? []).alternatives();
 }
 
-/** The same as COMMAND DOCS has it. */
+/** Formats arguments for COMMAND DOCS. */
 export function documentedArguments(all: readonly Argument[]): Reply {
   return array(
     all.map((one) => {
@@ -151,7 +153,7 @@ class SyntaxReader {
     this.#tokens = [...tokens];
   }
 
-  /** Arguments up to the end or a closing bracket; several with bars between are one of them. */
+  /** Parses up to the end or a closing bracket. Alternatives become one `oneof` argument. */
   alternatives(): Argument[] {
     const branches: Argument[][] = [[]];
     for (let next = this.#tokens.shift(); next !== undefined; next = this.#tokens.shift()) {

@@ -4,7 +4,7 @@ import { localPort } from '../commandPort.contract.js';
 import { type FrontOptions, testFront } from '../conversation.fixture.js';
 import { commands, findCommand } from './commandTable.js';
 
-/** A client over a local port, whose answers lose their last line end. */
+/** A client on a local port. `send` strips the final line end from replies. */
 function client(options: FrontOptions = {}) {
   const port = localPort();
   const { front, connect } = testFront(port, options);
@@ -13,7 +13,7 @@ function client(options: FrontOptions = {}) {
   return { port, front, connect, conversation, ask };
 }
 
-/** Each line: what is asked, and what comes back. */
+/** Sends each command and asserts its reply. */
 function dialogue(lines: readonly (readonly [string, string])[], options?: FrontOptions): void {
   const { ask } = client(options);
   for (const [asked, answer] of lines) expect(ask(asked), asked).toBe(answer);
@@ -22,8 +22,8 @@ function dialogue(lines: readonly (readonly [string, string])[], options?: Front
 const wrongNumber = (name: string) => `-ERR wrong number of arguments for '${name}' command`;
 const notAnInteger = '-ERR value is not an integer or out of range';
 
-describe('the table of commands', () => {
-  it('finds each command in any case, and no other', () => {
+describe('the command table', () => {
+  it('finds exactly the known commands, ignoring case', () => {
     const request = (name: string) => {
       const bytes = latin1Bytes(name);
       return { bytes, count: 1, starts: [0], ends: [bytes.length] };
@@ -47,7 +47,7 @@ describe('the table of commands', () => {
     }
   });
 
-  it('answers each command with too few arguments as Redis does', () => {
+  it('reports a wrong number of arguments as Redis does', () => {
     const { ask } = client();
     for (const one of commands) {
       if (Math.abs(one.arity) < 2) continue;
@@ -60,7 +60,7 @@ describe('the table of commands', () => {
     expect(ask('CONFIG SET a 1 b')).toBe(wrongNumber('config|set'));
   });
 
-  it('answers what it does not know as Redis does', () => {
+  it('reports unknown commands as Redis does', () => {
     dialogue([
       ['FOO', "-ERR unknown command 'FOO', with args beginning with: "],
       ['foo a b', "-ERR unknown command 'foo', with args beginning with: 'a' 'b' "],
@@ -85,7 +85,7 @@ describe('the table of commands', () => {
 });
 
 describe('strings', () => {
-  it('are set and read, binary bytes and all', () => {
+  it('are binary-safe', () => {
     const { conversation } = client();
     expect(conversation.ask('SET', '\x00\r\nkey', '\xff\x00\r\n')).toBe('+OK\r\n');
     expect(conversation.ask('GET', '\x00\r\nkey')).toBe('$4\r\n\xff\x00\r\n\r\n');
@@ -94,7 +94,7 @@ describe('strings', () => {
     expect(conversation.ask('GET', '')).toBe('$0\r\n\r\n');
   });
 
-  it('are set on conditions', () => {
+  it('are set conditionally', () => {
     dialogue([
       ['SET a 1 XX', '$-1'],
       ['SET a 1 NX', '+OK'],
@@ -114,7 +114,7 @@ describe('strings', () => {
     ]);
   });
 
-  it('expire as SET says', () => {
+  it('expire according to the options of SET', () => {
     const { port, ask } = client();
     ask('SET s 1 EX 10');
     ask('SET ms 1 PX 10000');
@@ -132,7 +132,7 @@ describe('strings', () => {
     expect(ask('EXISTS s ms sAt msAt')).toBe(':1');
   });
 
-  it('that expire in the past are gone at once', () => {
+  it('with an expiry in the past are removed immediately', () => {
     dialogue([
       ['SET a 1', '+OK'],
       ['SET a 2 PXAT 1', '+OK'],
@@ -146,7 +146,7 @@ describe('strings', () => {
     ]);
   });
 
-  it('are refused expiries that cannot be', () => {
+  it('reject invalid expiry times', () => {
     const invalid = (name: string) => `-ERR invalid expire time in '${name}' command`;
     dialogue([
       ['SET a 1 EX 0', invalid('set')],
@@ -171,7 +171,7 @@ describe('strings', () => {
     ]);
   });
 
-  it('are appended to and counted', () => {
+  it('support APPEND and STRLEN', () => {
     dialogue([
       ['APPEND a abc', ':3'],
       ['APPEND a de', ':5'],
@@ -184,7 +184,7 @@ describe('strings', () => {
     ]);
   });
 
-  it('are counted up and down, within 64 bits', () => {
+  it('are incremented and decremented within 64 bits', () => {
     dialogue([
       ['INCR n', ':1'],
       ['INCRBY n 41', ':42'],
@@ -200,7 +200,7 @@ describe('strings', () => {
     ]);
   });
 
-  it('are counted in decimal numbers, exactly', () => {
+  it('are incremented by decimal numbers exactly', () => {
     const notAFloat = '-ERR value is not a valid float';
     dialogue([
       ['SET n 10.50', '+OK'],
@@ -225,7 +225,7 @@ describe('strings', () => {
     ]);
   });
 
-  it('are read and written in part', () => {
+  it('support GETRANGE and SETRANGE', () => {
     dialogue([
       ['SETRANGE a 3 xy', ':5'],
       ['GET a', '$5\r\n\0\0\0xy'],
@@ -248,7 +248,7 @@ describe('strings', () => {
     expect(conversation.ask('EXISTS', 'a')).toBe(':0\r\n');
   });
 
-  it('are read, and get another expiry', () => {
+  it('support GETEX', () => {
     const invalid = "-ERR invalid expire time in 'getex' command";
     dialogue([
       ['GETEX a EX 10', '$-1'],
@@ -267,7 +267,7 @@ describe('strings', () => {
     ]);
   });
 
-  it('are set together', () => {
+  it('support MSET, MSETNX, SETEX and PSETEX', () => {
     dialogue([
       ['MSET a 1 b 2 a 3', '+OK'],
       ['MGET a b', '*2\r\n$1\r\n3\r\n$1\r\n2'],
@@ -285,7 +285,7 @@ describe('strings', () => {
 });
 
 describe('keys', () => {
-  it('are removed, counted and typed', () => {
+  it('support DEL, EXISTS, TYPE, DBSIZE and FLUSHALL', () => {
     dialogue([
       ['MSET a 1 b 2 c 3', '+OK'],
       ['DBSIZE', ':3'],
@@ -304,7 +304,7 @@ describe('keys', () => {
     ]);
   });
 
-  it('get other names and copies, with their expiries', () => {
+  it('are renamed and copied with their expiries', () => {
     dialogue([
       ['RENAME a b', '-ERR no such key'],
       ['SET a 1 EX 10', '+OK'],
@@ -329,7 +329,7 @@ describe('keys', () => {
     ]);
   });
 
-  it('are long copies that do not grow into each other', () => {
+  it('with long values are independent of their copies', () => {
     const { ask } = client();
     const long = 'x'.repeat(5000);
     ask(`SET a ${long}`);
@@ -369,7 +369,7 @@ describe('keys', () => {
     expect(ask('SCAN 18446744073709551615')).toBe('*2\r\n$1\r\n0\r\n*0');
   });
 
-  it('expire on conditions', () => {
+  it('are given expiries conditionally', () => {
     dialogue([
       ['EXPIRE a 10', ':0'],
       ['SET a 1', '+OK'],
@@ -409,7 +409,7 @@ describe('the connection', () => {
     expect(ask('GET a')).toBe('$-1');
   });
 
-  it('asks for the password before anything else', () => {
+  it('requires the password before any other command', () => {
     dialogue(
       [
         ['GET a', '-NOAUTH Authentication required.'],
@@ -434,7 +434,7 @@ describe('the connection', () => {
     expect(ask('CLIENT GETNAME')).toBe('$2\r\nme');
   });
 
-  it('says so where no password is configured', () => {
+  it('reports an error for AUTH if no password is configured', () => {
     const { ask } = client();
     expect(ask('AUTH any')).toMatch(/^-ERR AUTH <password> called without any password configured/);
     expect(ask('AUTH default any')).toBe('+OK');
@@ -448,7 +448,7 @@ describe('the connection', () => {
     ]);
   });
 
-  it('tells about itself', () => {
+  it('describes itself with CLIENT', () => {
     const { port, ask } = client();
     expect(ask('CLIENT ID')).toBe(':1');
     expect(ask('CLIENT GETNAME')).toBe('$-1');
@@ -469,7 +469,7 @@ describe('the connection', () => {
     expect(conversation.ask('CLIENT', 'SETNAME', '\xff\n')).toMatch(/^-ERR Client names cannot/);
   });
 
-  it('lists and kills others', () => {
+  it('lists and kills other connections', () => {
     const { connect, ask } = client();
     const [second, third] = [connect(), connect()];
     expect(ask('CLIENT LIST').match(/id=/g)?.length).toBe(3);
@@ -486,13 +486,13 @@ describe('the connection', () => {
     expect(ask('CLIENT KILL ID 1')).toBe(':0');
   });
 
-  it('answers a client that kills itself, and closes', () => {
+  it('replies to a client that kills itself, and closes', () => {
     const { ask, conversation } = client();
     expect(ask('CLIENT KILL ID 1 SKIPME no')).toBe(':1');
     expect(conversation.isClosed).toBe(true);
   });
 
-  it('keeps silent when told to', () => {
+  it('suppresses replies according to CLIENT REPLY', () => {
     const { conversation } = client();
     const replies = conversation.say(
       'CLIENT REPLY SKIP\r\nSET a 1\r\nGET a\r\nCLIENT REPLY OFF\r\nSET a 2\r\nGET a\r\nFOO\r\n' +
@@ -501,7 +501,7 @@ describe('the connection', () => {
     expect(replies).toBe('$1\r\n1\r\n+OK\r\n$1\r\n2\r\n');
   });
 
-  it('closes after QUIT, and runs nothing behind it', () => {
+  it('closes after QUIT without running later commands', () => {
     const { conversation, port } = client();
     expect(conversation.say('SET a 1\r\nQUIT\r\nSET b 1\r\n')).toBe('+OK\r\n+OK\r\n');
     expect(conversation.isClosed).toBe(true);
@@ -542,7 +542,7 @@ describe('the server', () => {
     ]) {
       expect(info).toContain(`${line}\r\n`);
     }
-    // Clients believe the last of two lines with one name.
+    // Clients use the last of two lines with the same name.
     const names = info.match(/^\w+(?=:)/gm) ?? [];
     expect(new Set(names).size).toBe(names.length);
     expect(ask('INFO raftchart')).toContain('\r\nrole:leader\r\n');
@@ -555,7 +555,7 @@ describe('the server', () => {
     expect(ask('INFO stats')).toContain('total_commands_processed:1\r\n');
   });
 
-  it('remembers settings, and keeps those that mean something', () => {
+  it('stores settings, and rejects changes to read-only ones', () => {
     dialogue([
       ['CONFIG GET save', '*2\r\n$4\r\nsave\r\n$0\r\n'],
       ['CONFIG GET APPENDONLY', '*2\r\n$10\r\nappendonly\r\n$3\r\nyes'],

@@ -1,6 +1,6 @@
 /**
- * The table of commands, and the way from a request to what it runs: is there such a command, has
- * it so many arguments, may this client give it.
+ * The command table, and the dispatcher that looks up a request's command and checks its arity,
+ * authentication and the memory limit before running it.
  */
 
 import { noAuthentication, notInTransaction, outOfMemory, wrongArity } from '../errors.js';
@@ -17,7 +17,7 @@ import { serverCommands } from './serverCommands.js';
 import { stringCommands } from './stringCommands.js';
 import { endTransaction, isQueued, transactionCommands } from './transactionCommands.js';
 
-/** By the names that Redis has for them. */
+/** Commands by their Redis documentation group. */
 const groups: Readonly<Record<string, readonly Command[]>> = {
   string: stringCommands,
   generic: [...keyCommands, ...keyspaceCommands],
@@ -33,10 +33,10 @@ function groupOf({ name }: Command): string {
   return found![0];
 }
 
-/** Every command of the front. */
+/** All top-level commands. */
 export const commands: readonly Command[] = Object.values(groups).flat();
 
-/** Runs the request's command, or answers why not. */
+/** Runs the request's command, or replies with an error. */
 export function runCommand(request: Request, session: Session): void {
   const top = findCommand(request);
   if (top === undefined) return refuseUnknown(request, session);
@@ -61,13 +61,13 @@ export function runCommand(request: Request, session: Session): void {
   asked.run(request, session);
 }
 
-/** Answers with an error. A transaction that it was meant for is not to be executed without it. */
+/** Replies with an error, and makes the open transaction, if any, fail at EXEC. */
 function refuse(error: Reply, session: Session): void {
   if (error[0] === replyType.error) session.client.transaction?.refuse();
   session.answer(error);
 }
 
-/** The same for a command that is known: an EXEC that is refused ends its transaction. */
+/** Like `reject`, for a known command. A rejected EXEC discards its transaction. */
 function refuseCommand({ name }: Command, error: Reply, session: Session): void {
   if (name !== 'exec') return refuse(error, session);
   endTransaction(session.client);
@@ -76,14 +76,14 @@ function refuseCommand({ name }: Command, error: Reply, session: Session): void 
 }
 
 /**
- * Whether a command may add to the data. Redis refuses whatever else MULTI would queue, too, since
- * a queue takes memory; here it is bounded, and a transaction that only deletes is welcome.
+ * Whether a command may grow the data. Redis also rejects any command queued by MULTI, since the
+ * queue takes memory. Here the queue is bounded, so a transaction that only deletes is allowed.
  */
 function mayGrow({ name, flags }: Command, { transaction }: Client): boolean {
   return flags.includes('denyoom') || (name === 'exec' && transaction?.mayGrow === true);
 }
 
-/** The command itself where it has no subcommands or none is named. */
+/** Returns the requested subcommand, or the command itself if it has none or none is given. */
 function subcommandOf(top: Command, request: Request): Command | undefined {
   if (top.subcommands.length === 0 || request.count === 1) return top;
   const name = `${top.name}|${keyword(request, 1)}`;
@@ -102,14 +102,14 @@ function unknownSubcommand(top: Command, request: Request): Reply {
   return failure(`ERR unknown subcommand '${given}'. Try ${top.name.toUpperCase()} HELP.`);
 }
 
-/** Longest part of what was sent that an error repeats, in characters. */
+/** Maximum length of request text quoted in an error, in characters. */
 const quotedMax = 128;
 
 function refuseUnknown(request: Request, session: Session): void {
   const name = argumentText(request, 0);
   const lower = name.toLowerCase();
   if (lower === 'post' || lower === 'host:') {
-    // A browser that was tricked into sending an HTTP request here: what follows is not to be run.
+    // A browser was tricked into sending an HTTP request. The rest must not be executed.
     session.end();
     return;
   }
@@ -122,7 +122,7 @@ function refuseUnknown(request: Request, session: Session): void {
   refuse(failure(what), session);
 }
 
-/** The command that a request names, in whatever case; found without making a string. */
+/** Looks up the request's command, ignoring case, without allocating a string. */
 export function findCommand(request: Request): Command | undefined {
   const start = request.starts[0]!;
   const end = request.ends[0]!;
@@ -140,7 +140,7 @@ export function findCommand(request: Request): Command | undefined {
   return found;
 }
 
-/** Stays a small integer, which needs no allocation. */
+/** The mask keeps the hash a small integer, which V8 does not box. */
 const nextHash = (hash: number, byte: number) => (hash * 31 + byte) & 0xfffffff;
 
 const lowerCase = (byte: number) => (byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte);
@@ -154,7 +154,7 @@ const byHash: ReadonlyMap<number, Command> = (() => {
     for (const character of one.name) hash = nextHash(hash, character.charCodeAt(0) | 0x20);
     const other = table.get(hash);
     if (other !== undefined) {
-      throw new Error(`'${one.name}' and '${other.name}' hash alike: change nextHash.`);
+      throw new Error(`'${one.name}' and '${other.name}' have the same hash: change nextHash.`);
     }
     table.set(hash, one);
   }

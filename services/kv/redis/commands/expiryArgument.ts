@@ -1,4 +1,4 @@
-/** Expiries as clients give them: read, brought to ms, and refused where they cannot be kept. */
+/** Parses expiry arguments, converts them to ms and checks their range. */
 
 import { integerMin } from '../../store/integer.js';
 import { latin1Bytes } from '../../store/latin1.js';
@@ -7,21 +7,21 @@ import type { Reply } from '../reply.js';
 import { integerArgument, type Request } from '../request.js';
 
 export interface ExpiryRules {
-  /** ms per unit: 1000 for seconds. */
+  /** Milliseconds per unit of the argument. */
   readonly unitMs: 1 | 1000;
-  /** What it is counted from, ms: the wall clock, or 0 for a point in time. */
+  /** The time that the argument is relative to, in ms: the wall clock, or 0 if it is absolute. */
   readonly originMs: number;
-  /** Whether it may lie in the past; SET refuses zero and less. */
+  /** Whether values of zero or less are allowed. SET rejects them. */
   readonly mayBePast: boolean;
-  /** For the error. */
+  /** The command's name, for the error message. */
   readonly command: string;
 }
 
 const latestMs = Number.MAX_SAFE_INTEGER;
-/** Seconds below this are no ms that 64 bits hold. */
+/** Lower values overflow 64 bits when converted to ms. */
 const earliestSeconds = integerMin / 1000n;
 
-/** The digits of the argument's ms, as commands hold them, or the error that answers the client. */
+/** Returns the expiry in ms as decimal digits for a store command, or an error reply. */
 export function expiryDigits(
   request: Request,
   index: number,

@@ -1,4 +1,4 @@
-/** The text of INFO: the sections that clients and tools look for, and one of our own. */
+/** Builds the text of INFO: the sections that clients and tools expect, plus `Raftchart`. */
 import type { Front } from '../session.js';
 import { modeOf } from '../slotMap.js';
 import { redisVersion } from '../version.js';
@@ -8,9 +8,8 @@ type Line = readonly [name: string, value: string | number];
 const everything = new Set(['default', 'all', 'everything']);
 
 /**
- * The sections that are asked for, in lower case; none: all of them. Clients read the lines without
- * their sections, and believe the last of two with one name: so each name is there once, and a
- * later section puts its title before one that is taken.
+ * Returns the requested sections, given in lower case, or all if none is requested. Clients ignore
+ * section titles when they parse the lines, so a duplicate name is prefixed with its section.
  */
 export function infoText(front: Front, asked: readonly string[]): string {
   const isAsked = (section: string) =>
@@ -50,7 +49,7 @@ function sections(front: Front): readonly (readonly [string, readonly Line[]])[]
         ['total_commands_processed', front.totals.commands],
       ],
     ],
-    // Whatever its role in Raft, this server takes writes: what clients look for in a master.
+    // Every server accepts writes, whatever its Raft role, so it reports itself as a master.
     [
       'Replication',
       [
@@ -81,7 +80,7 @@ function serverLines(front: Front): readonly Line[] {
 
 function memoryLines(front: Front): readonly Line[] {
   const { usedBytes: heldBytes, residentBytes } = front.memory();
-  // What is held against the limit, as in Redis; without one there is only the process to tell of.
+  // As in Redis, report the figure that counts against the limit. Without one, use the process's.
   const { usedBytes, maxBytes } = front.port.memory ?? { usedBytes: heldBytes, maxBytes: 0 };
   return [
     ['used_memory', usedBytes],
@@ -101,7 +100,7 @@ function keyspaceLines(status: Readonly<Record<string, string | number>>): reado
 
 const sizeUnits = ['B', 'K', 'M', 'G', 'T', 'P'];
 
-/** As Redis writes sizes: `0B`, `1.50M`. */
+/** Formats a size as Redis does: `0B`, `1.50M`. */
 function sizeText(bytes: number): string {
   const power = sizeUnits.findLastIndex((_, at) => bytes >= 1024 ** at);
   return power < 1 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${sizeUnits[power]}`;

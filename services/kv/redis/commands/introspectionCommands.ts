@@ -1,4 +1,4 @@
-/** COMMAND: what the commands are, for clients that ask the server rather than know. */
+/** COMMAND and its subcommands, with which clients discover the supported commands. */
 
 import { syntaxError } from '../errors.js';
 import { globMatch } from '../globMatch.js';
@@ -19,10 +19,10 @@ import { argument, argumentText, keyword, type Request } from '../request.js';
 import { type Command, command, container, noKeys, type Run } from './command.js';
 import { commandArguments, documentedArguments } from './commandSyntax.js';
 
-/** The group that Redis has a command in: `string`, `generic`, ... */
+/** Returns a command's Redis documentation group, such as `string` or `generic`. */
 export type GroupOf = (command: Command) => string;
 
-/** COMMAND and its subcommands, for a table that it may itself be part of. */
+/** Defines COMMAND. `table` is a function because the table contains COMMAND itself. */
 export function commandCommands(
   table: () => readonly Command[],
   groupOf: GroupOf,
@@ -48,8 +48,8 @@ export function commandCommands(
   const sub = (name: string, arity: number, summary: string, run: Run) =>
     command(`command|${name}`, arity, 'loading stale', noKeys, summary, run);
   const subcommands = [
-    sub('count', 2, 'How many commands there are.', count),
-    sub('docs', -2, 'What commands are for.', docs),
+    sub('count', 2, 'Returns the number of commands.', count),
+    sub('docs', -2, 'Returns the documentation of commands.', docs),
     sub('info', -2, 'Arity, flags and keys of commands.', details),
     sub('list', -2, 'The names of the commands.', list),
     sub('getkeys', -3, 'Which arguments of a command are keys.', keys),
@@ -57,7 +57,7 @@ export function commandCommands(
   return [container('command', -1, 'The commands of this server.', subcommands, every)];
 }
 
-/** The commands that the arguments from the third on name; undefined where there is none. */
+/** Looks up the commands named from the third argument on. Unknown names yield undefined. */
 function named(table: readonly Command[], request: Request): (Command | undefined)[] {
   const byName = new Map(
     table.flatMap((one) => [one, ...one.subcommands]).map((one) => [one.name, one]),
@@ -69,7 +69,8 @@ function named(table: readonly Command[], request: Request): (Command | undefine
 }
 
 /**
- * Name, arity, flags, first and last key, step, categories, tips, key specifications, subcommands.
+ * An entry of COMMAND INFO: name, arity, flags, first key, last key, step, ACL categories, tips,
+ * key specifications and subcommands.
  */
 function describe(one: Command): Reply {
   const isFast = one.flags.includes('fast');

@@ -1,4 +1,4 @@
-/** Commands on keys, whatever they hold. */
+/** Commands on keys, independent of their values. */
 
 import {
   commandFromRequest,
@@ -70,7 +70,7 @@ function expireConditions(request: Request): { flags: number } | { error: Reply 
   return { flags };
 }
 
-/** TTL, PTTL, EXPIRETIME, PEXPIRETIME: what is left is counted from this server's clock. */
+/** TTL, PTTL, EXPIRETIME and PEXPIRETIME. The query carries this server's wall clock. */
 const expiry =
   (flags: number): Run =>
   (request, session) => {
@@ -105,20 +105,20 @@ const copy: Run = (request, session) => {
 };
 
 const { seconds, absolute } = expiryFlag;
-const whenHint = 'NX, XX, GT and LT say when.';
+const whenHint = 'NX, XX, GT and LT add conditions.';
 
 export const keyCommands: readonly Command[] = [
   command('del', -2, 'write', allKeys, 'Removes keys.', remove),
   command('unlink', -2, 'write fast', allKeys, 'Removes keys.', remove),
-  command('exists', -2, 'readonly fast', allKeys, 'How many of the keys exist.', exists),
-  command('touch', -2, 'readonly fast', allKeys, 'How many of the keys exist.', exists),
-  command('type', 2, 'readonly fast', oneKey, 'What a key holds.', type),
+  command('exists', -2, 'readonly fast', allKeys, 'Counts the keys that exist.', exists),
+  command('touch', -2, 'readonly fast', allKeys, 'Counts the keys that exist.', exists),
+  command('type', 2, 'readonly fast', oneKey, 'Returns the type of a key.', type),
   command(
     'expire',
     -3,
     'write fast',
     oneKey,
-    `Lets a key expire in seconds; ${whenHint}`,
+    `Sets a time to live in seconds; ${whenHint}`,
     expires('expire', 1000, true),
   ),
   command(
@@ -126,7 +126,7 @@ export const keyCommands: readonly Command[] = [
     -3,
     'write fast',
     oneKey,
-    `Lets a key expire in ms; ${whenHint}`,
+    `Sets a time to live in ms; ${whenHint}`,
     expires('pexpire', 1, true),
   ),
   command(
@@ -134,7 +134,7 @@ export const keyCommands: readonly Command[] = [
     -3,
     'write fast',
     oneKey,
-    `Lets a key expire at a time in seconds since 1970; ${whenHint}`,
+    `Sets the expiry as a Unix time in seconds; ${whenHint}`,
     expires('expireat', 1000, false),
   ),
   command(
@@ -142,10 +142,10 @@ export const keyCommands: readonly Command[] = [
     -3,
     'write fast',
     oneKey,
-    `Lets a key expire at a time in ms since 1970; ${whenHint}`,
+    `Sets the expiry as a Unix time in ms; ${whenHint}`,
     expires('pexpireat', 1, false),
   ),
-  command('persist', 2, 'write fast', oneKey, 'Keeps a key from expiring.', persist),
+  command('persist', 2, 'write fast', oneKey, 'Removes the expiry of a key.', persist),
   command('ttl', 2, 'readonly fast', oneKey, 'Seconds until a key expires.', expiry(seconds)),
   command('pttl', 2, 'readonly fast', oneKey, 'Ms until a key expires.', expiry(0)),
   command(
@@ -164,14 +164,14 @@ export const keyCommands: readonly Command[] = [
     'When a key expires, in ms since 1970.',
     expiry(absolute),
   ),
-  command('rename', 3, 'write', twoKeys, 'Gives a key another name.', rename(0)),
+  command('rename', 3, 'write', twoKeys, 'Renames a key.', rename(0)),
   command(
     'renamenx',
     3,
     'write fast',
     twoKeys,
-    'Gives a key another name, if no key has it.',
+    'Renames a key unless the new name exists.',
     rename(renameFlag.ifAbsent),
   ),
-  command('copy', -3, 'write denyoom', twoKeys, 'Sets a key to what another one holds.', copy),
+  command('copy', -3, 'write denyoom', twoKeys, 'Copies a value to another key.', copy),
 ];

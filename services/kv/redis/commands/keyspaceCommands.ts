@@ -1,4 +1,4 @@
-/** Commands on all keys, or on whichever there are. */
+/** Commands on the whole keyspace: SCAN, KEYS, RANDOMKEY, DBSIZE and FLUSHALL. */
 import type { Shards } from '../../../shards/shardRanges.js';
 import { encodeCommand, operation, scanFlag } from '../../store/kvCommand.js';
 import { latin1Bytes } from '../../store/latin1.js';
@@ -9,11 +9,11 @@ import { argument, argumentText, integerArgument, keyword, type Request } from '
 import type { Session } from '../session.js';
 import { type Command, command, noKeys, type Run } from './command.js';
 
-/** Redis's cursors are numbers of 64 bits; ours are places, and fewer. */
+/** Redis accepts 64-bit cursors. Those returned here are key hashes, which are smaller. */
 const cursorMax = 2n ** 64n - 1n;
 const countDefault = 10;
 
-/** What SCAN answers where there is nothing more. */
+/** The final, empty reply of a scan. */
 const scannedAll = array([bulkText('0'), emptyArray]);
 
 /** SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. */
@@ -25,7 +25,7 @@ const scan: Run = (request, session) => {
   const options = scanOptions(request);
   if ('error' in options) return session.answer(options.error);
   const { pattern, count, isString } = options;
-  // A cursor of another server or of none may lie behind every key; there are only strings.
+  // An oversized cursor is past every key, and no key has a type other than string.
   if (BigInt(cursor) > BigInt(Number.MAX_SAFE_INTEGER) || !isString) {
     return session.answer(scannedAll);
   }
@@ -95,18 +95,18 @@ const clear: Run = (request, session) => {
 };
 
 /**
- * Who knows slots asks each process, and puts the answers together: so each answers for what it
- * leads. Undefined: for everything.
+ * A cluster-aware client queries every process and merges the results, so each process covers only
+ * the slots that it leads. Undefined means all slots.
  */
 function ownSlots({ client, front }: Session): readonly Shards[] | undefined {
   return client.knowsSlots ? front.port.slots?.own() : undefined;
 }
 
 export const keyspaceCommands: readonly Command[] = [
-  command('scan', -2, 'readonly', noKeys, 'Some of the keys, and where to go on.', scan),
-  command('keys', 2, 'readonly', noKeys, 'All keys that match a pattern, in one go.', keys),
-  command('randomkey', 1, 'readonly', noKeys, 'One of the keys.', randomKey),
-  command('dbsize', 1, 'readonly fast', noKeys, 'How many keys there are.', count),
+  command('scan', -2, 'readonly', noKeys, 'Iterates over the keys with a cursor.', scan),
+  command('keys', 2, 'readonly', noKeys, 'Returns all keys that match a pattern.', keys),
+  command('randomkey', 1, 'readonly', noKeys, 'Returns a random key.', randomKey),
+  command('dbsize', 1, 'readonly fast', noKeys, 'Returns the number of keys.', count),
   command('flushall', -1, 'write', noKeys, 'Removes all keys.', clear),
   command('flushdb', -1, 'write', noKeys, 'Removes all keys.', clear),
 ];

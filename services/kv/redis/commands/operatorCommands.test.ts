@@ -3,7 +3,7 @@ import { localPort } from '../commandPort.contract.js';
 import type { Operator, ServerOperator } from '../commandPort.js';
 import { type FrontOptions, testFront } from '../conversation.fixture.js';
 
-/** A client of a server that takes orders, unless there is a refusal. */
+/** A client of a fake server that records admin commands, and fails them with `error` if given. */
 function client(refusal?: string, options?: FrontOptions) {
   const orders: (string | undefined)[][] = [];
   const waiting: Parameters<Operator['changeMembers']>[1][] = [];
@@ -39,7 +39,7 @@ function client(refusal?: string, options?: FrontOptions) {
 }
 
 describe('RAFTCHART', () => {
-  it('gives orders, in any case', () => {
+  it('passes on admin commands, ignoring case', () => {
     const { orders, ask } = client();
     expect(ask('RAFTCHART TRANSFER')).toBe('+OK');
     expect(ask('raftchart transfer s2')).toBe('+OK');
@@ -47,20 +47,20 @@ describe('RAFTCHART', () => {
     expect(orders).toEqual([['transfer', undefined], ['transfer', 's2'], ['snapshot']]);
   });
 
-  it('says why an order cannot be carried out', () => {
+  it('reports why a command failed', () => {
     const { ask } = client('server s1 does not lead, s2 does');
     expect(ask('RAFTCHART TRANSFER')).toBe('-ERR server s1 does not lead, s2 does');
     expect(ask('RAFTCHART SNAPSHOT')).toBe('-ERR server s1 does not lead, s2 does');
   });
 
-  it('reports as JSON that has every name, null where there is no value', () => {
+  it('reports JSON with null for missing values', () => {
     const { ask } = client();
     const document = (word: string) => JSON.parse(ask(`RAFTCHART ${word}`).split('\r\n')[1]!);
     expect(document('STATUS')).toEqual({ id: 's1', leaderId: null, followers: {} });
     expect(document('MEMBERS')).toEqual({ index: 1, members: [], leaderId: null });
   });
 
-  it('answers a change of members once it is begun, and nothing else before it', () => {
+  it('holds back later replies until a membership change has started', () => {
     const { orders, ask, settle } = client();
     expect([ask('RAFTCHART CHANGE {"remove":["s3"]}'), ask('PING')]).toEqual(['', '']);
     expect(settle(undefined, 12)).toBe(':12\r\n+PONG');
@@ -72,22 +72,22 @@ describe('RAFTCHART', () => {
     ]);
   });
 
-  it('gives orders to the server of one group', () => {
+  it('addresses the server of a given group', () => {
     const { orders, ask } = client();
     expect(ask('RAFTCHART TRANSFER s2 main')).toBe('+OK');
     expect(ask('RAFTCHART SNAPSHOT main')).toBe('+OK');
-    expect(ask('RAFTCHART SNAPSHOT main/2')).toContain('no server of group main/2, but of main');
+    expect(ask('RAFTCHART SNAPSHOT main/2')).toContain('no server of group main/2; it hosts main');
     expect(orders).toEqual([['transfer', 's2'], ['snapshot']]);
   });
 
-  it('tells how slots are divided, and has that changed', () => {
+  it('reports and changes the shard plan', () => {
     const { ask } = client();
     expect(ask('RAFTCHART SHARDS')).toContain('{"plan":1,"groups":[]}');
     expect(ask('RAFTCHART PLAN {"type":"leave"}')).toContain('{"number":2}');
     expect(ask('RAFTCHART PLAN {}')).toBe('-ERR type: give join');
   });
 
-  it('takes no change of members into a transaction', () => {
+  it('rejects a membership change inside a transaction', () => {
     const { orders, ask } = client();
     ask('MULTI');
     expect(ask('RAFTCHART CHANGE {}')).toBe('-ERR Command not allowed inside a transaction');
@@ -95,7 +95,7 @@ describe('RAFTCHART', () => {
     expect(orders).toEqual([]);
   });
 
-  it('explains itself, and refuses what it does not know', () => {
+  it('offers help, and rejects invalid usage', () => {
     const { orders, ask } = client();
     for (const word of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'CHANGE']) {
       expect(ask('RAFTCHART HELP')).toContain(`+${word}: `);
@@ -103,12 +103,12 @@ describe('RAFTCHART', () => {
     expect(ask('RAFTCHART')).toContain('wrong number of arguments');
     expect(ask('RAFTCHART TRANSFER s2 main s3')).toContain('wrong number of arguments');
     expect(ask('RAFTCHART STATUS main now')).toContain('wrong number of arguments');
-    expect(ask('RAFTCHART STATUS main/2')).toContain('no server of group main/2, but of main');
+    expect(ask('RAFTCHART STATUS main/2')).toContain('no server of group main/2; it hosts main');
     expect(ask('RAFTCHART STOP')).toContain('unknown subcommand');
     expect(orders).toEqual([]);
   });
 
-  it('is for those alone who have given the password', () => {
+  it('requires authentication', () => {
     const { orders, ask } = client(undefined, { password: 'secret' });
     for (const words of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'TRANSFER s2']) {
       expect(ask(`RAFTCHART ${words}`)).toBe('-NOAUTH Authentication required.');
@@ -118,14 +118,14 @@ describe('RAFTCHART', () => {
     expect(ask('RAFTCHART SNAPSHOT')).toBe('+OK');
   });
 
-  it('has nobody to give orders to behind a port without servers', () => {
+  it('fails on a port without servers', () => {
     const conversation = testFront(localPort()).connect();
     for (const word of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'MEMBERS']) {
       expect(conversation.ask('RAFTCHART', word)).toContain('-ERR no server of a cluster');
     }
   });
 
-  it('is in the tables of commands', () => {
+  it('is listed by COMMAND', () => {
     const { ask } = client();
     expect(ask('COMMAND LIST')).toContain('raftchart');
     expect(ask('COMMAND DOCS raftchart')).toContain('raftchart|transfer');

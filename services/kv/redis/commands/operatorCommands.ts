@@ -1,4 +1,4 @@
-/** RAFTCHART: what whoever operates a cluster may ask of the server that the client talks to. */
+/** RAFTCHART: administrative commands for the server that the client is connected to. */
 
 import type { ServerOperator } from '../commandPort.js';
 import { wrongArity } from '../errors.js';
@@ -8,15 +8,15 @@ import type { Session } from '../session.js';
 import { type Command, command, container, noKeys, type Run } from './command.js';
 
 /**
- * RAFTCHART TRANSFER [server [group]]: begins, and answers; RAFTCHART STATUS tells how it went. An
- * empty name is that of the best server.
+ * RAFTCHART TRANSFER [server [group]]. Replies once the transfer has started; RAFTCHART STATUS
+ * shows the result. An empty name selects the most up-to-date follower.
  */
 const transfer: Run = (request, session) => {
   const to = request.count > 2 ? argumentText(request, 2) || undefined : undefined;
   give(request, session, 3, (server) => server.transfer(to));
 };
 
-/** RAFTCHART SNAPSHOT [group], likewise. */
+/** RAFTCHART SNAPSHOT [group]. Replies once the snapshot has started. */
 const snapshot: Run = (request, session) =>
   give(request, session, 2, (server) => server.snapshot());
 
@@ -26,8 +26,8 @@ const report: Run = (request, session) => {
 };
 
 /**
- * RAFTCHART CHANGE `{"add":{"s4":"host:port"},"remove":["s3"]}` [group]: answered later. Nothing
- * more is read from the client until then.
+ * RAFTCHART CHANGE `{"add":{"s4":"host:port"},"remove":["s3"]}` [group]. The connection is
+ * suspended until the reply.
  */
 const change: Run = (request, session) => {
   const server = serverAt(request, session, 3);
@@ -46,7 +46,9 @@ const members: Run = (request, session) => {
   session.answer(report === undefined ? notRunning : bulkText(jsonOf(report)));
 };
 
-/** RAFTCHART SHARDS and RAFTCHART PLAN `{"type":"leave","groups":["main/3"]}`: answered later. */
+/**
+ * RAFTCHART SHARDS and RAFTCHART PLAN `{"type":"leave","groups":["main/3"]}` reply asynchronously.
+ */
 const shards: Run = (_request, session) => {
   const { operator } = session.front.port;
   if (operator?.shards === undefined) return session.answer(noOperator);
@@ -59,7 +61,7 @@ const plan: Run = (request, session) => {
   operator.plan(argumentText(request, 2), later(session));
 };
 
-/** Nothing more is read from the client until the answer is there. */
+/** Suspends the connection. Returns a callback that replies and resumes it. */
 function later(session: Session): (refusal: string | undefined, answer?: object) => void {
   const release = session.hold();
   return (refusal, answer = {}) => {
@@ -68,7 +70,7 @@ function later(session: Session): (refusal: string | undefined, answer?: object)
   };
 }
 
-const notRunning = failure('ERR the server does not run');
+const notRunning = failure('ERR the server is not running');
 const noOperator = failure('ERR no server of a cluster is behind this port');
 
 function give(
@@ -84,8 +86,8 @@ function give(
 }
 
 /**
- * The server of the group that the argument at this place names, or of the first one. Where there
- * is none, the client is told so.
+ * Returns the server of the group named by the argument at `index`, or by default of the first
+ * group. If there is none, replies with an error and returns undefined.
  */
 function serverAt(request: Request, session: Session, at: number): ServerOperator | undefined {
   const refuse = (reply: Reply): undefined => {
@@ -99,45 +101,38 @@ function serverAt(request: Request, session: Session, at: number): ServerOperato
   const group = argumentText(request, at);
   const { servers = new Map<string, ServerOperator>() } = operator;
   const known = [...servers.keys()].join(', ') || 'one group';
-  const stranger = `ERR this process has no server of group ${group}, but of ${known}`;
+  const stranger = `ERR this process has no server of group ${group}; it hosts ${known}`;
   return servers.get(group) ?? refuse(failure(stranger));
 }
 
-/** Every name is always there: what has no value is null. */
+/** Serializes undefined as null, so that every field is present. */
 function jsonOf(value: object): string {
   return JSON.stringify(value, (_name, inner: unknown) => inner ?? null);
 }
 
 const flags = 'admin noscript loading stale';
-/** What is answered later cannot be put aside for EXEC. */
+/** Commands that reply asynchronously cannot be deferred to EXEC. */
 const laterFlags = `${flags} no_multi`;
 
 export const operatorCommands: readonly Command[] = [
-  container('raftchart', -2, 'Operates this server of the cluster.', [
-    command('raftchart|status', -2, flags, noKeys, 'What it says of itself, as JSON.', report),
-    command('raftchart|snapshot', -2, flags, noKeys, 'Begins a snapshot of its state.', snapshot),
+  container('raftchart', -2, 'Administers this server.', [
+    command('raftchart|status', -2, flags, noKeys, 'Returns the status as JSON.', report),
+    command('raftchart|snapshot', -2, flags, noKeys, 'Starts a snapshot.', snapshot),
     command(
       'raftchart|transfer',
       -2,
       flags,
       noKeys,
-      'Begins to hand leadership over, to the server that is named or to the best one.',
+      'Starts a leadership transfer, to the given server or to the most up-to-date one.',
       transfer,
     ),
-    command(
-      'raftchart|members',
-      -2,
-      flags,
-      noKeys,
-      'Who belongs to the cluster, as JSON.',
-      members,
-    ),
+    command('raftchart|members', -2, flags, noKeys, 'Returns the members as JSON.', members),
     command(
       'raftchart|change',
       -3,
       laterFlags,
       noKeys,
-      'Begins a change of members, given as JSON, and answers where in the log.',
+      'Starts a membership change, given as JSON, and returns its log index.',
       change,
     ),
     command(
@@ -145,7 +140,7 @@ export const operatorCommands: readonly Command[] = [
       2,
       laterFlags,
       noKeys,
-      'How the slots are divided among groups of servers, as JSON.',
+      'Returns the assignment of slots to groups as JSON.',
       shards,
     ),
     command(
@@ -153,7 +148,7 @@ export const operatorCommands: readonly Command[] = [
       3,
       laterFlags,
       noKeys,
-      'Changes how the slots are to be divided, by an event that is given as JSON.',
+      'Changes the shard plan by an event, given as JSON.',
       plan,
     ),
   ]),

@@ -1,4 +1,4 @@
-/** Commands on the server: what it is, and what tools expect of one. */
+/** Server commands: TIME, ROLE, INFO, CONFIG, and stubs that tools expect. */
 
 import { syntaxError, wrongArity } from '../errors.js';
 import { array, bulkText, emptyArray, failure, integer, map, ok, verbatim } from '../reply.js';
@@ -13,7 +13,7 @@ const time: Run = (_request, session) => {
   session.answer(array([bulkText(String(Math.floor(ms / 1000))), bulkText(String(microseconds))]));
 };
 
-/** ROLE: a master, whose replicas are nobody's affair. */
+/** ROLE: always a master without replicas. */
 const role: Run = (_request, session) =>
   session.answer(array([bulkText('master'), integer(0), emptyArray]));
 
@@ -49,7 +49,7 @@ const flushFunctions: Run = (request, session) => {
   session.answer(request.count > 3 || !isKnown ? syntaxError : ok);
 };
 
-/** DEBUG: whatever is asked for, nothing happens. Test suites ask for much. */
+/** DEBUG: accepts any subcommand and does nothing, for the sake of Redis test suites. */
 const debug: Run = (_request, session) => session.answer(ok);
 
 function words(request: Request, from: number): string[] {
@@ -65,12 +65,12 @@ const admin = 'admin noscript loading stale';
 
 export const serverCommands: readonly Command[] = [
   command('time', 1, 'loading stale fast', noKeys, "This server's wall clock.", time),
-  command('role', 1, 'noscript loading stale fast', noKeys, 'A master, on every server.', role),
-  command('info', -1, always, noKeys, 'What there is to know of this server.', info),
-  container('config', -2, 'Settings, remembered and without effect.', [
-    command('config|get', -3, admin, noKeys, 'Settings whose name matches.', configGet),
-    command('config|set', -4, admin, noKeys, 'Remembers settings.', configSet),
-    command('config|resetstat', 2, admin, noKeys, 'Counts from zero.', configResetStatistics),
+  command('role', 1, 'noscript loading stale fast', noKeys, 'Always reports a master.', role),
+  command('info', -1, always, noKeys, 'Returns information about this server.', info),
+  container('config', -2, 'Settings, which are stored but have no effect.', [
+    command('config|get', -3, admin, noKeys, 'Returns the matching settings.', configGet),
+    command('config|set', -4, admin, noKeys, 'Stores settings.', configSet),
+    command('config|resetstat', 2, admin, noKeys, 'Resets the counters.', configResetStatistics),
   ]),
   container('function', -2, 'There are no functions.', [
     command('function|flush', -2, 'write noscript', noKeys, 'Does nothing.', flushFunctions),

@@ -1,7 +1,4 @@
-/**
- * The options of SET and GETEX: what may stand together, and the flags of the command that they
- * make.
- */
+/** Parses the options of SET and GETEX into the flags of a store command. */
 
 import { commandFromRequest, encodeCommand, operation, setFlag } from '../../store/kvCommand.js';
 import { syntaxError } from '../errors.js';
@@ -9,7 +6,7 @@ import type { Reply } from '../reply.js';
 import { argument, keyword, type Request } from '../request.js';
 import { type ExpiryRules, expiryDigits } from './expiryArgument.js';
 
-/** Each option: its flag, and the flags that it may not stand beside. */
+/** Each option's flag, and the flags that conflict with it. */
 const options: Readonly<Record<string, { flag: number; not: number }>> = {
   nx: { flag: setFlag.ifAbsent, not: setFlag.ifPresent },
   xx: { flag: setFlag.ifPresent, not: setFlag.ifAbsent },
@@ -24,7 +21,7 @@ const expiries: Readonly<Record<string, { flag: number; unitMs: 1 | 1000 }>> = {
   pxat: { flag: setFlag.expiresAt, unitMs: 1 },
 };
 
-/** The command of a SET with options, or the error that answers it. */
+/** Returns the store command for a SET with options, or an error reply. */
 export function setWithOptions(
   request: Request,
   wallMs: number,
@@ -34,7 +31,7 @@ export function setWithOptions(
   for (let index = 3; index < request.count; index++) {
     const word = keyword(request, index);
     if (Object.hasOwn(expiries, word)) {
-      // The same one may be given twice, and the last counts; another one may not stand beside it.
+      // An expiry option may be repeated, and the last one wins. Different ones conflict.
       const isClash = expiry !== undefined && expiry.option !== word;
       if (isClash || (flags & setFlag.keepExpiry) !== 0 || index + 1 >= request.count) {
         return { error: syntaxError };
@@ -55,7 +52,7 @@ export function setWithOptions(
   return { command: encodeCommand(operation.set, flags, key, value, read.digits) };
 }
 
-/** The command of a GETEX with its one option, or the error that answers it. */
+/** Returns the store command for a GETEX with an option, or an error reply. */
 export function getWithExpiry(
   request: Request,
   wallMs: number,

@@ -32,7 +32,7 @@ const status: Status = {
   },
 };
 
-it('has a name for each figure, and a line for each follower of a leader', () => {
+it('has a field for each status value, and one for each follower of a leader', () => {
   expect(statusLines(status)).toEqual({
     server_id: 's1',
     role: 'leader',

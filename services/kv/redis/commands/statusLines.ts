@@ -1,7 +1,7 @@
-/** What a server says of itself in INFO, as names and values: for people, and for monitoring. */
+/** Formats a Raft server's status as fields of INFO, for operators and monitoring. */
 import type { FollowerStatus, Status } from '../../../../actors/observing/status.js';
 
-/** Names with values, in the order in which they are shown; of a leader also its followers. */
+/** Returns the fields in display order. A leader has one more for each follower. */
 export function statusLines(status: Status): Record<string, string | number> {
   const followers = Object.entries(status.followers).map(
     ([id, follower]) => [`follower_${id}`, followerLine(follower)] as const,
@@ -25,7 +25,7 @@ export function statusLines(status: Status): Record<string, string | number> {
   };
 }
 
-/** In the form that INFO has for what has several figures. */
+/** Formats a follower in the `name=value,...` form that INFO uses for compound fields. */
 function followerLine(follower: FollowerStatus): string {
   const figures: [string, string | number][] = [
     ['state', follower.state],

@@ -11,13 +11,13 @@ import { allKeys, type Command, command, keysAndValues, oneKey, type Run } from 
 import { expiryDigits } from './expiryArgument.js';
 import { getWithExpiry, setWithOptions } from './setOptions.js';
 
-/** A command whose arguments go into the log as they are. */
+/** A handler for a write whose arguments go into the log unchanged. */
 const executes =
   (code: number, flags = 0): Run =>
   (request, session) =>
     session.execute(commandFromRequest(code, flags, request));
 
-/** A query whose arguments are asked as they are. */
+/** A handler for a query whose arguments are passed on unchanged. */
 const asks =
   (code: number): Run =>
   (request, session) =>
@@ -30,7 +30,7 @@ const set: Run = (request, session) => {
   else session.execute(read.command);
 };
 
-/** SETEX and PSETEX: the expiry stands before the value. */
+/** SETEX and PSETEX, whose expiry precedes the value. */
 const setExpiring =
   (name: string, unitMs: 1 | 1000): Run =>
   (request, session) => {
@@ -48,7 +48,7 @@ const setAll =
     else session.execute(commandFromRequest(code, 0, request));
   };
 
-/** GETEX: without an option it only reads. */
+/** GETEX. Without an option, it is a plain read. */
 const getExpiring: Run = (request, session) => {
   if (request.count === 2) return session.query(commandFromRequest(operation.get, 0, request));
   const read = getWithExpiry(request, session.front.port.wallMs());
@@ -96,17 +96,24 @@ const setIfAbsent = setFlag.ifAbsent | setFlag.integerReply;
 
 export const stringCommands: readonly Command[] = [
   command('set', -3, 'write denyoom', oneKey, 'Sets a key to a string.', set),
-  command('get', 2, 'readonly fast', oneKey, 'The string at a key.', asks(operation.get)),
+  command('get', 2, 'readonly fast', oneKey, 'Returns the value of a key.', asks(operation.get)),
   command(
     'append',
     3,
     'write denyoom fast',
     oneKey,
-    'Adds to a string.',
+    'Appends to a string.',
     executes(operation.append),
   ),
-  command('strlen', 2, 'readonly fast', oneKey, 'Its length.', asks(operation.length)),
-  command('mget', -2, 'readonly fast', allKeys, 'Several strings.', asks(operation.getAll)),
+  command(
+    'strlen',
+    2,
+    'readonly fast',
+    oneKey,
+    'Returns the length of a string.',
+    asks(operation.length),
+  ),
+  command('mget', -2, 'readonly fast', allKeys, 'Returns several values.', asks(operation.getAll)),
   command(
     'mset',
     -3,
@@ -128,7 +135,7 @@ export const stringCommands: readonly Command[] = [
     -2,
     'write fast',
     oneKey,
-    'The string at a key, which gets another expiry or none.',
+    'Returns the value of a key, and sets or removes its expiry.',
     getExpiring,
   ),
   command('getrange', 4, 'readonly', oneKey, 'A part of a string.', getRange),
@@ -154,16 +161,23 @@ export const stringCommands: readonly Command[] = [
     4,
     'write denyoom',
     oneKey,
-    'Sets a key for seconds.',
+    'Sets a key with a time to live in seconds.',
     setExpiring('setex', 1000),
   ),
-  command('psetex', 4, 'write denyoom', oneKey, 'Sets a key for ms.', setExpiring('psetex', 1)),
+  command(
+    'psetex',
+    4,
+    'write denyoom',
+    oneKey,
+    'Sets a key with a time to live in ms.',
+    setExpiring('psetex', 1),
+  ),
   command(
     'getset',
     3,
     'write denyoom fast',
     oneKey,
-    'Sets a key, and answers what it held.',
+    'Sets a key and returns its old value.',
     executes(operation.set, setFlag.returnOld),
   ),
   command(
@@ -171,7 +185,7 @@ export const stringCommands: readonly Command[] = [
     2,
     'write fast',
     oneKey,
-    'Takes a string out.',
+    'Returns a value and deletes its key.',
     executes(operation.getAndRemove),
   ),
   command('incr', 2, 'write denyoom fast', oneKey, 'Adds one.', incrementByOne('1')),

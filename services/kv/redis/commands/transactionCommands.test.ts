@@ -1,4 +1,4 @@
-/** Transactions, sentence by sentence as Redis 7 answers them. */
+/** MULTI, EXEC and WATCH, with replies worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
 import { type FrontOptions, testFront } from '../conversation.fixture.js';
@@ -14,7 +14,7 @@ function clients(options: FrontOptions = {}) {
   return { port, client };
 }
 
-/** Each line: what is asked, and what comes back. */
+/** Sends each command and asserts its reply. */
 function dialogue(...lines: readonly (readonly [string, string])[]): void {
   const { ask } = clients().client();
   for (const [asked, answer] of lines) expect(ask(asked), asked).toBe(answer);
@@ -23,7 +23,7 @@ function dialogue(...lines: readonly (readonly [string, string])[]): void {
 const aborted = '-EXECABORT Transaction discarded because of previous errors.';
 
 describe('a transaction', () => {
-  it('does nothing before EXEC, and then everything as one entry', () => {
+  it('has no effect before EXEC, and then runs as one log entry', () => {
     const { port, client } = clients();
     const [{ ask }, other] = [client(), client()];
     expect(ask('MULTI')).toBe('+OK');
@@ -37,7 +37,7 @@ describe('a transaction', () => {
     expect(ask('GET a')).toBe('$2\r\n42');
   });
 
-  it('goes on behind a command that fails, and keeps what the others did', () => {
+  it('continues after a failing command, without rolling back', () => {
     dialogue(
       ['MULTI', '+OK'],
       ['SET a abc', '+QUEUED'],
@@ -56,7 +56,7 @@ describe('a transaction', () => {
     ['SET a', "-ERR wrong number of arguments for 'set' command"],
     ['NOSUCH', "-ERR unknown command 'NOSUCH', with args beginning with: "],
     ['CLIENT NOSUCH', "-ERR unknown subcommand 'NOSUCH'. Try CLIENT HELP."],
-  ])('of which one command was refused (%s) does nothing', (refused, error) => {
+  ])('with a rejected command (%s) has no effect', (refused, error) => {
     dialogue(
       ['MULTI', '+OK'],
       ['SET b 1', '+QUEUED'],
@@ -68,7 +68,7 @@ describe('a transaction', () => {
     );
   });
 
-  it('is not nested, and watches nothing, which does it no harm', () => {
+  it('rejects nested MULTI and WATCH without being aborted', () => {
     dialogue(
       ['MULTI', '+OK'],
       ['MULTI', '-ERR MULTI calls can not be nested'],
@@ -80,7 +80,7 @@ describe('a transaction', () => {
     );
   });
 
-  it('ends with DISCARD, RESET, and an EXEC that cannot be understood', () => {
+  it('ends with DISCARD, RESET or a malformed EXEC', () => {
     dialogue(
       ['DISCARD', '-ERR DISCARD without MULTI'],
       ['MULTI', '+OK'],
@@ -100,7 +100,7 @@ describe('a transaction', () => {
     );
   });
 
-  it('answers what concerns the connection in its place, and serves it so from there on', () => {
+  it('runs local commands in position, and applies their settings from there on', () => {
     const { ask } = clients().client();
     for (const line of ['MULTI', 'PING', 'GET a', 'HELLO 3', 'GET a', 'CLIENT SETNAME me'])
       ask(line);
@@ -110,7 +110,7 @@ describe('a transaction', () => {
     );
     expect(ask('GET a')).toBe('_');
     expect(ask('CLIENT GETNAME')).toBe('$2\r\nme');
-    // Without a read or a write it needs no entry.
+    // A transaction without reads or writes needs no log entry.
     ask('MULTI');
     ask('HELLO 2');
     ask('ECHO x');
@@ -118,7 +118,7 @@ describe('a transaction', () => {
     expect(ask('GET a')).toBe('$-1');
   });
 
-  it('may be sent in one go, with what follows it', () => {
+  it('can be pipelined together with later commands', () => {
     const { conversation } = clients().client();
     const all = 'WATCH a\r\nMULTI\r\nHELLO 3\r\nINCR a\r\nEXEC\r\nGET b\r\nQUIT\r\n';
     expect(conversation.say(all)).toMatch(
@@ -126,7 +126,7 @@ describe('a transaction', () => {
     );
   });
 
-  it('is silent where CLIENT REPLY says so, and whole where that is inside', () => {
+  it('honours CLIENT REPLY, but replies in full if that is inside the transaction', () => {
     const { conversation } = clients().client();
     expect(conversation.say('CLIENT REPLY SKIP\r\nMULTI\r\nINCR a\r\nEXEC\r\n')).toBe(
       '+QUEUED\r\n*1\r\n:1\r\n',
@@ -137,7 +137,7 @@ describe('a transaction', () => {
     );
   });
 
-  it('that grows beyond what fits the log is refused, and keeps nothing', () => {
+  it('that exceeds the command size limit is aborted', () => {
     const { ask } = clients({ limits: { commandBytesMax: 1000 } }).client();
     ask('MULTI');
     expect(ask(`SET a ${'x'.repeat(600)}`)).toBe('+QUEUED');
@@ -149,14 +149,14 @@ describe('a transaction', () => {
     expect(ask('EXEC')).toBe(aborted);
   });
 
-  it('answers no more than fits a message, and changes what it was told all the same', () => {
+  it('limits its reply to one message, and still runs the commands whose replies fit', () => {
     const { ask } = clients().client();
     ask(`SET a ${'x'.repeat(4_000_000)}`);
     ask('MULTI');
     for (const line of ['GET a', 'GET a', 'GET a', 'GET a', 'GETDEL a', 'SET b 1']) ask(line);
     const answer = ask('EXEC');
     expect(answer.split('$4000000').length - 1).toBe(3);
-    expect(answer.split('-ERR the answers of a transaction are longer').length - 1).toBe(2);
+    expect(answer.split('-ERR the replies of a transaction exceed').length - 1).toBe(2);
     expect(answer.length).toBeLessThan(16 * 1024 * 1024);
     expect(ask('EXISTS a b')).toBe(':2');
   });
@@ -171,7 +171,7 @@ describe('a watched key', () => {
     ['FLUSHALL'],
     ['RENAME a b'],
     ['COPY z a REPLACE'],
-  ])('that %s changed keeps EXEC from doing anything', (change) => {
+  ])('that %s changed makes EXEC fail', (change) => {
     const { client } = clients();
     const [{ ask }, other] = [client(), client()];
     ask('MSET a 0 z 0');
@@ -183,10 +183,10 @@ describe('a watched key', () => {
     expect(ask('EXISTS done')).toBe(':0');
     ask('MULTI');
     ask('SET done 1');
-    expect(ask('EXEC'), 'watched no more').toBe('*1\r\n+OK');
+    expect(ask('EXEC'), 'no longer watched').toBe('*1\r\n+OK');
   });
 
-  it('that nobody touched lets it happen, whatever became of others', () => {
+  it('that is unchanged lets EXEC run, even if other keys changed', () => {
     const { client } = clients();
     const [{ ask }, other] = [client(), client()];
     ask('SET a 0');
@@ -199,7 +199,7 @@ describe('a watched key', () => {
     expect(ask('EXEC')).toBe('*1\r\n:1');
   });
 
-  it('is the client’s own affair, too, and is let go by UNWATCH, DISCARD and EXEC', () => {
+  it("is also affected by the client's own writes, and released by UNWATCH, DISCARD and EXEC", () => {
     const { ask } = clients().client();
     const tryExec = () => {
       ask('MULTI');
@@ -223,7 +223,7 @@ describe('a watched key', () => {
     expect(tryExec()).toBe('*1\r\n+PONG');
   });
 
-  it('that expires has changed, and one that had expired before has not', () => {
+  it('counts as changed if it expires, but not if it had expired before WATCH', () => {
     const { port, client } = clients();
     const { ask } = client();
     ask('SET a 1 PX 100');
@@ -240,7 +240,7 @@ describe('a watched key', () => {
     expect(ask('EXEC')).toBe('*1\r\n+OK');
   });
 
-  it('is shown by CLIENT LIST, as is what waits', () => {
+  it('is counted by CLIENT INFO', () => {
     const { ask } = clients().client();
     ask('WATCH a b a');
     expect(ask('CLIENT INFO')).toContain(' multi=-1 watch=2 ');
@@ -249,7 +249,7 @@ describe('a watched key', () => {
     expect(ask('EXEC')).toContain(' multi=-1 watch=0 ');
   });
 
-  it('beyond what a transaction can hold is refused, and the transaction with it', () => {
+  it('beyond the size limit is rejected, and makes EXEC fail', () => {
     const { ask } = clients({ limits: { commandBytesMax: 1000 } }).client();
     expect(ask(`WATCH ${'x'.repeat(600)}`)).toBe('+OK');
     expect(ask('WATCH a')).toBe('-ERR too many keys are watched: UNWATCH, and begin again');
@@ -258,7 +258,7 @@ describe('a watched key', () => {
     expect(ask('EXEC')).toBe('*-1');
   });
 
-  it('whose version could not be had counts as changed', () => {
+  it('whose version could not be read counts as changed', () => {
     const local = localPort();
     let isDown = true;
     const { connect } = testFront({
@@ -276,7 +276,7 @@ describe('a watched key', () => {
 });
 
 describe('a transaction without a leader', () => {
-  it('is begun and discarded all the same; EXEC says that nothing was done, and ends it', () => {
+  it('can be started and discarded, and EXEC reports that it was not executed', () => {
     const local = localPort();
     const { connect } = testFront({
       ...local,

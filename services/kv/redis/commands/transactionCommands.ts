@@ -1,4 +1,6 @@
-/** MULTI, EXEC, DISCARD, WATCH and UNWATCH: several commands as one entry of the log. */
+/**
+ * MULTI, EXEC, DISCARD, WATCH and UNWATCH. A transaction runs several commands as one log entry.
+ */
 import { commandFromRequest, operation } from '../../store/kvCommand.js';
 import { transactionRefused } from '../errors.js';
 import { emptyArray, failure, nil, ok, type Reply, replyType, status } from '../reply.js';
@@ -14,10 +16,12 @@ const nestedMulti = failure('ERR MULTI calls can not be nested');
 const watchInsideMulti = failure('ERR WATCH inside MULTI is not allowed');
 const tooManyWatched = failure('ERR too many keys are watched: UNWATCH, and begin again');
 
-/** Those that are run at once inside MULTI, too. */
+/** Commands that run immediately even inside MULTI. */
 const runAtOnce = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
 
-/** Queues a command, if MULTI has been given and the command does not end it. */
+/**
+ * Queues the command if a transaction is open and the command is queueable. Returns whether it did.
+ */
 export function isQueued(asked: Command, request: Request, session: Session): boolean {
   const { transaction } = session.client;
   if (transaction === undefined || runAtOnce.has(asked.name)) return false;
@@ -33,8 +37,8 @@ export function isQueued(asked: Command, request: Request, session: Session): bo
 }
 
 /**
- * A command of the key-value service is written down: to run it is to encode it. Any other is run
- * later, when it only has the connection to ask.
+ * A store command's handler runs now, against a session that only records the encoded command. Any
+ * other handler is deferred until EXEC.
  */
 function queue(
   transaction: Transaction,
@@ -60,10 +64,10 @@ function queue(
 }
 
 function hasNoState(): never {
-  throw new Error('A command that is neither a read nor a write wants the state.');
+  throw new Error('A command that is neither a read nor a write tried to access the store.');
 }
 
-/** The session as a command finds it that is in a transaction. */
+/** Wraps a session so that a handler's commands and replies go to the given callbacks. */
 function within(
   session: Session,
   ask: (command: Uint8Array) => void,
@@ -74,7 +78,7 @@ function within(
   return { client, front, hold, end, execute: ask, query: ask, answer };
 }
 
-/** Forgets what MULTI and WATCH have begun. */
+/** Clears the client's MULTI and WATCH state. */
 export function endTransaction(client: Client): void {
   client.transaction = undefined;
   client.watching = undefined;
@@ -94,7 +98,7 @@ const exec: Run = (_request, session) => {
   if (transaction.isRefused) return session.answer(transactionRefused);
   if (transaction.isLocal && watching === undefined) return execHere(transaction, session);
   const { command, setVersions } = transaction.encode(watching?.all ?? []);
-  // What comes after HELLO or CLIENT REPLY is answered as they say.
+  // Suspend parsing: a deferred HELLO or CLIENT REPLY affects the requests after EXEC.
   const release = transaction.hasAside ? session.hold() : undefined;
   session.execute(command, {
     before: setVersions,
@@ -105,7 +109,7 @@ const exec: Run = (_request, session) => {
   });
 };
 
-/** Only the connection is concerned. The answer is written as EXEC found it. */
+/** Runs a transaction of local commands. The reply uses the settings from before EXEC. */
 function execHere(transaction: Transaction, session: Session): void {
   const { client } = session;
   const { protocol, isSilent } = client;
@@ -147,16 +151,16 @@ const unwatch: Run = (_request, session) => {
 const flags = 'noscript loading stale fast';
 
 export const transactionCommands: readonly Command[] = [
-  command('multi', 1, flags, noKeys, 'Begins a transaction: commands wait for EXEC.', multi),
+  command('multi', 1, flags, noKeys, 'Starts a transaction.', multi),
   command(
     'exec',
     1,
     'noscript loading stale',
     noKeys,
-    'Runs what waits as one, unless a watched key has changed.',
+    'Runs the queued commands atomically, unless a watched key has changed.',
     exec,
   ),
-  command('discard', 1, flags, noKeys, 'Ends a transaction, and does nothing.', discard),
-  command('watch', -2, flags, allKeys, 'Lets EXEC do nothing if a key changes before.', watch),
-  command('unwatch', 1, flags, noKeys, 'Watches no key any more.', unwatch),
+  command('discard', 1, flags, noKeys, 'Discards the queued commands.', discard),
+  command('watch', -2, flags, allKeys, 'Makes EXEC fail if one of the keys changes.', watch),
+  command('unwatch', 1, flags, noKeys, 'Stops watching all keys.', unwatch),
 ];
