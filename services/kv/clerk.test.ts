@@ -5,7 +5,7 @@ import { PromisingClient } from '../../actors/client/promisingClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { Clerk, KvError } from './clerk.js';
-import { failure } from './redis/reply.js';
+import { errorReply } from './redis/reply.js';
 import { encodeCommand, operation } from './store/kvCommand.js';
 import { bytesCodec, kvStateMachine } from './store/kvStore.js';
 
@@ -71,7 +71,7 @@ describe('a clerk', () => {
   });
 
   it('says what the store refuses, as an error of its own', async () => {
-    const refusing = () => Promise.resolve(failure('ERR string exceeds maximum allowed size'));
+    const refusing = () => Promise.resolve(errorReply('ERR string exceeds maximum allowed size'));
     const clerk = new Clerk({ execute: refusing, query: refusing });
     for (const asked of [clerk.get('k'), clerk.put('k', 'v'), clerk.append('k', 'v')]) {
       const error = await asked.catch((thrown: unknown) => thrown);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { MemoryLimit } from './memoryLimit.js';
-import { failure, type Reply } from './redis/reply.js';
+import { errorReply, type Reply } from './redis/reply.js';
 import { kvStateMachine } from './store/kvStore.js';
 
 /** Servers that ask the first one, which leads. */
@@ -54,7 +54,7 @@ describe('the limit of memory', () => {
     const { clock, leader, servers, full } = cluster(0, 50);
     servers[1]!.used.bytes = 60;
     clock.advance(2_000);
-    leader.answer = () => failure('ERR this release knows no operation 160');
+    leader.answer = () => errorReply('ERR this release knows no operation 160');
     clock.advance(2_000);
     expect(full()).toEqual([false, true]);
     leader.answer = () => undefined;

@@ -21,7 +21,7 @@ import type { KvGroupOptions, KvServerOptions } from './kvServerOptions.js';
 import { dataBytesMax } from './nodeDataBytesMax.js';
 import { clientsWithin, openFilesMax } from './nodeOpenFiles.js';
 import type { CommandPort } from './redis/commandPort.js';
-import { defaultLimits } from './redis/limits.js';
+import { defaultRedisLimits } from './redis/limits.js';
 import { type RedisServer, redisServer } from './redis/nodeRedisServer.js';
 
 const drainMsDefault = 5_000;
@@ -244,8 +244,8 @@ class NodeKvServer implements KvServer {
 
   /** Where the system allows fewer files than clients may come, a person can change that. */
   #tellFewFiles(filesMax = openFilesMax()): void {
-    const clientsMax = clientsWithin(filesMax, defaultLimits.clientsMax);
-    if (clientsMax === defaultLimits.clientsMax) return;
+    const clientsMax = clientsWithin(filesMax, defaultRedisLimits.clientsMax);
+    if (clientsMax === defaultRedisLimits.clientsMax) return;
     const why = `at most ${clientsMax} are taken, since this process may open ${filesMax} files`;
     this.#tell('Redis clients', `${why}; allow more with "ulimit -n", or LimitNOFILE of systemd`);
   }
@@ -259,7 +259,7 @@ class NodeKvServer implements KvServer {
       tcpPort: redisPort,
       password,
       lingerMs: drainMs,
-      limits: { clientsMax: clientsWithin(openFilesMax(), defaultLimits.clientsMax) },
+      limits: { clientsMax: clientsWithin(openFilesMax(), defaultRedisLimits.clientsMax) },
       report: (line) => this.#tell('Redis clients', line),
     });
   }

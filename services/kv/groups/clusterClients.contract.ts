@@ -6,7 +6,7 @@ import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { patienceMs } from '../../../properties/support/eventually.js';
-import { run, withoutTools } from '../redis/redisTools.fixture.js';
+import { areToolsMissing, runTool } from '../redis/redisTools.fixture.js';
 
 type Call = (...words: readonly [string, string, ...string[]]) => Promise<unknown>;
 
@@ -74,18 +74,18 @@ export function clusterClientsContract(
       );
     });
 
-    it.skipIf(withoutTools)('is a cluster to the tools of Redis', async () => {
+    it.skipIf(areToolsMissing)('is a cluster to the tools of Redis', async () => {
       const { root } = await begin();
       const port = String(root.port);
       const ask = async (...words: string[]) =>
-        (await run('redis-cli', ['-c', '-p', port, ...words])).stdout.trim();
+        (await runTool('redis-cli', ['-c', '-p', port, ...words])).stdout.trim();
       expect([await ask('SET', 'a', 'x'), await ask('GET', 'a')]).toEqual(['OK', 'x']);
-      const check = await run('redis-cli', ['--cluster', 'check', `127.0.0.1:${port}`]);
+      const check = await runTool('redis-cli', ['--cluster', 'check', `127.0.0.1:${port}`]);
       // It asks one process after another: what moves meanwhile is nowhere, or twice.
       expect(check.stdout).toMatch(/\[OK\] \d keys in \d masters/u);
       expect(check.stdout).toContain('Performing Cluster Check');
       const load = ['-n', '500', '-c', '10', '-r', '500', '-t', 'set,get,incr', '-q'];
-      const bench = await run('redis-benchmark', ['--cluster', '-p', port, ...load]);
+      const bench = await runTool('redis-benchmark', ['--cluster', '-p', port, ...load]);
       expect(bench.error).toBeNull();
       expect(bench.stdout).toMatch(/^Cluster has \d master nodes/u);
       expect(bench.stdout.match(/requests per second/gu)?.length).toBe(3);

@@ -5,7 +5,7 @@
  */
 import type { Shards } from '../../shards/shardRanges.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { array, failure, integer, nil, ok, type Reply, replyType } from '../redis/reply.js';
+import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../redis/reply.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
@@ -40,7 +40,7 @@ const ofSlots = new Set<number>([
   operation.randomKey,
 ]);
 
-const tooManyKeys = failure(
+const tooManyKeys = errorReply(
   `ERR the keys take more than ${replyBytesMax} bytes; ask for them with SCAN`,
 );
 

@@ -14,7 +14,11 @@ commandPortContract('the port of several groups', async () => {
   const groups = new MovingGroups(names);
   groups.move('main', 'main/2', { first: 0, last: 9_000 });
   const port = groups.process();
-  return { port: pumped(port, groups), pass: (ms) => groups.clock.advance(ms), close: () => {} };
+  return {
+    port: pumped(port, groups),
+    advanceClock: (ms) => groups.clock.advance(ms),
+    close: () => {},
+  };
 });
 
 /** Lets time pass in virtual time whenever somebody waits for an answer. */

@@ -87,16 +87,16 @@ export class GroupsPort implements CommandPort {
     return this.#options.rest.wallMs();
   }
 
-  breathe(): void {
-    this.#options.rest.breathe?.();
+  sendOverdueHeartbeats(): void {
+    this.#options.rest.sendOverdueHeartbeats?.();
   }
 
   get memory() {
     return this.#options.rest.memory;
   }
 
-  get operator() {
-    return this.#options.rest.operator;
+  get admin() {
+    return this.#options.rest.admin;
   }
 
   #execute(command: Uint8Array, done: Done): void {

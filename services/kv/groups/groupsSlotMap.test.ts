@@ -60,7 +60,7 @@ it('sends clients to the leader of a group that has no server here', () => {
   const { slots } = groups.process(['main']);
   const get = (key: string) => encodeCommand(operation.get, 0, latin1Bytes(key));
   const redirection = (key: string) => {
-    const reply = slots.redirection(get(key));
+    const reply = slots.redirectFor(get(key));
     return reply && latin1(reply);
   };
   groups.clock.advance(10);

@@ -4,7 +4,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import { joined, type Shards } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { failure, type Reply } from '../redis/reply.js';
+import { errorReply, type Reply } from '../redis/reply.js';
 import type { SlotGroup, SlotMap, SlotProcess } from '../redis/slotMap.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
@@ -45,7 +45,7 @@ export class GroupsSlotMap implements SlotMap {
     return processId(...first!);
   }
 
-  get number(): number {
+  get planNumber(): number {
     return this.#options.whereabouts.plan.number;
   }
 
@@ -59,15 +59,15 @@ export class GroupsSlotMap implements SlotMap {
     heard();
   }
 
-  own(): readonly Shards[] | undefined {
+  ownSlots(): readonly Shards[] | undefined {
     const { hosted, whereabouts } = this.#options;
-    if (this.number === 0) return undefined;
+    if (this.planNumber === 0) return undefined;
     const slots = whereabouts.all();
     const led = hosted.filter((group) => group.leaderId() === group.serverId);
     return joined(led.flatMap(({ name }) => slots.get(name) ?? []));
   }
 
-  redirection(command: Uint8Array): Reply | undefined {
+  redirectFor(command: Uint8Array): Reply | undefined {
     const { hosted, whereabouts } = this.#options;
     const slots = slotsOf(command);
     if (slots === 'all' || slots.length === 0) return undefined;
@@ -82,7 +82,7 @@ export class GroupsSlotMap implements SlotMap {
     // A leader that has said so in the log is one, or was until just now; rumours could go round.
     const isSure = own === undefined || (own.leaderId() === leader && leader !== own.serverId);
     const address = isSure && leader !== undefined ? fronts[leader] : undefined;
-    return address === undefined ? undefined : failure(`MOVED ${slot} ${address}`);
+    return address === undefined ? undefined : errorReply(`MOVED ${slot} ${address}`);
   }
 
   #namesElsewhere(): readonly string[] {

@@ -1,12 +1,12 @@
 /** The groups of a sharded cluster as one process sees them: some of them it hosts. */
 import type { ServerId } from '../../../machines/entry.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import type { CommandPort, PortAnswer } from '../redis/commandPort.js';
+import type { CommandPort, PortResult } from '../redis/commandPort.js';
 
 /** One group's log and state: commands take effect in the order in which they are given. */
 export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
   /** Answers at once, from the state here as it is, which may be an old one. */
-  peek?(query: Uint8Array): PortAnswer;
+  peek?(query: Uint8Array): PortResult;
   /** Nothing more is given in this turn: what was need not wait for it. */
   flush?(): void;
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
 import { sharded } from '../../shards/sharded.js';
 import type { ShardOrder } from '../../shards/shardOrder.js';
-import type { PortAnswer, PortOutcome } from '../redis/commandPort.js';
+import type { PortOutcome, PortResult } from '../redis/commandPort.js';
 import type { Reply } from '../redis/reply.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
@@ -58,7 +58,7 @@ class Group {
     }
   }
 
-  peek(query: Uint8Array): PortAnswer {
+  peek(query: Uint8Array): PortResult {
     const index = this.#log[0]?.[1] ?? this.#index + 1;
     return { type: 'done', index: index - 1, value: this.#follower.query!(query) };
   }

@@ -10,9 +10,9 @@ import { type Transacted, transact } from '../../transactions/transact.js';
 import type { AskGroup } from '../../transactions/transactionDriver.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { crossSlot } from '../redis/errors.js';
-import { defaultLimits } from '../redis/limits.js';
-import { failure, type Reply } from '../redis/reply.js';
-import { mayAnswerLong } from '../redis/replyWindow.js';
+import { defaultRedisLimits } from '../redis/limits.js';
+import { errorReply, type Reply } from '../redis/reply.js';
+import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
 import { slotCodec } from '../store/slots.js';
@@ -31,8 +31,8 @@ export interface KeyTransactionsOptions {
 }
 
 /** The first entry of a transaction has all of it, and a little besides. */
-const bytesMax = defaultLimits.commandBytesMax - 64 * 1024;
-const tooLong = failure(
+const bytesMax = defaultRedisLimits.commandBytesMax - 64 * 1024;
+const tooLong = errorReply(
   `ERR a command over several groups takes at most ${bytesMax} bytes; this was not done`,
 );
 
@@ -95,18 +95,20 @@ function mayJoin(command: Uint8Array): boolean {
   if (reader.varint() > 0) return false;
   while (reader.hasMore) {
     const one = reader.field();
-    if (one[0]! >= firstQueryOpcode || mayAnswerLong(one)) return false;
+    if (one[0]! >= firstQueryOpcode || mayHaveLongReply(one)) return false;
   }
   return true;
 }
 
 function outcomeOf(outcome: Transacted<Reply>, split: SplitCommand): PortOutcome {
   if (outcome.type === 'refused') return answered(outcome.refusal);
-  if (outcome.type === 'invalid') return answered(failure(`ERR ${outcome.reason}`));
+  if (outcome.type === 'invalid') return answered(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;
   if (type !== 'done') return { type, reason: outcome.reason };
   const replies = Object.entries(outcome.answers).map(([group, answers]) => {
-    const own = answers.map((one) => ('result' in one ? one.result : failure(`ERR ${one.error}`)));
+    const own = answers.map((one) =>
+      'result' in one ? one.result : errorReply(`ERR ${one.error}`),
+    );
     return [group, own] as const;
   });
   return answered(split.join(new Map(replies)));

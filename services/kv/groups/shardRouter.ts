@@ -9,7 +9,7 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shards/shardable.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
-import { failure } from '../redis/reply.js';
+import { errorReply } from '../redis/reply.js';
 import { onlyReads } from '../store/operations/runOperation.js';
 import { decodeRedirect } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
@@ -147,7 +147,13 @@ export class GroupAsker {
     if (refusal === undefined) {
       const { index, value } = outcome;
       const hasMoved = asked.sinceMs !== undefined;
-      return asked.request.done({ type: 'done', index, value, log, hasMoved });
+      return asked.request.done({
+        type: 'done',
+        index,
+        value,
+        logName: log,
+        wasRedirected: hasMoved,
+      });
     }
     asked.sinceMs ??= this.#options.clock.monotonicMs();
     const { why, shard, to } = refusal;
@@ -164,7 +170,7 @@ export class GroupAsker {
     const nowMs = clock.monotonicMs();
     const waitedMs = nowMs - asked.sinceMs!;
     if (waitedMs >= timeoutMs) {
-      return asked.request.done(answered(failure(`${why}; nothing was done, try again`)));
+      return asked.request.done(answered(errorReply(`${why}; nothing was done, try again`)));
     }
     asked.refusedMs = nowMs;
     asked.againMs = nowMs + Math.min(waitedMs / 4, pauseMaxMs);

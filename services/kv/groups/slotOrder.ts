@@ -14,7 +14,7 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { replyType } from '../redis/reply.js';
-import { mayAnswerLong } from '../redis/replyWindow.js';
+import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { slotCount } from '../store/keySlot.js';
 import { encodeCommand, firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { FieldReader } from '../store/pieces.js';
@@ -156,7 +156,7 @@ const isOpen = ({ isAnswered }: Ordered) => !isAnswered;
 
 /** What reads may answer megabytes, which a row would copy on every server. */
 function isShortWrite({ command, slots }: Ordered): boolean {
-  const isWrite = command[0]! < firstQueryOpcode && !mayAnswerLong(command);
+  const isWrite = command[0]! < firstQueryOpcode && !mayHaveLongReply(command);
   return isWrite && slots.length === 1 && command.length <= sharedBytesMax;
 }
 
@@ -182,7 +182,7 @@ function joining(queue: readonly Ordered[]): Ordered[] {
   let bytes = 0;
   for (const { command, slots } of queue) {
     bytes += command.length;
-    const isFit = slots.length === 1 && !mayAnswerLong(command) && bytes <= rowBytesMax;
+    const isFit = slots.length === 1 && !mayHaveLongReply(command) && bytes <= rowBytesMax;
     if (!isFit || length === rowLengthMax) break;
     length++;
   }

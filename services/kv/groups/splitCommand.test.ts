@@ -1,9 +1,9 @@
 /** What the manual says of commands about keys of several groups is what becomes of them. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { commands } from '../redis/commands/commandTable.js';
+import { redisCommands } from '../redis/commands/commandTable.js';
 import type { Request } from '../redis/request.js';
-import type { Session } from '../redis/session.js';
+import type { RedisSession } from '../redis/session.js';
 import { splitCommand } from './splitCommand.js';
 
 const manual = readFileSync(new URL('../../../docs/transactions.md', import.meta.url), 'utf8');
@@ -23,7 +23,7 @@ function requestOf(...words: readonly string[]): Request {
 it('the manual lists those that are transactions, and those that are refused', () => {
   const groupOf = (slot: number) => (slot < 8_192 ? 'main' : 'main/2');
   const found: Record<string, string[]> = { 'one transaction': [], '`-CROSSSLOT`': [] };
-  for (const { name, keys, run } of commands) {
+  for (const { name, keys, run } of redisCommands) {
     const [first, last, step] = keys;
     if (first === 0 || first === last) continue;
     // `a` and `b` are in different groups.
@@ -34,7 +34,7 @@ it('the manual lists those that are transactions, and those that are refused', (
     };
     const client = { transaction: undefined, watching: undefined };
     const front = { limits: { commandBytesMax: 1_000 } };
-    run!(request, { client, front, execute: tell, query: tell } as unknown as Session);
+    run!(request, { client, front, execute: tell, query: tell } as unknown as RedisSession);
   }
   for (const [what, names] of Object.entries(found)) {
     const [, listed = ''] = manual.split(`\n| ${what}`)[1]!.split('\n')[0]!.split('|');

@@ -26,7 +26,7 @@ import type { HostedGroup } from '../groups/hostedGroup.js';
 import { type KvReport, kvReport } from '../kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from '../kvServerOptions.js';
 import { MemoryLimit } from '../memoryLimit.js';
-import type { PortAnswer, PortOutcome, ServerOperator } from '../redis/commandPort.js';
+import type { PortOutcome, PortResult, ServerAdmin } from '../redis/commandPort.js';
 import { statusLines } from '../redis/commands/statusLines.js';
 import { isNewerCommand } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
@@ -171,7 +171,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
     this.actor.flush();
   }
 
-  peek(query: Uint8Array): PortAnswer {
+  peek(query: Uint8Array): PortResult {
     return { type: 'done', index: this.actor.lastApplied, value: this.#sharded.query!(query) };
   }
 
@@ -192,7 +192,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
   }
 
   /** What whoever operates the cluster may ask of this server alone. */
-  readonly operator: ServerOperator = {
+  readonly operator: ServerAdmin = {
     transfer: (to) => this.orders.beginTransfer(to),
     snapshot: () => this.orders.beginSnapshot(),
     report: () => this.report(),
@@ -204,7 +204,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
     return kvReport(this.status(), this.orders.snapshotError, this.memory, this.#store.counts());
   }
 
-  #changeMembers: ServerOperator['changeMembers'] = (change, done) => {
+  #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {
     this.#request('changeMembers', new TextEncoder().encode(change), (answer) => {
       if (answer.type === 'done') return done(undefined, answer.index);
       if (answer.type === 'threw') return done(answer.message);

@@ -1,7 +1,7 @@
 /** What a server or a native client answers, as a Redis front has it. */
 import type { ForwardAnswer } from '../../../actors/transport/transport.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { failure, type Reply } from '../redis/reply.js';
+import { errorReply, type Reply } from '../redis/reply.js';
 
 /**
  * The store knows its commands, and what it cannot do is an answer of its own: *threw* is said by
@@ -12,7 +12,7 @@ export function outcomeOf(answer: ForwardAnswer): PortOutcome {
     case 'done':
       return { type: 'done', index: answer.index, value: answer.bytes };
     case 'threw':
-      return { type: 'done', index: 0, value: failure(`ERR ${answer.message}`) };
+      return { type: 'done', index: 0, value: errorReply(`ERR ${answer.message}`) };
     default:
       return { type: answer.type === 'notDone' ? 'notDone' : 'unknown', reason: answer.reason };
   }

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import { GroupsPort } from '../groups/groupsPort.js';
 import type { KvReport } from '../kvReport.js';
-import type { CommandPort, Operator } from '../redis/commandPort.js';
+import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
 import { firstGroup } from './groupName.js';
 import { GroupsMemory } from './groupsMemory.js';
 import type { GroupServer } from './nodeGroupServer.js';
@@ -53,7 +53,7 @@ function statusOf(groups: readonly GroupServer[], memory: GroupsMemory) {
   };
 }
 
-function operatorOf(groups: readonly GroupServer[], shards: ShardsOperator): Operator {
+function operatorOf(groups: readonly GroupServer[], shards: ShardsOperator): ProcessAdmin {
   const first = groups[0]!;
   return {
     ...first.operator,

@@ -5,7 +5,7 @@ import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardVerdict } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { failure, integer } from '../redis/reply.js';
+import { errorReply, integer } from '../redis/reply.js';
 import { slotCodec } from '../store/slots.js';
 import { type GroupWay, ShardsOperator } from './shardsOperator.js';
 
@@ -31,7 +31,7 @@ function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...verdicts: Sha
       planned.push([name, order.event]);
       const verdict = verdicts.shift();
       answer(
-        done(verdict === undefined ? failure('ERR s2 is too old') : slotCodec.answer(verdict)),
+        done(verdict === undefined ? errorReply('ERR s2 is too old') : slotCodec.answer(verdict)),
       );
     },
     query(query, answer) {

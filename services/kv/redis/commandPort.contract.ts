@@ -21,22 +21,26 @@ export interface LocalPort extends CommandPort {
 export function localPort(nowMs = 1_700_000_000_000): LocalPort {
   const store = kvStateMachine('local');
   let index = 0;
-  let at = 0;
+  let logTimeMs = 0;
   const random = () => 0;
   const port: LocalPort = {
     store,
     nowMs,
     execute(command, done) {
-      at = Math.max(at, port.nowMs);
+      logTimeMs = Math.max(logTimeMs, port.nowMs);
       index++;
-      done({ type: 'done', index, value: store.apply(command, { index, term: 1, at, random }) });
+      done({
+        type: 'done',
+        index,
+        value: store.apply(command, { index, term: 1, at: logTimeMs, random }),
+      });
     },
     query(query, done) {
-      const due = store.dueMs();
-      if (due !== undefined && due <= port.nowMs) {
-        at = Math.max(at, port.nowMs);
+      const dueMs = store.dueMs();
+      if (dueMs !== undefined && dueMs <= port.nowMs) {
+        logTimeMs = Math.max(logTimeMs, port.nowMs);
         index++;
-        store.tick(at);
+        store.tick(logTimeMs);
       }
       done({ type: 'done', index, value: store.query(query) });
     },
@@ -49,28 +53,28 @@ export function localPort(nowMs = 1_700_000_000_000): LocalPort {
 /** A port under test, with a function that advances its clocks. */
 export interface PortUnderTest {
   readonly port: CommandPort;
-  readonly pass: (ms: number) => Promise<void> | void;
+  readonly advanceClock: (ms: number) => Promise<void> | void;
   readonly close: () => Promise<void> | void;
 }
 
-export function commandPortContract(name: string, make: () => Promise<PortUnderTest>): void {
+export function commandPortContract(name: string, createPort: () => Promise<PortUnderTest>): void {
   const bytes = latin1Bytes;
   const set = (key: string, value: string) =>
     encodeCommand(operation.set, 0, bytes(key), bytes(value));
   const get = (key: string) => encodeCommand(operation.get, 0, bytes(key));
   const execute = (port: CommandPort, command: Uint8Array) =>
     new Promise<PortOutcome>((resolve) => port.execute(command, resolve));
-  const query = async (port: CommandPort, asked: Uint8Array) => {
-    const outcome = await new Promise<PortOutcome>((resolve) => port.query(asked, resolve));
+  const query = async (port: CommandPort, queryBytes: Uint8Array) => {
+    const outcome = await new Promise<PortOutcome>((resolve) => port.query(queryBytes, resolve));
     return outcome.type === 'done' ? latin1(outcome.value) : outcome.type;
   };
 
-  const withPort = async (check: (tested: PortUnderTest) => Promise<void>) => {
-    const tested = await make();
+  const withPort = async (check: (subject: PortUnderTest) => Promise<void>) => {
+    const subject = await createPort();
     try {
-      await check(tested);
+      await check(subject);
     } finally {
-      await tested.close();
+      await subject.close();
     }
   };
 
@@ -97,25 +101,25 @@ export function commandPortContract(name: string, make: () => Promise<PortUnderT
 
     it('applies concurrent commands in call order', () =>
       withPort(async ({ port }) => {
-        const given = Array.from({ length: 100 }, (_, n) => execute(port, set('a', String(n))));
-        await Promise.all(given);
+        const pending = Array.from({ length: 100 }, (_, n) => execute(port, set('a', String(n))));
+        await Promise.all(pending);
         expect(await query(port, get('a'))).toBe('$99');
       }));
 
     it('completes each call exactly once', () =>
       withPort(async ({ port }) => {
-        let answers = 0;
+        let completedCount = 0;
         for (let n = 0; n < 10; n++) {
-          port.execute(set('a', String(n)), () => answers++);
-          port.query(get('a'), () => answers++);
+          port.execute(set('a', String(n)), () => completedCount++);
+          port.query(get('a'), () => completedCount++);
         }
         await execute(port, set('b', ''));
         await query(port, get('b'));
-        await expect.poll(() => answers).toBe(20);
+        await expect.poll(() => completedCount).toBe(20);
       }));
 
     it('hides expired keys from a query even if nothing was written since', () =>
-      withPort(async ({ port, pass }) => {
+      withPort(async ({ port, advanceClock }) => {
         const expiring = encodeCommand(
           operation.set,
           setFlag.expiresIn,
@@ -125,7 +129,7 @@ export function commandPortContract(name: string, make: () => Promise<PortUnderT
         );
         await execute(port, expiring);
         expect(await query(port, get('a'))).toBe('$1');
-        await pass(51);
+        await advanceClock(51);
         expect(await query(port, get('a'))).toBe('_');
       }));
 

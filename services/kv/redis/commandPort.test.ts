@@ -4,7 +4,7 @@ commandPortContract('the local port', async () => {
   const port = localPort();
   return {
     port,
-    pass: (ms) => {
+    advanceClock: (ms) => {
       port.nowMs += ms;
     },
     close: () => {},

@@ -28,11 +28,11 @@ export interface CommandPort {
   /** This server's wall clock (ms), for TIME, TTL and CLIENT LIST. */
   wallMs(): number;
   /** Called while a large request arrives, so that the server can send overdue heartbeats. */
-  breathe?(): void;
+  sendOverdueHeartbeats?(): void;
   /** Memory use and limit. If absent, there is no limit. */
   readonly memory?: DataMemory | undefined;
   /** Implements the RAFTCHART commands. If absent, they return an error. */
-  readonly operator?: Operator | undefined;
+  readonly admin?: ProcessAdmin | undefined;
   /** The owners of the slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
 }
@@ -50,7 +50,7 @@ export interface DataMemory {
  * Administrative commands for one Raft server. `transfer` and `snapshot` only start their action:
  * they return a one-line error if it cannot start, and `report` shows its progress.
  */
-export interface ServerOperator {
+export interface ServerAdmin {
   /** Transfers leadership to the given server, or to the most up-to-date follower. */
   transfer(to: string | undefined): string | undefined;
   /** Takes a snapshot, unless the latest one is up to date. */
@@ -63,23 +63,23 @@ export interface ServerOperator {
    * Starts a membership change, given as JSON, on whichever server leads. `done` receives an error
    * or the log index of the change; `report` shows its progress.
    */
-  changeMembers(change: string, done: (refusal: string | undefined, index?: number) => void): void;
+  changeMembers(change: string, done: (error: string | undefined, index?: number) => void): void;
 }
 
 /**
  * Administrative commands for a process, which may host servers of several groups. The inherited
  * methods act on the server of the first group.
  */
-export interface Operator extends ServerOperator {
+export interface ProcessAdmin extends ServerAdmin {
   /** The hosted servers, by group name. */
-  readonly servers?: ReadonlyMap<string, ServerOperator>;
+  readonly servers?: ReadonlyMap<string, ServerAdmin>;
   /** Reports slot ownership and migrations in progress, as a JSON-serializable object. */
-  shards?(done: (refusal: string | undefined, report?: object) => void): void;
+  shards?(done: (error: string | undefined, report?: object) => void): void;
   /**
    * Applies an event, given as JSON, to the shard plan. `done` receives the new plan. The
    * migrations happen afterwards, and `shards` shows their progress.
    */
-  plan?(event: string, done: (refusal: string | undefined, plan?: object) => void): void;
+  plan?(event: string, done: (error: string | undefined, plan?: object) => void): void;
 }
 
 /**
@@ -87,16 +87,16 @@ export interface Operator extends ServerOperator {
  * taken effect, or may still. For a query, both only mean that there is no result.
  */
 export type PortOutcome =
-  | PortAnswer
+  | PortResult
   | { readonly type: 'notDone' | 'unknown'; readonly reason: string };
 
-export interface PortAnswer {
+export interface PortResult {
   readonly type: 'done';
   /** Log index of the entry, or of the state that was read; 0 if no single index applies. */
   readonly index: number;
   readonly value: Uint8Array;
   /** The group whose log `index` refers to, if there are several groups. */
-  readonly log?: string;
+  readonly logName?: string;
   /** Whether the request was retried after its slot moved. Later requests may have overtaken it. */
-  readonly hasMoved?: boolean;
+  readonly wasRedirected?: boolean;
 }

@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { localPort } from './commandPort.contract.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
-import { type Conversation, encodeWords, testFront } from './conversation.fixture.js';
-import type { FrontLimits } from './limits.js';
+import { encodeWords, type TestClient, testFrontEnd } from './conversation.fixture.js';
+import type { RedisLimits } from './limits.js';
 
 interface Call {
   readonly isWrite: boolean;
@@ -17,14 +17,18 @@ interface Call {
  * A port whose calls the test completes, in any order. As in a log, writes take effect in call
  * order, at the latest when a later write does. A read sees the state at the time it is completed.
  */
-function heldPort() {
+function manualPort() {
   const local = localPort();
   const calls: Call[] = [];
   const log: (() => void)[] = [];
-  const hold = (isWrite: boolean, run: () => void, done: (outcome: PortOutcome) => void) => {
-    const settle = (settled: () => void) => {
+  const addPendingCall = (
+    isWrite: boolean,
+    run: () => void,
+    done: (outcome: PortOutcome) => void,
+  ) => {
+    const settle = (complete: () => void) => {
       calls.splice(calls.indexOf(call), 1);
-      settled();
+      complete();
     };
     const call: Call = {
       isWrite,
@@ -36,29 +40,29 @@ function heldPort() {
   const port: CommandPort = {
     execute(command, done) {
       let outcome: PortOutcome | undefined;
-      const take = () => {
+      const apply = () => {
         if (outcome !== undefined) return;
         local.execute(command, (done) => {
           outcome = done;
         });
       };
-      const place = log.push(take);
+      const position = log.push(apply);
       const run = () => {
-        for (const earlier of log.slice(0, place)) earlier();
+        for (const earlier of log.slice(0, position)) earlier();
         done(outcome!);
       };
-      hold(true, run, done);
+      addPendingCall(true, run, done);
     },
-    query: (query, done) => hold(false, () => local.query(query, done), done),
+    query: (query, done) => addPendingCall(false, () => local.query(query, done), done),
     status: () => local.status(),
     wallMs: () => local.nowMs,
   };
   return { port, calls };
 }
 
-function held(limits: Partial<FrontLimits> = {}) {
-  const { port, calls } = heldPort();
-  const { connect } = testFront(port, { limits });
+function setUp(limits: Partial<RedisLimits> = {}) {
+  const { port, calls } = manualPort();
+  const { connect } = testFrontEnd(port, { limits });
   return { calls, client: connect() };
 }
 
@@ -70,19 +74,19 @@ const kinds = (calls: readonly Call[]) =>
   calls.map((call) => (call.isWrite ? 'write' : 'read')).join(' ');
 
 /** Returns the pending call at `index`. */
-function call(calls: readonly Call[], place: number): Call {
-  const found = calls.at(place);
+function pendingCall(calls: readonly Call[], index: number): Call {
+  const found = calls.at(index);
   if (found === undefined) throw new Error(`only ${calls.length} calls are pending`);
   return found;
 }
 
 /** Completes all pending calls, choosing each by the next number in `order`. */
-function finishAll(client: Conversation, calls: readonly Call[], order: readonly number[]): string {
+function finishAll(client: TestClient, calls: readonly Call[], order: readonly number[]): string {
   let replies = '';
   for (let n = 0; ; n++) {
-    if (calls.length === 0 || n % 3 === 0) replies += client.turn();
+    if (calls.length === 0 || n % 3 === 0) replies += client.tick();
     if (calls.length === 0) return replies;
-    call(calls, (order[n % order.length] ?? 0) % calls.length).finish();
+    pendingCall(calls, (order[n % order.length] ?? 0) % calls.length).finish();
   }
 }
 
@@ -101,11 +105,11 @@ describe('a connection', () => {
     const numbers = fc.array(fc.nat(1000), { minLength: 1, maxLength: 60, size: 'max' });
     const limits = fc.constantFrom({}, { unansweredMax: 3 }, { unansweredBytesMax: 30 });
     fc.assert(
-      fc.property(commands, numbers, limits, (all, order, chosen) => {
-        const oneByOne = testFront(localPort()).connect();
-        const expected = all.map((words) => oneByOne.ask(...words)).join('');
-        const { calls, client } = held(chosen);
-        client.connection.push(new TextEncoder().encode(all.map(encodeWords).join('')));
+      fc.property(commands, numbers, limits, (requests, order, chosenLimits) => {
+        const sequential = testFrontEnd(localPort()).connect();
+        const expected = requests.map((words) => sequential.send(...words)).join('');
+        const { calls, client } = setUp(chosenLimits);
+        client.connection.push(new TextEncoder().encode(requests.map(encodeWords).join('')));
         expect(finishAll(client, calls, order)).toBe(expected);
         expect(client.isPaused).toBe(false);
       }),
@@ -114,41 +118,41 @@ describe('a connection', () => {
   });
 
   it('sends reads together with earlier writes, and holds a write until earlier reads finish', () => {
-    const { client, calls } = held();
-    client.say(get + get + set('1') + get + set('2') + get);
+    const { client, calls } = setUp();
+    client.sendRaw(get + get + set('1') + get + set('2') + get);
     expect(kinds(calls)).toBe('read read');
-    call(calls, 1).finish();
+    pendingCall(calls, 1).finish();
     expect(kinds(calls)).toBe('read');
-    call(calls, 0).finish();
+    pendingCall(calls, 0).finish();
     // Reads behind a write become log entries, so the log preserves their order.
     expect(kinds(calls)).toBe('write write write write');
-    call(calls, 3).finish();
-    expect(client.turn()).toBe('$-1\r\n$-1\r\n');
-    while (calls.length > 0) call(calls, 0).finish();
-    expect(client.turn()).toBe('+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n');
+    pendingCall(calls, 3).finish();
+    expect(client.tick()).toBe('$-1\r\n$-1\r\n');
+    while (calls.length > 0) pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe('+OK\r\n$1\r\n1\r\n+OK\r\n$1\r\n2\r\n');
   });
 
   it('makes long reads and long runs of reads wait for earlier writes', () => {
-    const { client, calls } = held();
-    client.say(set('1') + get.repeat(20));
+    const { client, calls } = setUp();
+    client.sendRaw(set('1') + get.repeat(20));
     expect(calls.length).toBe(1 + 16);
-    while (kinds(calls).includes('write')) call(calls, 0).finish();
+    while (kinds(calls).includes('write')) pendingCall(calls, 0).finish();
     expect(kinds(calls)).toBe('read read read read');
-    while (calls.length > 0) call(calls, 0).finish();
-    client.turn();
-    client.say(set('1') + longGet + get);
+    while (calls.length > 0) pendingCall(calls, 0).finish();
+    client.tick();
+    client.sendRaw(set('1') + longGet + get);
     expect(kinds(calls)).toBe('write');
-    call(calls, 0).finish();
+    pendingCall(calls, 0).finish();
     expect(kinds(calls)).toBe('read read');
   });
 
   it('replies with the reason if a command was not executed, and continues', () => {
-    const { client, calls } = held();
-    client.say(set('1') + set('2') + get);
-    call(calls, 0).fail('notDone');
-    call(calls, 0).finish();
-    call(calls, 0).finish();
-    expect(client.turn()).toBe(
+    const { client, calls } = setUp();
+    client.sendRaw(set('1') + set('2') + get);
+    pendingCall(calls, 0).fail('notDone');
+    pendingCall(calls, 0).finish();
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe(
       '-CLUSTERDOWN The cluster has no leader just now; nothing was done, try again (a test)\r\n' +
         '+OK\r\n$1\r\n2\r\n',
     );
@@ -156,160 +160,162 @@ describe('a connection', () => {
   });
 
   it('closes after the earlier replies if a write has an unknown outcome', () => {
-    const { client, calls } = held();
-    client.say(set('1') + set('2') + set('3') + longGet);
-    call(calls, 1).fail('unknown');
-    call(calls, 1).finish();
-    expect(client.turn()).toBe('');
+    const { client, calls } = setUp();
+    client.sendRaw(set('1') + set('2') + set('3') + longGet);
+    pendingCall(calls, 1).fail('unknown');
+    pendingCall(calls, 1).finish();
+    expect(client.tick()).toBe('');
     expect(client.isClosed).toBe(false);
-    expect(client.say(set('4') + encodeWords(['PING']))).toBe('');
-    call(calls, 0).finish();
-    expect(client.turn()).toBe('+OK\r\n');
+    expect(client.sendRaw(set('4') + encodeWords(['PING']))).toBe('');
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe('+OK\r\n');
     expect(client.isClosed).toBe(true);
     expect(calls).toEqual([]);
   });
 
   it('submits nothing after a write with an unknown outcome', () => {
-    const { client, calls } = held();
-    client.say(set('1') + longGet + set('2'));
-    call(calls, 0).fail('unknown');
+    const { client, calls } = setUp();
+    client.sendRaw(set('1') + longGet + set('2'));
+    pendingCall(calls, 0).fail('unknown');
     expect(calls).toEqual([]);
-    expect(client.turn()).toBe('');
+    expect(client.tick()).toBe('');
     expect(client.isClosed).toBe(true);
   });
 
   it('reports a read with an unknown outcome as not executed', () => {
-    const { client, calls } = held();
-    client.say(get);
-    call(calls, 0).fail('unknown');
-    expect(client.turn()).toMatch(/^-CLUSTERDOWN .*nothing was done/);
+    const { client, calls } = setUp();
+    client.sendRaw(get);
+    pendingCall(calls, 0).fail('unknown');
+    expect(client.tick()).toMatch(/^-CLUSTERDOWN .*nothing was done/);
     expect(client.isClosed).toBe(false);
   });
 
   it('queues replies to local commands, each in the protocol version of its request', () => {
-    const { client, calls } = held();
-    client.say(get + encodeWords(['HELLO', '3']) + get + encodeWords(['PING']));
-    expect(client.turn()).toBe('');
-    call(calls, 1).finish();
-    call(calls, 0).finish();
-    expect(client.turn()).toMatch(/^\$-1\r\n%7\r\n.*\r\n_\r\n\+PONG\r\n$/s);
+    const { client, calls } = setUp();
+    client.sendRaw(get + encodeWords(['HELLO', '3']) + get + encodeWords(['PING']));
+    expect(client.tick()).toBe('');
+    pendingCall(calls, 1).finish();
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toMatch(/^\$-1\r\n%7\r\n.*\r\n_\r\n\+PONG\r\n$/s);
   });
 
   it('stops reading at the limit of pending commands', () => {
-    const { client, calls } = held({ unansweredMax: 3 });
-    client.say(set('1').repeat(5));
+    const { client, calls } = setUp({ unansweredMax: 3 });
+    client.sendRaw(set('1').repeat(5));
     expect(calls.length).toBe(3);
     expect(client.isPaused).toBe(true);
-    call(calls, 0).finish();
-    expect(client.turn()).toBe('+OK\r\n');
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe('+OK\r\n');
     expect(calls.length).toBe(3);
     expect(client.isPaused).toBe(true);
-    call(calls, 0).finish();
-    call(calls, 0).finish();
-    expect(client.turn()).toBe('+OK\r\n+OK\r\n');
+    pendingCall(calls, 0).finish();
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe('+OK\r\n+OK\r\n');
     expect(calls.length).toBe(2);
     expect(client.isPaused).toBe(false);
   });
 
   it('stops reading at the limit of pending bytes', () => {
-    const { client, calls } = held({ unansweredBytesMax: 1000 });
-    client.say(set('x'.repeat(600)).repeat(4));
+    const { client, calls } = setUp({ unansweredBytesMax: 1000 });
+    client.sendRaw(set('x'.repeat(600)).repeat(4));
     expect(calls.length).toBe(2);
     expect(client.isPaused).toBe(true);
   });
 
   it('counts queued replies towards the limit of pending bytes', () => {
-    const { client, calls } = held({ unansweredBytesMax: 1000 });
-    client.say(set('x'.repeat(600)));
-    call(calls, 0).finish();
-    expect(client.turn()).toBe('+OK\r\n');
-    client.say(get + get);
-    call(calls, 1).finish();
-    client.say(get);
+    const { client, calls } = setUp({ unansweredBytesMax: 1000 });
+    client.sendRaw(set('x'.repeat(600)));
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe('+OK\r\n');
+    client.sendRaw(get + get);
+    pendingCall(calls, 1).finish();
+    client.sendRaw(get);
     expect(calls.length).toBe(2);
     expect(client.isPaused).toBe(false);
-    call(calls, 1).finish();
-    client.say(get);
+    pendingCall(calls, 1).finish();
+    client.sendRaw(get);
     expect(calls.length).toBe(1);
     expect(client.isPaused).toBe(true);
-    call(calls, 0).finish();
-    expect(client.turn().length).toBeGreaterThan(1800);
+    pendingCall(calls, 0).finish();
+    expect(client.tick().length).toBeGreaterThan(1800);
   });
 
   it('stops writing and reading while the client does not read its replies', () => {
-    const { client, calls } = held({ unsentBytesMax: 100 });
-    client.say(set('x'.repeat(150)) + get + get);
+    const { client, calls } = setUp({ unsentBytesMax: 100 });
+    client.sendRaw(set('x'.repeat(150)) + get + get);
     client.isStalled = true;
-    for (let n = 0; n < 3; n++) call(calls, 0).finish();
-    expect(client.turn().match(/x{150}/g)?.length).toBe(1);
-    client.say(get);
+    for (let n = 0; n < 3; n++) pendingCall(calls, 0).finish();
+    expect(client.tick().match(/x{150}/g)?.length).toBe(1);
+    client.sendRaw(get);
     expect(calls.length).toBe(0);
     expect(client.isPaused).toBe(true);
-    client.connection.drained();
-    expect(client.turn()).toBe('');
-    client.unsent = 0;
+    client.connection.onDrain();
+    expect(client.tick()).toBe('');
+    client.unsentBytes = 0;
     client.isStalled = false;
-    client.connection.drained();
-    expect(client.turn().match(/x{150}/g)?.length).toBe(1);
+    client.connection.onDrain();
+    expect(client.tick().match(/x{150}/g)?.length).toBe(1);
     expect(calls.length).toBe(1);
     expect(client.isPaused).toBe(false);
   });
 
   it('reports a protocol error after the earlier replies, and closes', () => {
-    const { client, calls } = held();
-    client.say(`${set('1')}*x\r\n${set('2')}`);
+    const { client, calls } = setUp();
+    client.sendRaw(`${set('1')}*x\r\n${set('2')}`);
     expect(calls.length).toBe(1);
-    expect(client.turn()).toBe('');
-    call(calls, 0).finish();
-    expect(client.turn()).toBe('+OK\r\n-ERR Protocol error: invalid multibulk length\r\n');
+    expect(client.tick()).toBe('');
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe('+OK\r\n-ERR Protocol error: invalid multibulk length\r\n');
     expect(client.isClosed).toBe(true);
   });
 
   it('rejects a command that is too long for the log', () => {
-    const { client, calls } = held({ commandBytesMax: 100 });
-    expect(client.say(set('x'.repeat(100)))).toMatch(/^-ERR the command takes \d+ bytes, and 100/);
-    expect(client.say(set('x'.repeat(90)))).toBe('');
+    const { client, calls } = setUp({ commandBytesMax: 100 });
+    expect(client.sendRaw(set('x'.repeat(100)))).toMatch(
+      /^-ERR the command takes \d+ bytes, and 100/,
+    );
+    expect(client.sendRaw(set('x'.repeat(90)))).toBe('');
     expect(calls.length).toBe(1);
   });
 
   it('replies to all requests sent before the client half-closed', () => {
-    const { client, calls } = held({ unansweredMax: 2 });
-    client.say(set('1').repeat(3));
-    client.connection.inputOver();
-    expect(client.turn()).toBe('');
+    const { client, calls } = setUp({ unansweredMax: 2 });
+    client.sendRaw(set('1').repeat(3));
+    client.connection.onInputEnd();
+    expect(client.tick()).toBe('');
     while (calls.length > 0) {
-      call(calls, 0).finish();
-      client.turn();
+      pendingCall(calls, 0).finish();
+      client.tick();
     }
     expect(client.isClosed).toBe(true);
   });
 
   it('closes immediately if the client half-closes with no pending request', () => {
-    const { client } = held();
-    client.connection.inputOver();
-    client.turn();
+    const { client } = setUp();
+    client.connection.onInputEnd();
+    client.tick();
     expect(client.isClosed).toBe(true);
   });
 
   it('finishes requests in flight on shutdown, and drops the rest', () => {
-    const { client, calls } = held();
-    client.say(set('1') + longGet + set('2'));
-    client.connection.drain();
-    expect(client.say(set('3'))).toBe('');
+    const { client, calls } = setUp();
+    client.sendRaw(set('1') + longGet + set('2'));
+    client.connection.shutDown();
+    expect(client.sendRaw(set('3'))).toBe('');
     expect(client.isClosed).toBe(false);
-    call(calls, 0).finish();
-    expect(client.turn()).toBe('+OK\r\n');
+    pendingCall(calls, 0).finish();
+    expect(client.tick()).toBe('+OK\r\n');
     expect(client.isClosed).toBe(true);
     expect(calls).toEqual([]);
   });
 
   it('ignores results that arrive after it has closed', () => {
-    const { client, calls } = held();
-    client.say(set('1') + set('2') + longGet);
-    client.connection.closed();
-    call(calls, 0).finish();
-    call(calls, 0).fail('unknown');
-    expect(client.turn()).toBe('');
+    const { client, calls } = setUp();
+    client.sendRaw(set('1') + set('2') + longGet);
+    client.connection.onClose();
+    pendingCall(calls, 0).finish();
+    pendingCall(calls, 0).fail('unknown');
+    expect(client.tick()).toBe('');
     expect(calls).toEqual([]);
   });
 });

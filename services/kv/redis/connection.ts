@@ -8,10 +8,10 @@
  */
 import { runCommand } from './commands/commandTable.js';
 import { Pipeline } from './pipeline.js';
-import { failure, type Reply } from './reply.js';
+import { errorReply, type Reply } from './reply.js';
 import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
-import type { Client, Front, Session, Steps } from './session.js';
+import type { ClientState, CommandHooks, FrontEnd, RedisSession } from './session.js';
 
 /** After a shorter chunk no more data is waiting, so the event loop will run timers anyway. */
 const longChunkBytes = 16 * 1024;
@@ -26,14 +26,14 @@ export interface ConnectionOutput {
   pause(): void;
   resume(): void;
   /** Requests one call of `flush` for all replies of this event-loop tick. */
-  wake(): void;
+  scheduleFlush(): void;
   /** Closes after the buffered bytes have been sent. */
   close(): void;
   /** Closes immediately. */
   kill(): void;
 }
 
-export interface ConnectionOptions {
+export interface RedisConnectionOptions {
   /** Unique within the front end. */
   readonly id: number;
   /** `host:port` of the remote and of the local end. */
@@ -41,71 +41,71 @@ export interface ConnectionOptions {
   readonly localAddress: string;
 }
 
-export class Connection implements Session {
-  readonly client: Client;
-  readonly front: Front;
+export class RedisConnection implements RedisSession {
+  readonly client: ClientState;
+  readonly frontEnd: FrontEnd;
   readonly #output: ConnectionOutput;
-  readonly #requests: RequestParser;
+  readonly #parser: RequestParser;
   readonly #pipeline: Pipeline;
   #isPaused = false;
   /** Parsing is suspended until a pending command completes. */
-  #isHeld = false;
-  #isAwake = false;
-  #isInputOver = false;
+  #isSuspended = false;
+  #isFlushScheduled = false;
+  #isInputEnded = false;
   /** No more requests are read. The connection closes once the pending replies are sent. */
   #isEnding = false;
   #isClosed = false;
 
-  constructor(front: Front, output: ConnectionOutput, options: ConnectionOptions) {
-    this.front = front;
+  constructor(frontEnd: FrontEnd, output: ConnectionOutput, options: RedisConnectionOptions) {
+    this.frontEnd = frontEnd;
     this.#output = output;
-    this.#requests = new RequestParser(front.limits);
-    const { unansweredBytesMax } = front.limits;
-    this.#pipeline = new Pipeline(front.port, () => this.#wake(), unansweredBytesMax);
+    this.#parser = new RequestParser(frontEnd.limits);
+    const { unansweredBytesMax } = frontEnd.limits;
+    this.#pipeline = new Pipeline(frontEnd.port, () => this.#scheduleFlush(), unansweredBytesMax);
     const buffered = () => ({
-      requestBytes: this.#requests.waitingBytes,
+      requestBytes: this.#parser.unparsedBytes,
       answerBytes: output.unsentBytes(),
     });
-    this.client = newClient(front, options, { buffered, kill: () => this.#kill() });
+    this.client = newClient(frontEnd, options, { buffered, kill: () => this.#kill() });
   }
 
   /** Receives bytes from the client. The caller must not modify them afterwards. */
   push(chunk: Uint8Array): void {
     if (this.#isEnding) return;
-    this.client.activeMs = this.front.port.wallMs();
-    if (chunk.length >= longChunkBytes) this.front.port.breathe?.();
-    this.#requests.push(chunk);
-    this.#read();
+    this.client.lastActiveMs = this.frontEnd.port.wallMs();
+    if (chunk.length >= longChunkBytes) this.frontEnd.port.sendOverdueHeartbeats?.();
+    this.#parser.push(chunk);
+    this.#processRequests();
   }
 
   /** Handles a half-close by the client. Its pending requests still get replies. */
-  inputOver(): void {
-    this.#isInputOver = true;
-    this.#read();
+  onInputEnd(): void {
+    this.#isInputEnded = true;
+    this.#processRequests();
   }
 
   /** Writes the replies that are ready, in request order. */
   flush(writer: ReplyWriter): void {
-    this.#isAwake = false;
+    this.#isFlushScheduled = false;
     if (this.#isClosed) return;
     const pipeline = this.#pipeline;
-    pipeline.writeTo(writer, this.front.limits.unsentBytesMax - this.#output.unsentBytes());
+    pipeline.writeTo(writer, this.frontEnd.limits.unsentBytesMax - this.#output.unsentBytes());
     for (const bytes of writer.take()) this.#output.write(bytes);
-    if (pipeline.isLost || (pipeline.isEmpty && this.#isEnding)) return this.#close();
-    this.#read();
-    this.#wakeIfReady();
+    if (pipeline.isOutcomeUnknown || (pipeline.isEmpty && this.#isEnding)) return this.#close();
+    this.#processRequests();
+    this.#scheduleFlushIfReady();
   }
 
   /** Called when the socket's write buffer has drained. */
-  drained(): void {
-    this.#read();
-    this.#wakeIfReady();
+  onDrain(): void {
+    this.#processRequests();
+    this.#scheduleFlushIfReady();
   }
 
   /**
    * Called when the socket has closed. Requests in flight still take effect; queued ones do not.
    */
-  closed(): void {
+  onClose(): void {
     this.#isEnding = true;
     this.#isClosed = true;
     this.#pipeline.clear();
@@ -114,138 +114,138 @@ export class Connection implements Session {
   /**
    * Graceful shutdown: drops requests not yet sent to the port, and closes after the others reply.
    */
-  drain(): void {
-    this.#pipeline.giveUp();
+  shutDown(): void {
+    this.#pipeline.dropUnsubmitted();
     this.end();
   }
 
   end(): void {
     this.#isEnding = true;
-    if (this.#pipeline.isEmpty || this.#pipeline.isReady) this.#wake();
+    if (this.#pipeline.isEmpty || this.#pipeline.isReady) this.#scheduleFlush();
   }
 
-  answer(reply: Reply): void {
-    this.#pipeline.answer(reply, this.client);
+  reply(reply: Reply): void {
+    this.#pipeline.enqueueReply(reply, this.client);
   }
 
-  execute(command: Uint8Array, steps?: Steps): void {
-    const most = this.front.limits.commandBytesMax;
-    if (command.length <= most) return this.#ask(true, command, steps);
-    const what = `the command takes ${command.length} bytes, and ${most} are allowed`;
-    const refusal = failure(`ERR ${what}; nothing was done`);
-    this.answer(steps === undefined ? refusal : steps.after(refusal));
+  execute(command: Uint8Array, hooks?: CommandHooks): void {
+    const bytesMax = this.frontEnd.limits.commandBytesMax;
+    if (command.length <= bytesMax) return this.#submit(true, command, hooks);
+    const message = `the command takes ${command.length} bytes, and ${bytesMax} are allowed`;
+    const error = errorReply(`ERR ${message}; nothing was done`);
+    this.reply(hooks === undefined ? error : hooks.transformReply(error));
   }
 
-  query(query: Uint8Array, steps?: Steps): void {
-    this.#ask(false, query, steps);
+  query(query: Uint8Array, hooks?: CommandHooks): void {
+    this.#submit(false, query, hooks);
   }
 
   /**
    * Submits a command to the pipeline, or redirects a cluster-aware client. A command with hooks is
    * part of a larger operation and is never redirected.
    */
-  #ask(isWrite: boolean, command: Uint8Array, steps: Steps | undefined): void {
+  #submit(isWrite: boolean, command: Uint8Array, hooks: CommandHooks | undefined): void {
     const { client } = this;
-    const mayGo = client.knowsSlots && steps === undefined;
-    const moved = mayGo ? this.front.port.slots?.redirection(command) : undefined;
-    if (moved === undefined) this.#pipeline.ask(isWrite, command, client, steps);
-    else this.answer(moved);
+    const mayRedirect = client.isClusterAware && hooks === undefined;
+    const redirect = mayRedirect ? this.frontEnd.port.slots?.redirectFor(command) : undefined;
+    if (redirect === undefined) this.#pipeline.enqueueCommand(isWrite, command, client, hooks);
+    else this.reply(redirect);
   }
 
-  hold(): () => void {
-    this.#isHeld = true;
+  suspend(): () => void {
+    this.#isSuspended = true;
     return () => {
-      this.#isHeld = false;
+      this.#isSuspended = false;
     };
   }
 
   /** Runs requests until no complete one is left. Pauses the socket if a limit is reached. */
-  #read(): void {
-    const requests = this.#requests;
-    let hasRoom = this.#hasRoom();
+  #processRequests(): void {
+    const parser = this.#parser;
+    let hasCapacity = this.#hasCapacity();
     let hasRequest = true;
-    while (!this.#isEnding && hasRoom && hasRequest) {
-      requests.isTrusted = this.client.isAuthenticated;
-      hasRequest = requests.next();
-      if (hasRequest) this.#run();
-      hasRoom = this.#hasRoom();
+    while (!this.#isEnding && hasCapacity && hasRequest) {
+      parser.isAuthenticated = this.client.isAuthenticated;
+      hasRequest = parser.next();
+      if (hasRequest) this.#runRequest();
+      hasCapacity = this.#hasCapacity();
     }
     if (this.#isEnding) return;
-    if (requests.protocolError !== undefined) {
-      this.answer(failure(requests.protocolError));
+    if (parser.protocolError !== undefined) {
+      this.reply(errorReply(parser.protocolError));
       this.end();
-    } else if (!hasRequest && this.#isInputOver) {
+    } else if (!hasRequest && this.#isInputEnded) {
       this.end();
-    } else if (hasRoom === this.#isPaused) {
-      this.#isPaused = !hasRoom;
-      if (hasRoom) this.#output.resume();
+    } else if (hasCapacity === this.#isPaused) {
+      this.#isPaused = !hasCapacity;
+      if (hasCapacity) this.#output.resume();
       else this.#output.pause();
     }
   }
 
-  #run(): void {
+  #runRequest(): void {
     const { client } = this;
-    this.front.totals.commands++;
-    client.isSilent = client.replies !== 'on';
-    if (client.replies === 'skip') client.replies = 'on';
-    runCommand(this.#requests, this);
+    this.frontEnd.totals.commands++;
+    client.isSilent = client.replyMode !== 'on';
+    if (client.replyMode === 'skip') client.replyMode = 'on';
+    runCommand(this.#parser, this);
   }
 
-  #hasRoom(): boolean {
-    const { unansweredMax, unansweredBytesMax, unsentBytesMax } = this.front.limits;
+  #hasCapacity(): boolean {
+    const { unansweredMax, unansweredBytesMax, unsentBytesMax } = this.frontEnd.limits;
     return (
-      !this.#isHeld &&
+      !this.#isSuspended &&
       this.#pipeline.count < unansweredMax &&
       this.#pipeline.bytes < unansweredBytesMax &&
       this.#output.unsentBytes() < unsentBytesMax
     );
   }
 
-  #wakeIfReady(): void {
-    const hasRoom = this.#output.unsentBytes() < this.front.limits.unsentBytesMax;
-    if (hasRoom && this.#pipeline.isReady) this.#wake();
+  #scheduleFlushIfReady(): void {
+    const hasCapacity = this.#output.unsentBytes() < this.frontEnd.limits.unsentBytesMax;
+    if (hasCapacity && this.#pipeline.isReady) this.#scheduleFlush();
   }
 
-  #wake(): void {
-    if (this.#isAwake || this.#isClosed) return;
-    this.#isAwake = true;
-    this.#output.wake();
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled || this.#isClosed) return;
+    this.#isFlushScheduled = true;
+    this.#output.scheduleFlush();
   }
 
   #close(): void {
-    this.closed();
+    this.onClose();
     this.#output.close();
   }
 
   #kill(): void {
-    this.closed();
+    this.onClose();
     this.#output.kill();
   }
 }
 
 function newClient(
-  front: Front,
-  options: ConnectionOptions,
-  ways: Pick<Client, 'buffered' | 'kill'>,
-): Client {
-  const nowMs = front.port.wallMs();
+  frontEnd: FrontEnd,
+  options: RedisConnectionOptions,
+  socketAccess: Pick<ClientState, 'buffered' | 'kill'>,
+): ClientState {
+  const nowMs = frontEnd.port.wallMs();
   return {
     ...options,
     connectedMs: nowMs,
-    activeMs: nowMs,
+    lastActiveMs: nowMs,
     name: '',
     libraryName: '',
     libraryVersion: '',
     protocol: 2,
-    isAuthenticated: front.password === undefined,
-    replies: 'on',
+    isAuthenticated: frontEnd.password === undefined,
+    replyMode: 'on',
     isSilent: false,
-    isNotEvicted: false,
-    isNotTouching: false,
+    isNoEvict: false,
+    isNoTouch: false,
     lastCommand: '',
-    knowsSlots: front.isForClusters,
+    isClusterAware: frontEnd.isForClusters,
     transaction: undefined,
-    watching: undefined,
-    ...ways,
+    watchedKeys: undefined,
+    ...socketAccess,
   };
 }

@@ -5,45 +5,45 @@
 
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import type { CommandPort } from './commandPort.js';
-import { Connection, type ConnectionOutput } from './connection.js';
-import { defaultLimits, type FrontLimits } from './limits.js';
+import { type ConnectionOutput, RedisConnection } from './connection.js';
+import { defaultRedisLimits, type RedisLimits } from './limits.js';
 import { ReplyWriter } from './respReply.js';
-import type { Client, Front } from './session.js';
-import { Settings } from './settings.js';
+import type { ClientState, FrontEnd } from './session.js';
+import { ConfigSettings } from './settings.js';
 
-export interface FrontOptions {
+export interface FrontEndOptions {
   readonly password?: string;
   readonly isForClusters?: boolean;
-  readonly limits?: Partial<FrontLimits>;
+  readonly limits?: Partial<RedisLimits>;
 }
 
-export interface Conversation {
-  readonly connection: Connection;
+export interface TestClient {
+  readonly connection: RedisConnection;
   /** Sends raw bytes and returns the replies written by the next tick. */
-  say(bytes: string): string;
+  sendRaw(bytes: string): string;
   /** Sends a command as a RESP array and returns the replies written by the next tick. */
-  ask(...words: readonly string[]): string;
+  send(...words: readonly string[]): string;
   /** Runs one event-loop tick and returns the replies written. */
-  turn(): string;
+  tick(): string;
   /** Whether the connection was closed gracefully. */
   readonly isClosed: boolean;
   readonly isKilled: boolean;
   readonly isPaused: boolean;
   /** While `isStalled`, the client reads nothing, and written bytes accumulate in `unsentBytes`. */
   isStalled: boolean;
-  unsent: number;
+  unsentBytes: number;
 }
 
 /** Creates a front end whose connections share `port`. */
-export function testFront(port: CommandPort, options: FrontOptions = {}) {
-  const limits = { ...defaultLimits, ...options.limits };
-  const clients = new Map<number, Client>();
-  const front: Front = {
+export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
+  const limits = { ...defaultRedisLimits, ...options.limits };
+  const clients = new Map<number, ClientState>();
+  const frontEnd: FrontEnd = {
     port,
     limits,
     isForClusters: options.isForClusters ?? false,
     password: options.password,
-    settings: new Settings({ maxclients: String(limits.clientsMax) }),
+    settings: new ConfigSettings({ maxclients: String(limits.clientsMax) }),
     clients,
     tcpPort: 6379,
     startedMs: port.wallMs(),
@@ -51,10 +51,10 @@ export function testFront(port: CommandPort, options: FrontOptions = {}) {
     random: () => 0.5,
     totals: { connections: 0, commands: 0 },
   };
-  return { front, connect: () => connect(front, clients) };
+  return { front: frontEnd, connect: () => connect(frontEnd, clients) };
 }
 
-function connect(front: Front, clients: Map<number, Client>): Conversation {
+function connect(frontEnd: FrontEnd, clients: Map<number, ClientState>): TestClient {
   const writer = new ReplyWriter();
   const state = {
     isClosed: false,
@@ -66,64 +66,64 @@ function connect(front: Front, clients: Map<number, Client>): Conversation {
     written: '',
   };
   const id = clients.size + 1;
-  const place = { id, address: `client:${id}`, localAddress: 'server:6379' };
-  const connection = new Connection(
-    front,
-    outputTo(state, () => clients.delete(id)),
-    place,
+  const connectionOptions = { id, address: `client:${id}`, localAddress: 'server:6379' };
+  const connection = new RedisConnection(
+    frontEnd,
+    fakeSocket(state, () => clients.delete(id)),
+    connectionOptions,
   );
   clients.set(id, connection.client);
 
-  const turn = (): string => {
+  const tick = (): string => {
     while (state.isAwake) {
       state.isAwake = false;
       connection.flush(writer);
     }
-    const all = state.written;
+    const written = state.written;
     state.written = '';
-    return all;
+    return written;
   };
-  const say = (bytes: string): string => {
+  const sendRaw = (bytes: string): string => {
     connection.push(latin1Bytes(bytes));
-    return turn();
+    return tick();
   };
-  const ask = (...words: readonly string[]) => say(encodeWords(words));
-  return Object.assign(state, { connection, turn, say, ask });
+  const send = (...words: readonly string[]) => sendRaw(encodeWords(words));
+  return Object.assign(state, { connection, turn: tick, say: sendRaw, ask: send });
 }
 
-interface State {
+interface SocketState {
   isStalled: boolean;
   isClosed: boolean;
   isKilled: boolean;
   isPaused: boolean;
-  unsent: number;
-  isAwake: boolean;
+  unsentBytes: number;
+  isFlushScheduled: boolean;
   written: string;
 }
 
-function outputTo(state: State, leave: () => void): ConnectionOutput {
+function fakeSocket(state: SocketState, onClosed: () => void): ConnectionOutput {
   return {
     write: (bytes) => {
       state.written += latin1(bytes);
-      if (state.isStalled) state.unsent += bytes.length;
+      if (state.isStalled) state.unsentBytes += bytes.length;
     },
-    unsentBytes: () => state.unsent,
+    unsentBytes: () => state.unsentBytes,
     pause: () => {
       state.isPaused = true;
     },
     resume: () => {
       state.isPaused = false;
     },
-    wake: () => {
-      state.isAwake = true;
+    scheduleFlush: () => {
+      state.isFlushScheduled = true;
     },
     close: () => {
       state.isClosed = true;
-      leave();
+      onClosed();
     },
     kill: () => {
       state.isKilled = true;
-      leave();
+      onClosed();
     },
   };
 }

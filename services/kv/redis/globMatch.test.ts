@@ -20,7 +20,7 @@ describe('globMatch', () => {
     expect(globMatch(pattern, text)).toBe(true);
   });
 
-  const others: readonly (readonly [string, string])[] = [
+  const nonMatching: readonly (readonly [string, string])[] = [
     ['', 'a'],
     ['save', 'saved'],
     ['m?x', 'mx'],
@@ -29,7 +29,7 @@ describe('globMatch', () => {
     ['\\*', 'a'],
     ['*a*b', 'ba'],
   ];
-  it.each(others)('%s does not match %s', (pattern, text) => {
+  it.each(nonMatching)('%s does not match %s', (pattern, text) => {
     expect(globMatch(pattern, text)).toBe(false);
   });
 

@@ -17,47 +17,47 @@ export function globFilter(pattern: string): (text: string) => boolean {
 
 /** Runs in O(pattern length * text length). */
 function matches(tokens: readonly Token[], characters: string): boolean {
-  let token = 0;
-  let at = 0;
-  let starToken = -1;
-  let starAt = 0;
-  while (at < characters.length) {
-    const current = tokens[token];
+  let tokenIndex = 0;
+  let index = 0;
+  let starTokenIndex = -1;
+  let starTextIndex = 0;
+  while (index < characters.length) {
+    const current = tokens[tokenIndex];
     if (current === 'any') {
-      starToken = token++;
-      starAt = at;
-    } else if (current?.(characters[at]!) === true) {
-      token++;
-      at++;
-    } else if (starToken >= 0) {
+      starTokenIndex = tokenIndex++;
+      starTextIndex = index;
+    } else if (current?.(characters[index]!) === true) {
+      tokenIndex++;
+      index++;
+    } else if (starTokenIndex >= 0) {
       // Backtrack: the last star consumes one more character. Earlier stars need no retry.
-      token = starToken + 1;
-      at = ++starAt;
+      tokenIndex = starTokenIndex + 1;
+      index = ++starTextIndex;
     } else {
       return false;
     }
   }
-  while (tokens[token] === 'any') token++;
-  return token === tokens.length;
+  while (tokens[tokenIndex] === 'any') tokenIndex++;
+  return tokenIndex === tokens.length;
 }
 
 type Token = 'any' | ((character: string) => boolean);
 
 function parse(pattern: string): Token[] {
   const tokens: Token[] = [];
-  for (let at = 0; at < pattern.length; at++) {
-    const character = pattern[at]!;
+  for (let index = 0; index < pattern.length; index++) {
+    const character = pattern[index]!;
     if (character === '*') {
       tokens.push('any');
     } else if (character === '?') {
       tokens.push(() => true);
     } else if (character === '[') {
-      const close = closing(pattern, at);
-      tokens.push(oneOf(pattern.slice(at + 1, close)));
-      at = close;
+      const close = findClosingBracket(pattern, index);
+      tokens.push(characterClass(pattern.slice(index + 1, close)));
+      index = close;
     } else {
-      if (character === '\\' && at + 1 < pattern.length) at++;
-      const literal = pattern[at]!;
+      if (character === '\\' && index + 1 < pattern.length) index++;
+      const literal = pattern[index]!;
       tokens.push((other) => other === literal);
     }
   }
@@ -65,24 +65,24 @@ function parse(pattern: string): Token[] {
 }
 
 /** Index of the bracket that closes the one at `open`, or the pattern's length. */
-function closing(pattern: string, open: number): number {
-  for (let at = open + 1; at < pattern.length; at++) {
-    if (pattern[at] === '\\') at++;
-    else if (pattern[at] === ']') return at;
+function findClosingBracket(pattern: string, open: number): number {
+  for (let index = open + 1; index < pattern.length; index++) {
+    if (pattern[index] === '\\') index++;
+    else if (pattern[index] === ']') return index;
   }
   return pattern.length;
 }
 
-function oneOf(content: string): (character: string) => boolean {
+function characterClass(content: string): (character: string) => boolean {
   const isNegated = content.startsWith('^');
   const ranges: [string, string][] = [];
-  for (let at = isNegated ? 1 : 0; at < content.length; at++) {
-    if (content[at] === '\\' && at + 1 < content.length) at++;
-    const low = content[at]!;
-    const isRange = content[at + 1] === '-' && at + 2 < content.length;
-    const high = isRange ? content[at + 2]! : low;
+  for (let index = isNegated ? 1 : 0; index < content.length; index++) {
+    if (content[index] === '\\' && index + 1 < content.length) index++;
+    const low = content[index]!;
+    const isRange = content[index + 1] === '-' && index + 2 < content.length;
+    const high = isRange ? content[index + 2]! : low;
     ranges.push(low <= high ? [low, high] : [high, low]);
-    if (isRange) at += 2;
+    if (isRange) index += 2;
   }
   return (character) =>
     ranges.some(([low, high]) => character >= low && character <= high) !== isNegated;

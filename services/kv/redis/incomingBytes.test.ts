@@ -21,14 +21,14 @@ describe('IncomingBytes', () => {
       fc.property(steps, (chunks) => {
         const incoming = new IncomingBytes();
         let expected: number[] = [];
-        let at = 0;
-        for (const [chunk, taken] of chunks) {
-          at -= incoming.push(chunk, at);
+        let offset = 0;
+        for (const [chunk, bytesToRead] of chunks) {
+          offset -= incoming.push(chunk, offset);
           expected.push(...chunk);
-          expect([...incoming.bytes.subarray(at, incoming.end)]).toEqual(expected);
-          const read = Math.min(taken, expected.length);
-          at += read;
-          expected = expected.slice(read);
+          expect([...incoming.bytes.subarray(offset, incoming.end)]).toEqual(expected);
+          const bytesRead = Math.min(bytesToRead, expected.length);
+          offset += bytesRead;
+          expected = expected.slice(bytesRead);
         }
       }),
       { seed: 1, numRuns: 300 },
@@ -49,13 +49,13 @@ describe('IncomingBytes', () => {
     const first = incoming.bytes;
     expect(incoming.push(new Uint8Array([3]), 1, 6)).toBe(0);
     expect(incoming.push(new Uint8Array([4]), 1, 6)).toBe(0);
-    expect([incoming.bytes, incoming.end, incoming.arrivedEnd]).toEqual([first, 3, 5]);
+    expect([incoming.bytes, incoming.end, incoming.receivedEnd]).toEqual([first, 3, 5]);
     expect(incoming.push(new Uint8Array([5, 6]), 1, 6)).toBe(1);
     expect([...incoming.bytes]).toEqual([1, 2, 3, 4, 5, 6]);
-    expect([incoming.end, incoming.arrivedEnd]).toEqual([6, 6]);
+    expect([incoming.end, incoming.receivedEnd]).toEqual([6, 6]);
     incoming.push(new Uint8Array([7]), 0, 9);
     incoming.clear();
-    expect(incoming.arrivedEnd).toBe(0);
+    expect(incoming.receivedEnd).toBe(0);
   });
 
   it('releases its buffer when cleared', () => {

@@ -6,23 +6,23 @@
  */
 import { GatheredBytes } from '../../../actors/wire/gatheredBytes.js';
 
-const none = new Uint8Array(0);
+const emptyBuffer = new Uint8Array(0);
 /** Extra capacity for the start of the next message, which may arrive in the last chunk. */
-const behindBytes = 64 * 1024;
+const trailingBytes = 64 * 1024;
 
 export class IncomingBytes {
   /** The buffered bytes, valid up to `end`. Either the caller's chunk or an owned buffer. */
-  bytes: Uint8Array = none;
+  bytes: Uint8Array = emptyBuffer;
   end = 0;
-  #isOurs = false;
+  #ownsBuffer = false;
   /** An incomplete long message, including its part before `end`. */
-  readonly #apart = new GatheredBytes();
+  readonly #collected = new GatheredBytes();
   /** Bytes of that message beyond `end`. */
-  #apartBytes = 0;
+  #collectedBytes = 0;
 
   /** End offset of all received bytes, including the collected ones. */
-  get arrivedEnd(): number {
-    return this.end + this.#apartBytes;
+  get receivedEnd(): number {
+    return this.end + this.#collectedBytes;
   }
 
   /**
@@ -31,54 +31,54 @@ export class IncomingBytes {
    * to `neededEnd`, so `end` may not advance until they have arrived.
    */
   push(chunk: Uint8Array, keepFrom: number, neededEnd = 0): number {
-    if (this.arrivedEnd + chunk.length < neededEnd) {
-      this.#lay(chunk, keepFrom, neededEnd);
+    if (this.receivedEnd + chunk.length < neededEnd) {
+      this.#collect(chunk, keepFrom, neededEnd);
       return 0;
     }
-    if (this.#apartBytes > 0) return this.#join(chunk, keepFrom, neededEnd);
-    const kept = this.end - keepFrom;
-    if (kept === 0) {
+    if (this.#collectedBytes > 0) return this.#finishCollecting(chunk, keepFrom, neededEnd);
+    const keptBytes = this.end - keepFrom;
+    if (keptBytes === 0) {
       this.bytes = chunk;
       this.end = chunk.length;
-      this.#isOurs = false;
+      this.#ownsBuffer = false;
       return keepFrom;
     }
-    if (this.#isOurs && this.bytes.length - this.end >= chunk.length) {
+    if (this.#ownsBuffer && this.bytes.length - this.end >= chunk.length) {
       this.bytes.set(chunk, this.end);
       this.end += chunk.length;
       return 0;
     }
-    const grown = new Uint8Array(2 * kept + chunk.length);
+    const grown = new Uint8Array(2 * keptBytes + chunk.length);
     grown.set(this.bytes.subarray(keepFrom, this.end));
-    grown.set(chunk, kept);
+    grown.set(chunk, keptBytes);
     this.bytes = grown;
-    this.end = kept + chunk.length;
-    this.#isOurs = true;
+    this.end = keptBytes + chunk.length;
+    this.#ownsBuffer = true;
     return keepFrom;
   }
 
   /** Releases the buffer and resets offsets to 0. */
   clear(): void {
-    this.bytes = none;
+    this.bytes = emptyBuffer;
     this.end = 0;
-    this.#isOurs = false;
-    this.#apart.clear();
-    this.#apartBytes = 0;
+    this.#ownsBuffer = false;
+    this.#collected.clear();
+    this.#collectedBytes = 0;
   }
 
-  #lay(chunk: Uint8Array, keepFrom: number, neededEnd: number): void {
-    const expected = neededEnd - keepFrom + behindBytes;
-    if (this.#apart.length === 0) this.#apart.add(this.bytes.subarray(keepFrom, this.end));
-    this.#apart.add(chunk, expected);
-    this.#apartBytes += chunk.length;
+  #collect(chunk: Uint8Array, keepFrom: number, neededEnd: number): void {
+    const expectedBytes = neededEnd - keepFrom + trailingBytes;
+    if (this.#collected.length === 0) this.#collected.add(this.bytes.subarray(keepFrom, this.end));
+    this.#collected.add(chunk, expectedBytes);
+    this.#collectedBytes += chunk.length;
   }
 
-  #join(chunk: Uint8Array, keepFrom: number, neededEnd: number): number {
-    this.#lay(chunk, keepFrom, neededEnd);
-    this.bytes = this.#apart.take();
+  #finishCollecting(chunk: Uint8Array, keepFrom: number, neededEnd: number): number {
+    this.#collect(chunk, keepFrom, neededEnd);
+    this.bytes = this.#collected.take();
     this.end = this.bytes.length;
-    this.#apartBytes = 0;
-    this.#isOurs = true;
+    this.#collectedBytes = 0;
+    this.#ownsBuffer = true;
     return keepFrom;
   }
 }

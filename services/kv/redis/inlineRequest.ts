@@ -27,25 +27,25 @@ export interface InlineWords {
 /** Splits the line from `start` to `end` into words. Returns undefined for unbalanced quotes. */
 export function splitInline(line: Uint8Array, start: number, end: number): InlineWords | undefined {
   const words: InlineWords = { bytes: new Uint8Array(end - start), starts: [], ends: [] };
-  let at = start;
+  let offset = start;
   let written = 0;
   for (;;) {
-    while (at < end && isSpace(line[at]!)) at++;
-    if (at >= end) return words;
+    while (offset < end && isSpace(line[offset]!)) offset++;
+    if (offset >= end) return words;
     words.starts.push(written);
     // A quote may open inside a word, but a closing quote must be followed by whitespace.
-    while (at < end && !isSpace(line[at]!)) {
-      const byte = line[at]!;
+    while (offset < end && !isSpace(line[offset]!)) {
+      const byte = line[offset]!;
       if (byte !== doubleQuote && byte !== singleQuote) {
         words.bytes[written++] = byte;
-        at++;
+        offset++;
         continue;
       }
-      const quoted = unquote(line, at, end, words.bytes, written);
+      const quoted = unquote(line, offset, end, words.bytes, written);
       if (quoted === undefined) return undefined;
-      at = quoted.at;
+      offset = quoted.offset;
       written = quoted.written;
-      if (at < end && !isSpace(line[at]!)) return undefined;
+      if (offset < end && !isSpace(line[offset]!)) return undefined;
     }
     words.ends.push(written);
   }
@@ -58,23 +58,23 @@ function unquote(
   end: number,
   target: Uint8Array,
   from: number,
-): { at: number; written: number } | undefined {
+): { offset: number; written: number } | undefined {
   const quote = line[start]!;
   let written = from;
-  for (let at = start + 1; at < end; at++) {
-    const byte = line[at]!;
-    if (byte === quote) return { at: at + 1, written };
-    if (byte !== backslash || at + 1 >= end) {
+  for (let offset = start + 1; offset < end; offset++) {
+    const byte = line[offset]!;
+    if (byte === quote) return { offset: offset + 1, written };
+    if (byte !== backslash || offset + 1 >= end) {
       target[written++] = byte;
     } else if (quote === singleQuote) {
-      if (line[at + 1] === singleQuote) at++;
-      target[written++] = line[at]!;
-    } else if (line[at + 1] === 0x78 && hexByte(line, at + 2, end) !== undefined) {
-      target[written++] = hexByte(line, at + 2, end)!;
-      at += 3;
+      if (line[offset + 1] === singleQuote) offset++;
+      target[written++] = line[offset]!;
+    } else if (line[offset + 1] === 0x78 && hexByte(line, offset + 2, end) !== undefined) {
+      target[written++] = hexByte(line, offset + 2, end)!;
+      offset += 3;
     } else {
-      at++;
-      target[written++] = escapes[line[at]!] ?? line[at]!;
+      offset++;
+      target[written++] = escapes[line[offset]!] ?? line[offset]!;
     }
   }
   return undefined;
@@ -85,10 +85,10 @@ function isSpace(byte: number): boolean {
   return byte === space || (byte >= 0x09 && byte <= 0x0d) || byte === 0;
 }
 
-function hexByte(line: Uint8Array, at: number, end: number): number | undefined {
-  if (at + 2 > end) return undefined;
-  const high = hexDigit(line[at]!);
-  const low = hexDigit(line[at + 1]!);
+function hexByte(line: Uint8Array, offset: number, end: number): number | undefined {
+  if (offset + 2 > end) return undefined;
+  const high = hexDigit(line[offset]!);
+  const low = hexDigit(line[offset + 1]!);
   return high === undefined || low === undefined ? undefined : high * 16 + low;
 }
 

@@ -5,7 +5,7 @@
 
 const mebibyte = 1024 * 1024;
 
-export interface FrontLimits {
+export interface RedisLimits {
   /** Maximum number of open connections. Default 10,000. */
   readonly clientsMax: number;
   /** Maximum length of an argument (`proto-max-bulk-len`). Default 8 MiB. */
@@ -26,7 +26,7 @@ export interface FrontLimits {
   readonly unsentBytesMax: number;
 }
 
-export const defaultLimits: FrontLimits = {
+export const defaultRedisLimits: RedisLimits = {
   clientsMax: 10_000,
   bulkBytesMax: 8 * mebibyte,
   commandBytesMax: 8 * mebibyte,

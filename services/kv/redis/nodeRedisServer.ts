@@ -27,11 +27,11 @@
  */
 import { createServer, type Socket } from 'node:net';
 import type { CommandPort } from './commandPort.js';
-import { Connection, type ConnectionOutput } from './connection.js';
-import { defaultLimits, type FrontLimits } from './limits.js';
+import { type ConnectionOutput, RedisConnection } from './connection.js';
+import { defaultRedisLimits, type RedisLimits } from './limits.js';
 import { ReplyWriter } from './respReply.js';
-import type { Client, Front } from './session.js';
-import { Settings } from './settings.js';
+import type { ClientState, FrontEnd } from './session.js';
+import { ConfigSettings } from './settings.js';
 
 const listenerOptions = {
   // A client that has sent its last request can still receive replies.
@@ -52,7 +52,7 @@ export interface RedisServerOptions {
   readonly password?: string;
   /** Treats every client as cluster-aware, as Redis Cluster does. Default false. */
   readonly isForClusters?: boolean | undefined;
-  readonly limits?: Partial<FrontLimits>;
+  readonly limits?: Partial<RedisLimits>;
   /** How long `close` and a closing connection wait for the client, in ms. Default 2,000. */
   readonly lingerMs?: number;
   /** Logs a one-line notice for the operator, such as a rejected connection. */
@@ -74,20 +74,20 @@ export interface RedisServer {
 /** Creates a server. It accepts connections once `listen` is called. */
 export function redisServer(options: RedisServerOptions): RedisServer {
   const host = options.host ?? '127.0.0.1';
-  const wantedPort = options.tcpPort ?? 6379;
+  const requestedPort = options.tcpPort ?? 6379;
   const report = options.report ?? (() => {});
-  const sockets = new Sockets(options.lingerMs ?? 2000, report);
+  const sockets = new SocketSet(options.lingerMs ?? 2000, report);
   const listener = createServer(listenerOptions);
   const tcpPort = () => tcpPortOf(listener.address());
-  const front = newFront(options, sockets.clients, tcpPort);
+  const frontEnd = createFrontEnd(options, sockets.clients, tcpPort);
   let onListening: ((error?: Error) => void) | undefined;
 
-  listener.on('connection', (socket) => sockets.add(socket, front));
+  listener.on('connection', (socket) => sockets.add(socket, frontEnd));
   listener.on('error', (error: NodeJS.ErrnoException) => {
     const done = onListening;
     onListening = undefined;
     if (done === undefined) report(`A Redis client could not connect: ${error.message}.`);
-    else done(cannotListen(`${host}:${wantedPort}`, error));
+    else done(cannotListen(`${host}:${requestedPort}`, error));
   });
 
   return {
@@ -96,7 +96,7 @@ export function redisServer(options: RedisServerOptions): RedisServer {
     },
     listen(done) {
       onListening = done;
-      listener.listen(wantedPort, host, () => {
+      listener.listen(requestedPort, host, () => {
         onListening = undefined;
         done();
       });
@@ -104,25 +104,25 @@ export function redisServer(options: RedisServerOptions): RedisServer {
     close(done) {
       if (listener.listening) listener.close();
       sockets.drain();
-      sockets.whenGone(done);
+      sockets.whenAllClosed(done);
     },
   };
 }
 
-function cannotListen(place: string, cause: NodeJS.ErrnoException): Error {
+function cannotListen(address: string, cause: NodeJS.ErrnoException): Error {
   const reason = cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
-  const what = `Cannot serve Redis clients on ${place}: ${reason}.`;
-  return new Error(`${what} Choose another port or address.`, { cause });
+  const message = `Cannot serve Redis clients on ${address}: ${reason}.`;
+  return new Error(`${message} Choose another port or address.`, { cause });
 }
 
-function newFront(
+function createFrontEnd(
   options: RedisServerOptions,
-  clients: ReadonlyMap<number, Client>,
+  clients: ReadonlyMap<number, ClientState>,
   tcpPort: () => number,
-): Front {
-  const limits = { ...defaultLimits, ...options.limits };
+): FrontEnd {
+  const limits = { ...defaultRedisLimits, ...options.limits };
   const { memory } = options.port;
-  const settings = new Settings({
+  const settings = new ConfigSettings({
     ...(memory === undefined ? {} : { maxmemory: String(memory.maxBytes) }),
     maxclients: String(limits.clientsMax),
     'proto-max-bulk-len': String(limits.bulkBytesMax),
@@ -149,38 +149,38 @@ function newFront(
 }
 
 /** Tracks a server's sockets, and batches their flushes. */
-class Sockets {
-  readonly clients = new Map<number, Client>();
+class SocketSet {
+  readonly clients = new Map<number, ClientState>();
   /** Rejected sockets map to undefined. */
-  readonly #connections = new Map<Socket, Connection | undefined>();
+  readonly #connections = new Map<Socket, RedisConnection | undefined>();
   readonly #writer = new ReplyWriter();
   readonly #lingerMs: number;
   readonly #report: (line: string) => void;
   /** Suppresses repeated notices about the client limit until usage falls below 90%. */
-  #isFull = false;
-  readonly #onGone: (() => void)[] = [];
-  #awake: Connection[] = [];
+  #hasReportedFull = false;
+  readonly #closeCallbacks: (() => void)[] = [];
+  #connectionsToFlush: RedisConnection[] = [];
   #lastId = 0;
   #isDraining = false;
-  #cutter: NodeJS.Timeout | undefined = undefined;
+  #destroyTimer: NodeJS.Timeout | undefined = undefined;
 
   constructor(lingerMs: number, report: (line: string) => void) {
     this.#lingerMs = lingerMs;
     this.#report = report;
   }
 
-  add(socket: Socket, front: Front): void {
-    front.totals.connections++;
+  add(socket: Socket, frontEnd: FrontEnd): void {
+    frontEnd.totals.connections++;
     // Socket errors are not logged. A 'close' event follows.
     socket.on('error', () => socket.destroy());
     if (this.#isDraining) return void socket.destroy();
-    socket.on('close', () => this.#forget(socket));
-    const { clientsMax } = front.limits;
-    if (this.clients.size < clientsMax) return this.#serve(socket, front);
-    if (!this.#isFull)
+    socket.on('close', () => this.#remove(socket));
+    const { clientsMax } = frontEnd.limits;
+    if (this.clients.size < clientsMax) return this.#serve(socket, frontEnd);
+    if (!this.#hasReportedFull)
       this.#report(`the limit of ${clientsMax} clients is reached; others are refused`);
-    this.#isFull = true;
-    this.#refuse(socket);
+    this.#hasReportedFull = true;
+    this.#reject(socket);
   }
 
   /**
@@ -188,69 +188,69 @@ class Sockets {
    */
   drain(): void {
     this.#isDraining = true;
-    for (const connection of this.#connections.values()) connection?.drain();
-    this.#cutter ??= setTimeout(() => {
+    for (const connection of this.#connections.values()) connection?.shutDown();
+    this.#destroyTimer ??= setTimeout(() => {
       for (const socket of this.#connections.keys()) socket.destroy();
     }, this.#lingerMs);
   }
 
-  whenGone(done: () => void): void {
-    this.#onGone.push(done);
-    setImmediate(() => this.#tellIfGone());
+  whenAllClosed(done: () => void): void {
+    this.#closeCallbacks.push(done);
+    setImmediate(() => this.#notifyIfAllClosed());
   }
 
-  #serve(socket: Socket, front: Front): void {
+  #serve(socket: Socket, frontEnd: FrontEnd): void {
     const id = ++this.#lastId;
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
     const localAddress = `${socket.localAddress}:${socket.localPort}`;
-    const output = this.#output(socket, () => connection);
-    const connection = new Connection(front, output, { id, address, localAddress });
+    const output = this.#outputFor(socket, () => connection);
+    const connection = new RedisConnection(frontEnd, output, { id, address, localAddress });
     this.#connections.set(socket, connection);
     this.clients.set(id, connection.client);
-    if (this.clients.size < front.limits.clientsMax * 0.9) this.#isFull = false;
+    if (this.clients.size < frontEnd.limits.clientsMax * 0.9) this.#hasReportedFull = false;
     socket.on('data', (chunk: Buffer) => connection.push(chunk));
-    socket.on('end', () => connection.inputOver());
-    socket.on('drain', () => connection.drained());
+    socket.on('end', () => connection.onInputEnd());
+    socket.on('drain', () => connection.onDrain());
   }
 
-  #refuse(socket: Socket): void {
+  #reject(socket: Socket): void {
     this.#connections.set(socket, undefined);
     socket.write('-ERR max number of clients reached\r\n');
-    closeGently(socket, this.#lingerMs);
+    closeGracefully(socket, this.#lingerMs);
   }
 
-  #forget(socket: Socket): void {
+  #remove(socket: Socket): void {
     const connection = this.#connections.get(socket);
-    connection?.closed();
+    connection?.onClose();
     if (connection !== undefined) this.clients.delete(connection.client.id);
     this.#connections.delete(socket);
-    this.#tellIfGone();
+    this.#notifyIfAllClosed();
   }
 
-  #tellIfGone(): void {
-    if (this.#connections.size > 0 || this.#onGone.length === 0) return;
-    clearTimeout(this.#cutter);
-    for (const done of this.#onGone.splice(0)) done();
+  #notifyIfAllClosed(): void {
+    if (this.#connections.size > 0 || this.#closeCallbacks.length === 0) return;
+    clearTimeout(this.#destroyTimer);
+    for (const done of this.#closeCallbacks.splice(0)) done();
   }
 
-  #output(socket: Socket, connection: () => Connection): ConnectionOutput {
+  #outputFor(socket: Socket, connection: () => RedisConnection): ConnectionOutput {
     return {
       write: (bytes) => socket.write(bytes),
       unsentBytes: () => socket.writableLength,
       pause: () => socket.pause(),
       resume: () => socket.resume(),
-      wake: () => {
-        if (this.#awake.push(connection()) === 1) setImmediate(() => this.#flush());
+      scheduleFlush: () => {
+        if (this.#connectionsToFlush.push(connection()) === 1) setImmediate(() => this.#flush());
       },
-      close: () => closeGently(socket, this.#lingerMs),
+      close: () => closeGracefully(socket, this.#lingerMs),
       kill: () => socket.destroy(),
     };
   }
 
   #flush(): void {
-    const awake = this.#awake;
-    this.#awake = [];
-    for (const connection of awake) connection.flush(this.#writer);
+    const connections = this.#connectionsToFlush;
+    this.#connectionsToFlush = [];
+    for (const connection of connections) connection.flush(this.#writer);
   }
 }
 
@@ -258,7 +258,7 @@ class Sockets {
  * Half-closes the socket, and keeps reading until the client closes too. Closing with unread data
  * sends a reset, which could make the client lose replies.
  */
-function closeGently(socket: Socket, lingerMs: number): void {
+function closeGracefully(socket: Socket, lingerMs: number): void {
   let timer: NodeJS.Timeout | undefined;
   socket.once('finish', () => {
     timer = setTimeout(() => socket.destroy(), lingerMs);

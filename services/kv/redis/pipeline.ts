@@ -10,14 +10,14 @@
  *   the log offers no backpressure.
  */
 import { isExclusive, mayBeLogged } from '../store/kvCommand.js';
-import type { CommandPort, PortAnswer, PortOutcome } from './commandPort.js';
+import type { CommandPort, PortOutcome, PortResult } from './commandPort.js';
 import { clusterDown } from './errors.js';
-import type { ReplyForm, Slot } from './pipelineSlot.js';
+import type { PendingRequest, ReplyFormat } from './pipelineSlot.js';
 import { ReadOrder } from './readOrder.js';
 import type { Reply } from './reply.js';
-import { mayAnswerLong, ReplyWindow } from './replyWindow.js';
+import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter } from './respReply.js';
-import type { Steps } from './session.js';
+import type { CommandHooks } from './session.js';
 
 /** Maximum number of consecutive reads that follow writes through the log. */
 const loggedReadsMax = 16;
@@ -26,26 +26,26 @@ export class Pipeline {
   readonly #port: CommandPort;
   readonly #onReady: () => void;
   /** The oldest and the newest request whose reply has not been written. */
-  #head: Slot | undefined = undefined;
-  #tail: Slot | undefined = undefined;
+  #head: PendingRequest | undefined = undefined;
+  #tail: PendingRequest | undefined = undefined;
   /** The oldest request that has not been submitted to the port. */
-  #unasked: Slot | undefined = undefined;
-  #inFlight = 0;
+  #nextToSubmit: PendingRequest | undefined = undefined;
+  #inFlightCount = 0;
   /** Whether the requests in flight go through the log: writes, and reads that joined them. */
   #isWriting = false;
   /** Whether the request in flight must be the only one. */
-  #isAlone = false;
+  #isExclusive = false;
   /** Number of reads submitted since the last write. */
-  #loggedReads = 0;
-  #isAsking = false;
+  #loggedReadCount = 0;
+  #isSubmitting = false;
   /** Set after a write with an unknown outcome. Later requests are dropped. */
-  #hasLost = false;
+  #hasUnknownOutcome = false;
   #count = 0;
   #bytes = 0;
   readonly #bytesMax: number;
   /** Number of reads whose results are deferred by backpressure. */
-  #unmade = 0;
-  readonly #order = new ReadOrder();
+  #deferredCount = 0;
+  readonly #readOrder = new ReadOrder();
   readonly #window: ReplyWindow;
 
   /**
@@ -74,224 +74,243 @@ export class Pipeline {
 
   /** Whether the oldest request has a reply or an unknown outcome. */
   get isReady(): boolean {
-    return this.#head !== undefined && (this.#head.reply !== undefined || this.#head.isLost);
+    return (
+      this.#head !== undefined && (this.#head.reply !== undefined || this.#head.isOutcomeUnknown)
+    );
   }
 
   /** Whether the oldest request has an unknown outcome, so that no more replies may be written. */
-  get isLost(): boolean {
-    return this.#head?.isLost === true;
+  get isOutcomeUnknown(): boolean {
+    return this.#head?.isOutcomeUnknown === true;
   }
 
   /** Queues a reply that is already known. */
-  answer(reply: Reply, form: ReplyForm): void {
-    if (this.#hasLost) return;
-    this.#append(false, undefined, reply, form);
+  enqueueReply(reply: Reply, format: ReplyFormat): void {
+    if (this.#hasUnknownOutcome) return;
+    this.#append(false, undefined, reply, format);
     if (this.isReady) this.#onReady();
   }
 
   /** Queues a request for the port. */
-  ask(isWrite: boolean, command: Uint8Array, form: ReplyForm, steps?: Steps): void {
-    if (this.#hasLost) return;
-    const slot = this.#append(isWrite, command, undefined, form);
-    slot.steps = steps;
-    this.#unasked ??= slot;
-    this.#askOn();
+  enqueueCommand(
+    isWrite: boolean,
+    command: Uint8Array,
+    format: ReplyFormat,
+    hooks?: CommandHooks,
+  ): void {
+    if (this.#hasUnknownOutcome) return;
+    const request = this.#append(isWrite, command, undefined, format);
+    request.hooks = hooks;
+    this.#nextToSubmit ??= request;
+    this.#submitQueued();
   }
 
   /** Writes ready replies in order, until the writer holds at least `bytesMax` bytes. */
   writeTo(writer: ReplyWriter, bytesMax: number): void {
-    let slot = this.#head;
-    while (slot?.reply !== undefined && writer.length < bytesMax) {
-      if (!slot.isSilent) writer.write(slot.reply, slot.version);
+    let request = this.#head;
+    while (request?.reply !== undefined && writer.length < bytesMax) {
+      if (!request.isSilent) writer.write(request.reply, request.version);
       this.#count--;
-      this.#bytes -= slot.size;
-      this.#order.written(slot);
-      const { next }: Slot = slot;
+      this.#bytes -= request.size;
+      this.#readOrder.onWritten(request);
+      const { next }: PendingRequest = request;
       // Unlink, so that a node in the old generation does not keep its successors alive.
-      slot.next = undefined;
-      slot = next;
+      request.next = undefined;
+      request = next;
     }
-    this.#head = slot;
-    if (slot === undefined) this.#tail = undefined;
-    this.#makeReplies();
-    this.#askOn();
+    this.#head = request;
+    if (request === undefined) this.#tail = undefined;
+    this.#produceDeferredReplies();
+    this.#submitQueued();
   }
 
   /** Drops the first request not yet submitted to the port, and all requests after it. */
-  giveUp(): void {
-    if (this.#unasked !== undefined) this.#cutBefore(this.#unasked);
+  dropUnsubmitted(): void {
+    if (this.#nextToSubmit !== undefined) this.#truncateFrom(this.#nextToSubmit);
   }
 
   /** Drops all requests. Those in flight still take effect. */
   clear(): void {
     this.#head = undefined;
     this.#tail = undefined;
-    this.#unasked = undefined;
+    this.#nextToSubmit = undefined;
     this.#count = 0;
     this.#bytes = 0;
-    this.#unmade = 0;
+    this.#deferredCount = 0;
   }
 
   #append(
     isWrite: boolean,
     command: Uint8Array | undefined,
     reply: Reply | undefined,
-    form: ReplyForm,
-  ): Slot {
-    const slot: Slot = {
+    format: ReplyFormat,
+  ): PendingRequest {
+    const request: PendingRequest = {
       isWrite,
       command,
       query: undefined,
-      place: this.#order.nextPlace(),
+      sequence: this.#readOrder.nextSequence(),
       index: 0,
-      log: undefined,
+      logName: undefined,
       reply,
-      isLost: false,
-      make: undefined,
-      mayBeLong: false,
+      isOutcomeUnknown: false,
+      produceReply: undefined,
+      mayHaveLongReply: false,
       size: (command ?? reply)!.length,
-      version: form.protocol,
-      isSilent: form.isSilent,
-      steps: undefined,
+      version: format.protocol,
+      isSilent: format.isSilent,
+      hooks: undefined,
       next: undefined,
     };
-    if (this.#tail === undefined) this.#head = slot;
-    else this.#tail.next = slot;
-    this.#tail = slot;
+    if (this.#tail === undefined) this.#head = request;
+    else this.#tail.next = request;
+    this.#tail = request;
     this.#count++;
-    this.#bytes += slot.size;
-    return slot;
+    this.#bytes += request.size;
+    return request;
   }
 
   /**
    * Submits queued requests until one has to wait. A synchronous port re-enters through `#settle`.
    */
-  #askOn(): void {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    while (this.#unasked !== undefined) {
-      const slot: Slot = this.#unasked;
-      const { command } = slot;
-      if (command !== undefined && this.#mustWait(slot, command)) break;
-      this.#unasked = slot.next;
-      if (command !== undefined) this.#give(slot, command);
+  #submitQueued(): void {
+    if (this.#isSubmitting) return;
+    this.#isSubmitting = true;
+    while (this.#nextToSubmit !== undefined) {
+      const request: PendingRequest = this.#nextToSubmit;
+      const { command } = request;
+      if (command !== undefined && this.#mustWait(request, command)) break;
+      this.#nextToSubmit = request.next;
+      if (command !== undefined) this.#submit(request, command);
     }
-    this.#isAsking = false;
+    this.#isSubmitting = false;
   }
 
-  #mustWait(slot: Slot, command: Uint8Array): boolean {
-    const { isWrite } = slot;
-    const isLogged = isWrite || (this.#isWriting && this.#inFlight > 0);
-    if (isLogged && mayAnswerLong(command) && !(this.#window.isOpen && this.#hasRoomFor(slot)))
+  #mustWait(request: PendingRequest, command: Uint8Array): boolean {
+    const { isWrite } = request;
+    const isLogged = isWrite || (this.#isWriting && this.#inFlightCount > 0);
+    if (
+      isLogged &&
+      mayHaveLongReply(command) &&
+      !(this.#window.isOpen && this.#hasCapacityFor(request))
+    )
       return true;
-    if (this.#inFlight === 0) return false;
-    if (this.#isAlone || isExclusive(command)) return true;
+    if (this.#inFlightCount === 0) return false;
+    if (this.#isExclusive || isExclusive(command)) return true;
     if (isWrite === this.#isWriting) return false;
-    return isWrite || this.#loggedReads >= loggedReadsMax || !mayBeLogged(command);
+    return isWrite || this.#loggedReadCount >= loggedReadsMax || !mayBeLogged(command);
   }
 
-  #give(slot: Slot, command: Uint8Array): void {
-    slot.command = undefined;
-    this.#isAlone = isExclusive(command);
-    this.#isWriting = slot.isWrite || (this.#isWriting && this.#inFlight > 0);
-    this.#loggedReads = slot.isWrite ? 0 : this.#loggedReads + 1;
-    this.#inFlight++;
-    slot.steps?.before?.();
-    if (!this.#isWriting) return this.#look(slot, command);
-    slot.mayBeLong = mayAnswerLong(command);
-    if (slot.mayBeLong) this.#window.asked();
-    this.#port.execute(command, (outcome) => this.#settle(slot, outcome));
+  #submit(request: PendingRequest, command: Uint8Array): void {
+    request.command = undefined;
+    this.#isExclusive = isExclusive(command);
+    this.#isWriting = request.isWrite || (this.#isWriting && this.#inFlightCount > 0);
+    this.#loggedReadCount = request.isWrite ? 0 : this.#loggedReadCount + 1;
+    this.#inFlightCount++;
+    request.hooks?.beforeSubmit?.();
+    if (!this.#isWriting) return this.#submitQuery(request, command);
+    request.mayHaveLongReply = mayHaveLongReply(command);
+    if (request.mayHaveLongReply) this.#window.onSubmit();
+    this.#port.execute(command, (outcome) => this.#settle(request, outcome));
   }
 
-  #look(slot: Slot, query: Uint8Array): void {
-    if (slot.steps === undefined) slot.query = query;
+  #submitQuery(request: PendingRequest, query: Uint8Array): void {
+    if (request.hooks === undefined) request.query = query;
     const done = (outcome: PortOutcome) => {
-      const isFit = outcome.type !== 'done' || this.#isInOrder(slot, outcome);
-      if (isFit) this.#settle(slot, outcome);
-      else this.#look(slot, query);
+      const isAcceptable = outcome.type !== 'done' || this.#isInOrder(request, outcome);
+      if (isAcceptable) this.#settle(request, outcome);
+      else this.#submitQuery(request, query);
     };
-    this.#port.query(query, done, (make) => this.#whenRoom(slot, make));
+    this.#port.query(query, done, (produceReply) => this.#whenCapacity(request, produceReply));
   }
 
   /**
    * Whether a read saw a state at least as new as earlier reads did. Later reads that saw an older
    * state are retried.
    */
-  #isInOrder(slot: Slot, { index, log, hasMoved }: PortAnswer): boolean {
-    slot.index = index;
-    slot.log = log;
-    const how = this.#order.place(slot, this.#head);
-    if (how === 'older' && slot.query !== undefined) return false;
-    if (how === 'inOrder' && hasMoved !== true) return true;
-    for (let after = slot.next; after !== undefined; after = after.next) {
-      const isOlder = after.log === log ? after.index < index : hasMoved === true;
-      if (isOlder) this.#refresh(after);
+  #isInOrder(
+    request: PendingRequest,
+    { index, logName: log, wasRedirected: hasMoved }: PortResult,
+  ): boolean {
+    request.index = index;
+    request.logName = log;
+    const ordering = this.#readOrder.classify(request, this.#head);
+    if (ordering === 'older' && request.query !== undefined) return false;
+    if (ordering === 'inOrder' && hasMoved !== true) return true;
+    for (let later = request.next; later !== undefined; later = later.next) {
+      const isOlder = later.logName === log ? later.index < index : hasMoved === true;
+      if (isOlder) this.#retryRead(later);
     }
     return true;
   }
 
-  #refresh(slot: Slot): void {
-    const { reply, query } = slot;
+  #retryRead(request: PendingRequest): void {
+    const { reply, query } = request;
     if (reply === undefined || query === undefined) return;
-    slot.reply = undefined;
-    slot.size -= reply.length;
+    request.reply = undefined;
+    request.size -= reply.length;
     this.#bytes -= reply.length;
-    this.#inFlight++;
-    this.#look(slot, query);
+    this.#inFlightCount++;
+    this.#submitQuery(request, query);
   }
 
   /** The oldest request is exempt from the limit, or the pipeline would deadlock. */
-  #hasRoomFor(slot: Slot): boolean {
-    return slot === this.#head || this.#bytes < this.#bytesMax;
+  #hasCapacityFor(request: PendingRequest): boolean {
+    return request === this.#head || this.#bytes < this.#bytesMax;
   }
 
-  #whenRoom(slot: Slot, make: () => void): void {
-    if (this.#hasRoomFor(slot)) return make();
-    slot.make = make;
-    this.#unmade++;
+  #whenCapacity(request: PendingRequest, produceReply: () => void): void {
+    if (this.#hasCapacityFor(request)) return produceReply();
+    request.produceReply = produceReply;
+    this.#deferredCount++;
   }
 
-  #makeReplies(): void {
-    let slot = this.#head;
-    while (slot !== undefined && this.#unmade > 0 && this.#hasRoomFor(slot)) {
-      const { make }: Slot = slot;
-      if (make !== undefined) {
-        slot.make = undefined;
-        this.#unmade--;
-        make();
+  #produceDeferredReplies(): void {
+    let request = this.#head;
+    while (request !== undefined && this.#deferredCount > 0 && this.#hasCapacityFor(request)) {
+      const { produceReply }: PendingRequest = request;
+      if (produceReply !== undefined) {
+        request.produceReply = undefined;
+        this.#deferredCount--;
+        produceReply();
       }
-      slot = slot.next;
+      request = request.next;
     }
   }
 
-  #settle(slot: Slot, outcome: PortOutcome): void {
-    this.#inFlight--;
+  #settle(request: PendingRequest, outcome: PortOutcome): void {
+    this.#inFlightCount--;
     if (outcome.type === 'done') {
-      slot.reply = outcome.value;
-    } else if (outcome.type === 'notDone' || !slot.isWrite) {
+      request.reply = outcome.value;
+    } else if (outcome.type === 'notDone' || !request.isWrite) {
       // A read has no effect, so an unknown outcome is reported as a failure.
-      slot.reply = clusterDown(outcome.reason);
+      request.reply = clusterDown(outcome.reason);
     } else {
-      slot.isLost = true;
-      this.#hasLost = true;
-      if (slot.next !== undefined) this.#cutBefore(slot.next);
+      request.isOutcomeUnknown = true;
+      this.#hasUnknownOutcome = true;
+      if (request.next !== undefined) this.#truncateFrom(request.next);
     }
-    if (slot.steps !== undefined && slot.reply !== undefined) {
-      slot.reply = slot.steps.after(slot.reply);
+    if (request.hooks !== undefined && request.reply !== undefined) {
+      request.reply = request.hooks.transformReply(request.reply);
     }
-    const held = slot.reply?.length ?? 0;
-    if (slot.mayBeLong) this.#window.answered(held);
-    slot.size += held;
-    this.#bytes += held;
-    if (slot === this.#head) this.#onReady();
-    if (this.#inFlight === 0 || slot.mayBeLong) this.#askOn();
+    const replyBytes = request.reply?.length ?? 0;
+    if (request.mayHaveLongReply) this.#window.onReply(replyBytes);
+    request.size += replyBytes;
+    this.#bytes += replyBytes;
+    if (request === this.#head) this.#onReady();
+    if (this.#inFlightCount === 0 || request.mayHaveLongReply) this.#submitQueued();
   }
 
   /** Drops `first` and all requests after it. */
-  #cutBefore(first: Slot): void {
-    this.#unasked = undefined;
-    let last: Slot | undefined;
-    for (let slot = this.#head; slot !== undefined && slot !== first; slot = slot.next) last = slot;
+  #truncateFrom(first: PendingRequest): void {
+    this.#nextToSubmit = undefined;
+    let last: PendingRequest | undefined;
+    for (
+      let request = this.#head;
+      request !== undefined && request !== first;
+      request = request.next
+    )
+      last = request;
     if (last === undefined) {
       this.clear();
     } else {

@@ -1,11 +1,11 @@
 /** An entry of a connection's pipeline. */
-import type { PlacedRead } from './readOrder.js';
+import type { SequencedRead } from './readOrder.js';
 import type { Reply } from './reply.js';
 import type { RespVersion } from './respReply.js';
-import type { Steps } from './session.js';
+import type { CommandHooks } from './session.js';
 
 /** A request whose reply has not been written yet. */
-export interface Slot extends PlacedRead {
+export interface PendingRequest extends SequencedRead {
   readonly isWrite: boolean;
   /** The command to submit. Undefined once submitted, or if the reply was known from the start. */
   command: Uint8Array | undefined;
@@ -13,21 +13,21 @@ export interface Slot extends PlacedRead {
   query: Uint8Array | undefined;
   reply: Reply | undefined;
   /** The write may or may not have taken effect, so there will be no reply. */
-  isLost: boolean;
+  isOutcomeUnknown: boolean;
   /** Produces the reply of a read that backpressure has deferred. */
-  make: (() => void) | undefined;
+  produceReply: (() => void) | undefined;
   /** Whether it went through the log and may have a long reply. */
-  mayBeLong: boolean;
+  mayHaveLongReply: boolean;
   /** Bytes held by the command and its reply. */
   size: number;
   readonly version: RespVersion;
   readonly isSilent: boolean;
-  steps: Steps | undefined;
-  next: Slot | undefined;
+  hooks: CommandHooks | undefined;
+  next: PendingRequest | undefined;
 }
 
 /** How to write a request's reply. */
-export interface ReplyForm {
+export interface ReplyFormat {
   readonly protocol: RespVersion;
   readonly isSilent: boolean;
 }

@@ -7,38 +7,38 @@
  */
 
 /** A read in its connection's queue. */
-export interface PlacedRead {
-  readonly place: number;
+export interface SequencedRead {
+  readonly sequence: number;
   /** Log index of the state that was read; 0 if pending or not applicable. */
   index: number;
   /** The group whose log `index` refers to. */
-  log: string | undefined;
-  readonly next: PlacedRead | undefined;
+  logName: string | undefined;
+  readonly next: SequencedRead | undefined;
 }
 
-export type ReadPlace = 'inOrder' | 'older' | 'late';
+export type ReadOrdering = 'inOrder' | 'older' | 'late';
 
 /** High watermarks of the completed reads from one log. */
-interface Marks {
+interface Watermarks {
   /** The highest sequence number and the highest log index. */
-  place: number;
+  sequence: number;
   index: number;
   /** The highest log index among the replies already written. */
   writtenIndex: number;
 }
 
 export class ReadOrder {
-  #lastPlace = 0;
-  readonly #marks = new Map<string | undefined, Marks>();
+  #lastSequence = 0;
+  readonly #watermarks = new Map<string | undefined, Watermarks>();
 
-  nextPlace(): number {
-    return ++this.#lastPlace;
+  nextSequence(): number {
+    return ++this.#lastSequence;
   }
 
-  written({ log, index }: PlacedRead): void {
+  onWritten({ logName, index }: SequencedRead): void {
     if (index === 0) return;
-    const marks = this.#marksOf(log);
-    marks.writtenIndex = Math.max(marks.writtenIndex, index);
+    const watermarks = this.#watermarksOf(logName);
+    watermarks.writtenIndex = Math.max(watermarks.writtenIndex, index);
   }
 
   /**
@@ -46,26 +46,26 @@ export class ReadOrder {
    * `late`: it completed out of order, so later reads may have seen older states. `head` is the
    * oldest request in the queue.
    */
-  place(read: PlacedRead, head: PlacedRead | undefined): ReadPlace {
-    const { place, index, log } = read;
+  classify(read: SequencedRead, head: SequencedRead | undefined): ReadOrdering {
+    const { sequence, index, logName } = read;
     if (index === 0) return 'inOrder';
-    const marks = this.#marksOf(log);
-    const isInOrder = place > marks.place && index >= marks.index;
-    marks.place = Math.max(marks.place, place);
-    marks.index = Math.max(marks.index, index);
+    const watermarks = this.#watermarksOf(logName);
+    const isInOrder = sequence > watermarks.sequence && index >= watermarks.index;
+    watermarks.sequence = Math.max(watermarks.sequence, sequence);
+    watermarks.index = Math.max(watermarks.index, index);
     if (isInOrder) return 'inOrder';
-    let beforeIndex = marks.writtenIndex;
-    for (let before = head; before !== undefined && before !== read; before = before.next) {
-      if (before.log === log) beforeIndex = Math.max(beforeIndex, before.index);
+    let earlierIndexMax = watermarks.writtenIndex;
+    for (let earlier = head; earlier !== undefined && earlier !== read; earlier = earlier.next) {
+      if (earlier.logName === logName) earlierIndexMax = Math.max(earlierIndexMax, earlier.index);
     }
-    return beforeIndex > index ? 'older' : 'late';
+    return earlierIndexMax > index ? 'older' : 'late';
   }
 
-  #marksOf(log: string | undefined): Marks {
-    const known = this.#marks.get(log);
-    if (known !== undefined) return known;
-    const marks = { place: 0, index: 0, writtenIndex: 0 };
-    this.#marks.set(log, marks);
-    return marks;
+  #watermarksOf(logName: string | undefined): Watermarks {
+    const existing = this.#watermarks.get(logName);
+    if (existing !== undefined) return existing;
+    const watermarks = { place: 0, index: 0, writtenIndex: 0 };
+    this.#watermarks.set(logName, watermarks);
+    return watermarks;
   }
 }

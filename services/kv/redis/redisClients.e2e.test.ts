@@ -8,15 +8,15 @@ import { type LocalPort, localPort } from './commandPort.contract.js';
 import type { CommandPort } from './commandPort.js';
 import { encodeWords } from './conversation.fixture.js';
 import { type RedisServer, type RedisServerOptions, redisServer } from './nodeRedisServer.js';
-import { run, withoutTools } from './redisTools.fixture.js';
+import { areToolsMissing, runTool } from './redisTools.fixture.js';
 
-const closing: (() => Promise<void> | void)[] = [];
+const cleanups: (() => Promise<void> | void)[] = [];
 
 afterEach(async () => {
-  for (const close of closing.splice(0).toReversed()) await close();
+  for (const close of cleanups.splice(0).toReversed()) await close();
 });
 
-const closed = (server: RedisServer) => new Promise<void>((resolve) => server.close(resolve));
+const closeServer = (server: RedisServer) => new Promise<void>((resolve) => server.close(resolve));
 
 async function start(options: Partial<RedisServerOptions> = {}) {
   const port = localPort(Date.now());
@@ -24,37 +24,37 @@ async function start(options: Partial<RedisServerOptions> = {}) {
   await new Promise<void>((resolve, reject) => {
     server.listen((error) => (error === undefined ? resolve() : reject(error)));
   });
-  closing.push(() => closed(server));
+  cleanups.push(() => closeServer(server));
   return { port, server, tcpPort: server.tcpPort };
 }
 
-const patiently = { interval: 5, timeout: patienceMs };
+const pollOptions = { interval: 5, timeout: patienceMs };
 
 /** Raises node-redis's connect timeout, which defaults to five seconds. */
 const nodeRedisSocket = (port: number) =>
   ({ host: '127.0.0.1', port, connectTimeout: patienceMs }) as const;
 
 /** A socket without a client library. */
-async function raw(tcpPort: number) {
+async function rawSocket(tcpPort: number) {
   const socket = connect({ port: tcpPort, host: '127.0.0.1', allowHalfOpen: true });
   await new Promise((resolve) => socket.once('connect', resolve));
   let received = '';
-  let isOver = false;
+  let hasEnded = false;
   socket.setEncoding('latin1');
   socket.on('data', (text: string) => {
     received += text;
   });
   socket.on('end', () => {
-    isOver = true;
+    hasEnded = true;
   });
   socket.on('error', () => {});
-  closing.push(() => void socket.destroy());
+  cleanups.push(() => void socket.destroy());
   return {
     socket,
     send: (text: string) => socket.write(text, 'latin1'),
     received: () => received,
-    until: (text: string) => expect.poll(() => received, patiently).toContain(text),
-    ended: () => expect.poll(() => isOver, patiently).toBe(true),
+    until: (text: string) => expect.poll(() => received, pollOptions).toContain(text),
+    ended: () => expect.poll(() => hasEnded, pollOptions).toBe(true),
   };
 }
 
@@ -87,10 +87,10 @@ async function checkClient(client: AnyClient, port: LocalPort): Promise<void> {
   port.nowMs += 10_000;
   expect(await client.call('GET', 'brief')).toBeNull();
 
-  const many = Array.from({ length: 10_000 }, (_, n) =>
+  const appends = Array.from({ length: 10_000 }, (_, n) =>
     client.call('APPEND', 'many', String(n % 10)),
   );
-  expect(await Promise.all(many)).toEqual(many.map((_, n) => n + 1));
+  expect(await Promise.all(appends)).toEqual(appends.map((_, n) => n + 1));
   const mixed = Array.from({ length: 2000 }, (_, n) =>
     n % 2 === 0 ? client.call('SET', 'mixed', String(n)) : client.call('GET', 'mixed'),
   );
@@ -107,7 +107,7 @@ describe('ioredis', () => {
   it.each([2, 3] as const)('works with RESP%d', async (protocol) => {
     const { port, tcpPort } = await start();
     const redis = new Redis({ port: tcpPort, host: '127.0.0.1', protocol });
-    closing.push(() => redis.disconnect());
+    cleanups.push(() => redis.disconnect());
     await checkClient(
       {
         call: (command, ...words) => redis.call(String(command), ...words),
@@ -126,7 +126,7 @@ describe('ioredis', () => {
   it('authenticates', async () => {
     const { tcpPort } = await start({ password: 'secret' });
     const redis = new Redis({ port: tcpPort, host: '127.0.0.1', password: 'secret' });
-    closing.push(() => redis.disconnect());
+    cleanups.push(() => redis.disconnect());
     expect(await redis.set('a', '1')).toBe('OK');
     const other = new Redis({
       port: tcpPort,
@@ -135,21 +135,21 @@ describe('ioredis', () => {
       lazyConnect: true,
     });
     other.on('error', () => {});
-    closing.push(() => other.disconnect());
+    cleanups.push(() => other.disconnect());
     await expect(other.connect().then(() => other.get('a'))).rejects.toThrow();
   });
 });
 
 /** Starts a server whose first write takes effect but is reported with an unknown outcome. */
-async function startForgetful() {
+async function startLosingFirstReply() {
   const local = localPort();
-  const lost = { isLeft: true };
+  const firstWrite = { isPending: true };
   const port: CommandPort = {
     ...local,
     execute(command, done) {
       local.execute(command, (outcome) => {
-        done(lost.isLeft ? { type: 'unknown', reason: 'the leader is gone' } : outcome);
-        lost.isLeft = false;
+        done(firstWrite.isPending ? { type: 'unknown', reason: 'the leader is gone' } : outcome);
+        firstWrite.isPending = false;
       });
     },
   };
@@ -158,28 +158,33 @@ async function startForgetful() {
 
 describe('a write with an unknown outcome', () => {
   it('is resent by ioredis unless both of its retry options are off', async () => {
-    const patient = new Redis({ port: (await startForgetful()).tcpPort, host: '127.0.0.1' });
-    closing.push(() => patient.disconnect());
-    expect(await patient.incr('n')).toBe(2);
-    const once = { autoResendUnfulfilledCommands: false, maxRetriesPerRequest: 0 };
-    const careful = new Redis({
-      port: (await startForgetful()).tcpPort,
+    const retrying = new Redis({
+      port: (await startLosingFirstReply()).tcpPort,
       host: '127.0.0.1',
-      ...once,
     });
-    closing.push(() => careful.disconnect());
-    careful.on('error', () => {});
-    await new Promise((resolve) => careful.once('ready', resolve));
-    await expect(careful.incr('n')).rejects.toThrow('max retries');
-    await new Promise((resolve) => careful.once('ready', resolve));
-    expect(await careful.get('n')).toBe('1');
+    cleanups.push(() => retrying.disconnect());
+    expect(await retrying.incr('n')).toBe(2);
+    const noRetryOptions = { autoResendUnfulfilledCommands: false, maxRetriesPerRequest: 0 };
+    const nonRetrying = new Redis({
+      port: (await startLosingFirstReply()).tcpPort,
+      host: '127.0.0.1',
+      ...noRetryOptions,
+    });
+    cleanups.push(() => nonRetrying.disconnect());
+    nonRetrying.on('error', () => {});
+    await new Promise((resolve) => nonRetrying.once('ready', resolve));
+    await expect(nonRetrying.incr('n')).rejects.toThrow('max retries');
+    await new Promise((resolve) => nonRetrying.once('ready', resolve));
+    expect(await nonRetrying.get('n')).toBe('1');
   });
 
   it('is reported as an error by node-redis', async () => {
-    const redis = createClient({ socket: nodeRedisSocket((await startForgetful()).tcpPort) });
+    const redis = createClient({
+      socket: nodeRedisSocket((await startLosingFirstReply()).tcpPort),
+    });
     redis.on('error', () => {});
     await redis.connect();
-    closing.push(() => redis.destroy());
+    cleanups.push(() => redis.destroy());
     await expect(redis.incr('n')).rejects.toThrow();
     expect(await redis.get('n')).toBe('1');
   });
@@ -188,30 +193,30 @@ describe('a write with an unknown outcome', () => {
 describe('ioredis', () => {
   it('finds the server through a Sentinel and accepts it as a master', async () => {
     const { tcpPort } = await start();
-    const place = `*2\r\n$9\r\n127.0.0.1\r\n$${String(tcpPort).length}\r\n${tcpPort}\r\n`;
-    const answer = (asked: string) => {
-      if (/hello/i.test(asked)) return '%1\r\n+proto\r\n:3\r\n';
-      return asked.includes('get-master-addr-by-name') ? place : '*0\r\n';
+    const addressReply = `*2\r\n$9\r\n127.0.0.1\r\n$${String(tcpPort).length}\r\n${tcpPort}\r\n`;
+    const replyTo = (request: string) => {
+      if (/hello/i.test(request)) return '%1\r\n+proto\r\n:3\r\n';
+      return request.includes('get-master-addr-by-name') ? addressReply : '*0\r\n';
     };
     const sentinel = createServer((socket) => {
       socket.on('error', () => {});
       socket.on('data', (chunk) => {
-        for (const asked of chunk.toString().split(/(?=\*\d)/u)) socket.write(answer(asked));
+        for (const request of chunk.toString().split(/(?=\*\d)/u)) socket.write(replyTo(request));
       });
     });
     await new Promise<void>((resolve) => sentinel.listen(0, '127.0.0.1', resolve));
-    closing.push(() => void sentinel.close());
+    cleanups.push(() => void sentinel.close());
     const { port } = sentinel.address() as { port: number };
     const sentinels = [{ host: '127.0.0.1', port }];
     const redis = new Redis({ sentinels, name: 'main', sentinelRetryStrategy: () => null });
-    closing.push(() => redis.disconnect());
+    cleanups.push(() => redis.disconnect());
     expect(await redis.set('a', '1')).toBe('OK');
   });
 
   it('supports MULTI and WATCH', async () => {
     const { tcpPort } = await start();
     const redis = new Redis({ port: tcpPort, host: '127.0.0.1' });
-    closing.push(() => redis.disconnect());
+    cleanups.push(() => redis.disconnect());
     const done = await redis.multi().set('a', '1').incr('a').get('a').exec();
     expect(done?.map(([, value]) => value)).toEqual(['OK', 2, '2']);
     await redis.watch('a');
@@ -229,7 +234,7 @@ describe('node-redis', () => {
     const redis = createClient({ socket: nodeRedisSocket(tcpPort), RESP });
     redis.on('error', () => {});
     await redis.connect();
-    closing.push(() => redis.destroy());
+    cleanups.push(() => redis.destroy());
     const bytes = await import('redis').then(({ RESP_TYPES }) =>
       redis.withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer }),
     );
@@ -245,11 +250,11 @@ describe('node-redis', () => {
   });
 });
 
-describe.skipIf(withoutTools)('redis-cli and redis-benchmark', () => {
+describe.skipIf(areToolsMissing)('redis-cli and redis-benchmark', () => {
   it('redis-cli works with single commands, piped commands and RESP3', async () => {
     const { tcpPort } = await start();
     const cli = async (args: readonly string[], input?: string) =>
-      (await run('redis-cli', ['-p', String(tcpPort), ...args], input)).stdout.trim();
+      (await runTool('redis-cli', ['-p', String(tcpPort), ...args], input)).stdout.trim();
     expect(await cli(['SET', 'a', '1'])).toBe('OK');
     expect(await cli(['-3', 'GET', 'a'])).toBe('1');
     expect(await cli(['-3', '--json', 'CONFIG', 'GET', 'save'])).toBe('{"save":""}');
@@ -265,7 +270,11 @@ describe.skipIf(withoutTools)('redis-cli and redis-benchmark', () => {
   it('redis-benchmark runs without errors', async () => {
     const { tcpPort, port } = await start();
     const args = ['-p', String(tcpPort), '-n', '5000', '-c', '20', '-P', '16', '-q', '-r', '100'];
-    const { stdout, error } = await run('redis-benchmark', [...args, '-t', 'set,get,incr,mset']);
+    const { stdout, error } = await runTool('redis-benchmark', [
+      ...args,
+      '-t',
+      'set,get,incr,mset',
+    ]);
     expect(error).toBeNull();
     for (const name of ['SET', 'GET', 'INCR', 'MSET']) {
       expect(stdout).toMatch(new RegExp(`${name}\\b.*requests per second`));
@@ -278,7 +287,7 @@ describe.skipIf(withoutTools)('redis-cli and redis-benchmark', () => {
 describe('a socket', () => {
   it('can send inline requests one byte at a time', async () => {
     const { tcpPort } = await start();
-    const client = await raw(tcpPort);
+    const client = await rawSocket(tcpPort);
     client.socket.setNoDelay(true);
     for (const byte of 'SET a "x y"\r\nget a\r\n') client.send(byte);
     await client.until('+OK\r\n$3\r\nx y\r\n');
@@ -292,7 +301,7 @@ describe('a socket', () => {
     ['x'.repeat(70_000), 'too big inline request'],
   ])('receives a protocol error after earlier replies, and is closed', async (text, error) => {
     const { tcpPort } = await start();
-    const client = await raw(tcpPort);
+    const client = await rawSocket(tcpPort);
     client.send(`PING\r\n${text}`);
     await client.until(`+PONG\r\n-ERR Protocol error: ${error}\r\n`);
     await client.ended();
@@ -301,7 +310,7 @@ describe('a socket', () => {
 
   it('is closed after QUIT, and starts again after RESET', async () => {
     const { tcpPort } = await start();
-    const client = await raw(tcpPort);
+    const client = await rawSocket(tcpPort);
     client.send('HELLO 3\r\nRESET\r\nGET a\r\nQUIT\r\nPING\r\n');
     await client.ended();
     expect(client.received()).toMatch(/^%7\r\n.*\+RESET\r\n\$-1\r\n\+OK\r\n$/s);
@@ -309,7 +318,7 @@ describe('a socket', () => {
 
   it('receives its replies after half-closing', async () => {
     const { tcpPort } = await start();
-    const client = await raw(tcpPort);
+    const client = await rawSocket(tcpPort);
     client.socket.end(encodeWords(['SET', 'a', '1']).repeat(5000));
     await client.ended();
     expect(client.received()).toBe('+OK\r\n'.repeat(5000));
@@ -317,57 +326,57 @@ describe('a socket', () => {
 
   it('that reads no replies does not make the server buffer them all', async () => {
     const { tcpPort, port } = await start({ limits: { unsentBytesMax: 1_000_000 } });
-    const client = await raw(tcpPort);
+    const client = await rawSocket(tcpPort);
     client.send(encodeWords(['SET', 'a', 'x'.repeat(500_000)]));
     await client.until('+OK');
     client.socket.pause();
-    let asked = 0;
-    const counted: CommandPort['query'] = port.query.bind(port);
+    let queryCount = 0;
+    const originalQuery: CommandPort['query'] = port.query.bind(port);
     port.query = (query, done) => {
-      asked++;
-      counted(query, done);
+      queryCount++;
+      originalQuery(query, done);
     };
     const before = process.memoryUsage().arrayBuffers;
     client.send(encodeWords(['GET', 'a']).repeat(1000));
-    await expect.poll(() => asked, patiently).toBeGreaterThan(2);
+    await expect.poll(() => queryCount, pollOptions).toBeGreaterThan(2);
     await new Promise((resolve) => setImmediate(resolve));
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(100_000_000);
     client.socket.resume();
     await expect
-      .poll(() => client.received().length, patiently)
+      .poll(() => client.received().length, pollOptions)
       .toBe(5 + 1000 * (500_000 + '$500000\r\n\r\n'.length));
   });
 
   it('is served alongside 999 others', async () => {
     const { tcpPort } = await start();
-    const clients = await Promise.all(Array.from({ length: 1000 }, () => raw(tcpPort)));
+    const clients = await Promise.all(Array.from({ length: 1000 }, () => rawSocket(tcpPort)));
     for (const client of clients) client.send('PING\r\n');
-    const answered = () => clients.filter((client) => client.received() === '+PONG\r\n').length;
-    await expect.poll(answered, patiently).toBe(1000);
+    const repliedCount = () => clients.filter((client) => client.received() === '+PONG\r\n').length;
+    await expect.poll(repliedCount, pollOptions).toBe(1000);
   });
 
   it('is rejected beyond the client limit, as in Redis', async () => {
     const { tcpPort } = await start({ limits: { clientsMax: 1 } });
-    const first = await raw(tcpPort);
+    const first = await rawSocket(tcpPort);
     first.send('PING\r\n');
     await first.until('+PONG');
-    const second = await raw(tcpPort);
+    const second = await rawSocket(tcpPort);
     await second.ended();
     expect(second.received()).toBe('-ERR max number of clients reached\r\n');
     first.socket.destroy();
     await expect
       .poll(async () => {
-        const third = await raw(tcpPort);
+        const third = await rawSocket(tcpPort);
         third.send('PING\r\n');
-        await expect.poll(third.received, patiently).not.toBe('');
+        await expect.poll(third.received, pollOptions).not.toBe('');
         return third.received();
-      }, patiently)
+      }, pollOptions)
       .toBe('+PONG\r\n');
   });
 
   it('that is reset mid-request does not affect others', async () => {
     const { tcpPort } = await start();
-    const [first, second] = [await raw(tcpPort), await raw(tcpPort)];
+    const [first, second] = [await rawSocket(tcpPort), await rawSocket(tcpPort)];
     first.send(encodeWords(['GET', 'a']).repeat(1000));
     first.socket.resetAndDestroy();
     second.send('PING\r\n');
@@ -376,7 +385,7 @@ describe('a socket', () => {
 
   it('can be killed by another', async () => {
     const { tcpPort } = await start();
-    const [first, second] = [await raw(tcpPort), await raw(tcpPort)];
+    const [first, second] = [await rawSocket(tcpPort), await rawSocket(tcpPort)];
     first.send('CLIENT ID\r\n');
     await first.until('\r\n');
     second.send(`CLIENT KILL ID ${first.received().trim().slice(1)}\r\n`);
@@ -394,14 +403,14 @@ describe('redisServer', () => {
       `Cannot serve Redis clients on 127.0.0.1:${tcpPort}: another program listens there. ` +
         'Choose another port or address.',
     );
-    await closed(other);
+    await closeServer(other);
   });
 
   it('can be closed repeatedly, and frees the port', async () => {
     const { server, tcpPort } = await start();
-    const client = await raw(tcpPort);
-    await Promise.all([closed(server), closed(server)]);
-    await closed(server);
+    const client = await rawSocket(tcpPort);
+    await Promise.all([closeServer(server), closeServer(server)]);
+    await closeServer(server);
     await client.ended();
     const next = createServer();
     await new Promise<void>((resolve) => next.listen(tcpPort, '127.0.0.1', resolve));
@@ -410,17 +419,17 @@ describe('redisServer', () => {
 
   it('finishes requests in flight before it closes', async () => {
     const local = localPort();
-    const held: (() => void)[] = [];
+    const pending: (() => void)[] = [];
     const port: CommandPort = {
       ...local,
-      execute: (command, done) => held.push(() => local.execute(command, done)),
+      execute: (command, done) => pending.push(() => local.execute(command, done)),
     };
     const { server, tcpPort } = await start({ port });
-    const client = await raw(tcpPort);
+    const client = await rawSocket(tcpPort);
     client.send(encodeWords(['SET', 'a', '1']).repeat(3) + encodeWords(['GET', 'a']));
-    await expect.poll(() => held.length, patiently).toBe(4);
-    const isClosed = closed(server);
-    for (const finish of held) finish();
+    await expect.poll(() => pending.length, pollOptions).toBe(4);
+    const isClosed = closeServer(server);
+    for (const finish of pending) finish();
     await client.ended();
     client.socket.end();
     await isClosed;
@@ -438,7 +447,7 @@ describe('redisServer', () => {
           : local.execute(command, done),
     };
     const { tcpPort } = await start({ port });
-    const client = await raw(tcpPort);
+    const client = await rawSocket(tcpPort);
     client.send(encodeWords(['SET', 'a', '1']).repeat(3));
     await client.ended();
     expect(client.received()).toBe('+OK\r\n');

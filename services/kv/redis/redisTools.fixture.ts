@@ -1,13 +1,13 @@
 /** Runs redis-cli and redis-benchmark, for tests with third-party clients. */
 import { type ExecFileException, execFile } from 'node:child_process';
 
-export interface Ran {
+export interface ToolResult {
   readonly stdout: string;
   readonly error: ExecFileException | null;
 }
 
-export const run = (program: string, args: readonly string[], input = '') =>
-  new Promise<Ran>((resolve) => {
+export const runTool = (program: string, args: readonly string[], input = '') =>
+  new Promise<ToolResult>((resolve) => {
     const child = execFile(program, args, { maxBuffer: 2 ** 26 }, (error, stdout) =>
       resolve({ stdout, error }),
     );
@@ -17,10 +17,10 @@ export const run = (program: string, args: readonly string[], input = '') =>
   });
 
 const isInstalled = async (program: string) =>
-  (await run(program, ['--version'])).error?.code !== 'ENOENT';
+  (await runTool(program, ['--version'])).error?.code !== 'ENOENT';
 
-export const withoutTools =
+export const areToolsMissing =
   !(await isInstalled('redis-cli')) || !(await isInstalled('redis-benchmark'));
-if (withoutTools) {
+if (areToolsMissing) {
   console.warn('redis-cli or redis-benchmark is not installed: skipping their tests.');
 }

@@ -31,21 +31,21 @@ export const replyType = {
   array: 0x2a,
   set: 0x7e,
   map: 0x25,
-  inVersion: 0x56,
+  withRespVersion: 0x56,
 } as const;
 
 const utf8 = new TextEncoder();
 
-export function status(text: string): Reply {
-  return typed(replyType.status, utf8.encode(text));
+export function statusReply(text: string): Reply {
+  return withTypeByte(replyType.status, utf8.encode(text));
 }
 
 /**
  * An error reply. The text starts with its code, as in `ERR syntax error`. Line breaks become
  * spaces.
  */
-export function failure(text: string): Reply {
-  return typed(replyType.error, utf8.encode(text.replaceAll(/[\r\n]/gu, ' ')));
+export function errorReply(text: string): Reply {
+  return withTypeByte(replyType.error, utf8.encode(text.replaceAll(/[\r\n]/gu, ' ')));
 }
 
 /** A bulk string with a copy of `bytes[start, end)`. */
@@ -57,41 +57,41 @@ export function bulk(bytes: Uint8Array, start = 0, end = bytes.length): Reply {
 }
 
 export function bulkText(text: string): Reply {
-  return typed(replyType.bulk, utf8.encode(text));
+  return withTypeByte(replyType.bulk, utf8.encode(text));
 }
 
 /** Multi-line text, which RESP3 marks as human-readable. */
 export function verbatim(text: string): Reply {
-  return typed(replyType.verbatim, utf8.encode(text));
+  return withTypeByte(replyType.verbatim, utf8.encode(text));
 }
 
 export function integer(value: number | bigint): Reply {
-  const known =
-    value >= 0 && value < knownIntegers.length ? knownIntegers[Number(value)] : undefined;
-  return known ?? typed(replyType.integer, latin1Bytes(String(value)));
+  const cached =
+    value >= 0 && value < cachedIntegers.length ? cachedIntegers[Number(value)] : undefined;
+  return cached ?? withTypeByte(replyType.integer, latin1Bytes(String(value)));
 }
 
 export function array(elements: readonly Reply[]): Reply {
   return aggregate(replyType.array, elements);
 }
 
-export function setOf(elements: readonly Reply[]): Reply {
+export function setReply(elements: readonly Reply[]): Reply {
   return aggregate(replyType.set, elements);
 }
 
 /** A map with string keys, in the given order. */
-export function map(entries: readonly (readonly [string, Reply])[]): Reply {
+export function mapReply(entries: readonly (readonly [string, Reply])[]): Reply {
   return aggregate(
     replyType.map,
     entries.flatMap(([key, value]) => [bulkText(key), value]),
   );
 }
 
-export function inVersion(version: number, reply: Reply): Reply {
-  return new Uint8Array([replyType.inVersion, version, ...reply]);
+export function withRespVersion(version: number, reply: Reply): Reply {
+  return new Uint8Array([replyType.withRespVersion, version, ...reply]);
 }
 
-function typed(type: number, content: Uint8Array): Reply {
+function withTypeByte(type: number, content: Uint8Array): Reply {
   const reply = new Uint8Array(1 + content.length);
   reply[0] = type;
   reply.set(content, 1);
@@ -103,16 +103,16 @@ function aggregate(type: number, elements: readonly Reply[]): Reply {
   for (const element of elements) size += fieldSize(element.length);
   const reply = new Uint8Array(size);
   reply[0] = type;
-  let at = 1;
-  for (const element of elements) at = putField(reply, at, element);
+  let offset = 1;
+  for (const element of elements) offset = putField(reply, offset, element);
   return reply;
 }
 
-const knownIntegers = Array.from({ length: 1024 }, (_, value) =>
-  typed(replyType.integer, latin1Bytes(String(value))),
+const cachedIntegers = Array.from({ length: 1024 }, (_, value) =>
+  withTypeByte(replyType.integer, latin1Bytes(String(value))),
 );
 
-export const ok = status('OK');
+export const ok = statusReply('OK');
 export const nil: Reply = new Uint8Array([replyType.nil]);
 export const nilArray: Reply = new Uint8Array([replyType.nilArray]);
 export const emptyArray = array([]);

@@ -19,20 +19,20 @@ export class ReplyWindow {
     return this.#inFlight < this.#inFlightMax;
   }
 
-  asked(): void {
+  onSubmit(): void {
     this.#inFlight++;
   }
 
   /** Records a reply of `bytes` bytes and resizes the window. */
-  answered(bytes: number): void {
+  onReply(bytes: number): void {
     this.#inFlight--;
-    const fitting = Math.floor(this.#bytesMax / (bytes + 1));
-    this.#inFlightMax = Math.max(1, Math.min(2 * this.#inFlightMax, fitting));
+    const fittingCount = Math.floor(this.#bytesMax / (bytes + 1));
+    this.#inFlightMax = Math.max(1, Math.min(2 * this.#inFlightMax, fittingCount));
   }
 }
 
 /** Whether a command's reply can contain stored values, which may be of any length. */
-export function mayAnswerLong(command: Uint8Array): boolean {
+export function mayHaveLongReply(command: Uint8Array): boolean {
   switch (command[0]) {
     case operation.set:
       return (command[1]! & setFlag.returnOld) !== 0;

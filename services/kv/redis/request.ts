@@ -34,7 +34,7 @@ export function integerArgument(request: Request, index: number): number | bigin
 }
 
 /** Returns a copy of the request that stays valid. */
-export function keptRequest({ bytes, count, starts, ends }: Request): Request {
+export function copyRequest({ bytes, count, starts, ends }: Request): Request {
   const from = starts[0]!;
   const shifted = (positions: readonly number[]) =>
     positions.slice(0, count).map((position) => position - from);

@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import { defaultLimits } from './limits.js';
-import { type RequestLimits, RequestParser } from './resp.js';
+import { defaultRedisLimits } from './limits.js';
+import { type ParserLimits, RequestParser } from './resp.js';
 
 /** Feeds the chunks to a parser, and returns the parsed requests and any protocol error. */
-function parse(chunks: Iterable<Uint8Array>, limits: Partial<RequestLimits> = {}) {
-  const parser = new RequestParser({ ...defaultLimits, ...limits });
+function parse(chunks: Iterable<Uint8Array>, limits: Partial<ParserLimits> = {}) {
+  const parser = new RequestParser({ ...defaultRedisLimits, ...limits });
   const requests: string[][] = [];
   for (const chunk of chunks) {
     parser.push(chunk);
@@ -21,21 +21,21 @@ function parse(chunks: Iterable<Uint8Array>, limits: Partial<RequestLimits> = {}
   return { requests, error: parser.protocolError };
 }
 
-const parseText = (text: string, limits?: Partial<RequestLimits>) =>
+const parseText = (text: string, limits?: Partial<ParserLimits>) =>
   parse([latin1Bytes(text)], limits);
 
-const errorOf = (text: string, limits?: Partial<RequestLimits>) => parseText(text, limits).error;
+const errorOf = (text: string, limits?: Partial<ParserLimits>) => parseText(text, limits).error;
 
 function encode(words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }
 
-function* cut(bytes: Uint8Array, lengths: readonly number[]): Generator<Uint8Array> {
-  let at = 0;
-  for (let n = 0; at < bytes.length; n++) {
+function* chunksOf(bytes: Uint8Array, lengths: readonly number[]): Generator<Uint8Array> {
+  let offset = 0;
+  for (let n = 0; offset < bytes.length; n++) {
     const length = lengths.at(n % lengths.length) ?? bytes.length;
-    yield bytes.slice(at, at + length);
-    at += length;
+    yield bytes.slice(offset, offset + length);
+    offset += length;
   }
 }
 
@@ -52,13 +52,17 @@ describe('RequestParser', () => {
       fc.constantFrom('*0\r\n', '*-10\r\n', '\n').map((text) => ({ words: [] as string[], text })),
     );
     fc.assert(
-      fc.property(fc.array(request, { maxLength: 20, size: 'max' }), lengths, (requests, cuts) => {
-        const text = requests.map((one) => one.text).join('');
-        const expected = requests.map((one) => one.words).filter((words) => words.length > 0);
-        const read = parse(cut(latin1Bytes(text), cuts));
-        expect(read.requests).toEqual(expected);
-        expect(read.error).toBeUndefined();
-      }),
+      fc.property(
+        fc.array(request, { maxLength: 20, size: 'max' }),
+        lengths,
+        (requests, chunkLengths) => {
+          const text = requests.map((item) => item.text).join('');
+          const expected = requests.map((item) => item.words).filter((words) => words.length > 0);
+          const parsed = parse(chunksOf(latin1Bytes(text), chunkLengths));
+          expect(parsed.requests).toEqual(expected);
+          expect(parsed.error).toBeUndefined();
+        },
+      ),
       { seed: 1, numRuns: 500 },
     );
   });
@@ -67,14 +71,14 @@ describe('RequestParser', () => {
     const alphabet = fc.constantFrom(...'*$-0123\r\n"\'aG \x00'.split(''));
     const noise = fc.string({ unit: alphabet, maxLength: 60, size: 'max' });
     fc.assert(
-      fc.property(noise, lengths, (text, cuts) => {
+      fc.property(noise, lengths, (text, chunkLengths) => {
         const whole = parseText(text, { lineBytesMax: 12, bulkBytesMax: 20, argumentsMax: 5 });
-        const pieces = parse(cut(latin1Bytes(text), cuts), {
+        const chunked = parse(chunksOf(latin1Bytes(text), chunkLengths), {
           lineBytesMax: 12,
           bulkBytesMax: 20,
           argumentsMax: 5,
         });
-        expect(pieces).toEqual(whole);
+        expect(chunked).toEqual(whole);
       }),
       { seed: 1, numRuns: 2000 },
     );
@@ -83,22 +87,22 @@ describe('RequestParser', () => {
   it('keeps the arguments of a request that crosses from one buffer into another', () => {
     const words = ['mset', ...Array.from({ length: 500 }, (_, n) => `word ${n}`)];
     const text = encode(['get', 'a']) + encode(words);
-    expect(parse(cut(latin1Bytes(text), [11, 3, 40])).requests).toEqual([['get', 'a'], words]);
+    expect(parse(chunksOf(latin1Bytes(text), [11, 3, 40])).requests).toEqual([['get', 'a'], words]);
   });
 
   it('parses a 1 MiB request that arrives byte by byte in linear time', () => {
     const text = encode(['set', 'key', 'x'.repeat(2 ** 20)]);
-    expect(parse(cut(latin1Bytes(text), [1])).requests[0]?.[2]?.length).toBe(2 ** 20);
+    expect(parse(chunksOf(latin1Bytes(text), [1])).requests[0]?.[2]?.length).toBe(2 ** 20);
   });
 
   it('scans a line that arrives byte by byte in linear time', () => {
     const word = 'x'.repeat(2 ** 20);
     const limits = { lineBytesMax: 2 ** 20 };
-    expect(parse(cut(latin1Bytes(`${word}\n`), [1]), limits).requests).toEqual([[word]]);
+    expect(parse(chunksOf(latin1Bytes(`${word}\n`), [1]), limits).requests).toEqual([[word]]);
   });
 
   it('releases the buffer of a parsed request', () => {
-    const parser = new RequestParser(defaultLimits);
+    const parser = new RequestParser(defaultRedisLimits);
     parser.push(latin1Bytes(encode(['set', 'key', 'x'.repeat(10_000)])));
     expect(parser.next()).toBe(true);
     expect(parser.next()).toBe(false);
@@ -124,7 +128,7 @@ describe('RequestParser', () => {
       ['an endless count', `*${'1'.repeat(65_537)}`, 'too big mbulk count string'],
       ['an endless length', `*1\r\n$${'1'.repeat(65_537)}`, 'too big bulk count string'],
     ];
-    it.each(cases)('%s', (_what, text, error) => {
+    it.each(cases)('%s', (_title, text, error) => {
       expect(errorOf(text)).toBe(`ERR Protocol error: ${error}`);
     });
   });
@@ -142,9 +146,9 @@ describe('RequestParser', () => {
 
   it('applies tight limits to an unauthenticated client', () => {
     const parser = () => {
-      const one = new RequestParser(defaultLimits);
-      one.isTrusted = false;
-      return one;
+      const untrusted = new RequestParser(defaultRedisLimits);
+      untrusted.isAuthenticated = false;
+      return untrusted;
     };
     const many = parser();
     many.push(latin1Bytes('*11\r\n'));

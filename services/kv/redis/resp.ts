@@ -9,11 +9,11 @@
 import { parseInteger } from '../store/integer.js';
 import { IncomingBytes } from './incomingBytes.js';
 import { splitInline } from './inlineRequest.js';
-import { type FrontLimits, unauthenticatedLimits } from './limits.js';
+import { type RedisLimits, unauthenticatedLimits } from './limits.js';
 import type { Request } from './request.js';
 
-export type RequestLimits = Pick<
-  FrontLimits,
+export type ParserLimits = Pick<
+  RedisLimits,
   'argumentsMax' | 'bulkBytesMax' | 'lineBytesMax' | 'requestBytesMax'
 >;
 
@@ -21,11 +21,11 @@ const star = 0x2a;
 const dollar = 0x24;
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
-const zero = 0x30;
-const nine = 0x39;
+const asciiZero = 0x30;
+const asciiNine = 0x39;
 const unknownLength = -1;
 /** Longer offset arrays are released instead of being reused for the next request. */
-const keptPositions = 1024;
+const reusedOffsetsMax = 1024;
 
 export class RequestParser implements Request {
   bytes: Uint8Array = new Uint8Array(0);
@@ -35,113 +35,114 @@ export class RequestParser implements Request {
   /** Text of the error reply after a protocol error. */
   protocolError: string | undefined = undefined;
   /** Unauthenticated clients may send only small requests. */
-  isTrusted = true;
+  isAuthenticated = true;
 
-  readonly #limits: RequestLimits;
+  readonly #limits: ParserLimits;
   readonly #incoming = new IncomingBytes();
   /** Start offset of the current request, and the read offset. */
-  #begin = 0;
-  #at = 0;
+  #requestStart = 0;
+  #offset = 0;
   /** How far the search for a line end has got, so that no byte is scanned twice. */
-  #searched = 0;
+  #searchedEnd = 0;
   /** Number of arguments still to read. If 0, a request starts at `#offset`. */
-  #expected = 0;
+  #remainingArguments = 0;
   #bulkLength = unknownLength;
 
-  constructor(limits: RequestLimits) {
+  constructor(limits: ParserLimits) {
     this.#limits = limits;
   }
 
   /** Adds received bytes. The caller must not modify `chunk` afterwards. */
   push(chunk: Uint8Array): void {
     const isInBulk = this.#bulkLength !== unknownLength;
-    const neededEnd = isInBulk ? this.#at + this.#bulkLength + 2 : 0;
-    const moved = this.#incoming.push(chunk, this.#begin, neededEnd);
-    if (moved === 0) return;
-    this.#begin -= moved;
-    this.#at -= moved;
-    this.#searched = Math.max(0, this.#searched - moved);
+    const neededEnd = isInBulk ? this.#offset + this.#bulkLength + 2 : 0;
+    const shift = this.#incoming.push(chunk, this.#requestStart, neededEnd);
+    if (shift === 0) return;
+    this.#requestStart -= shift;
+    this.#offset -= shift;
+    this.#searchedEnd = Math.max(0, this.#searchedEnd - shift);
     for (let index = 0; index < this.count; index++) {
-      this.starts[index]! -= moved;
-      this.ends[index]! -= moved;
+      this.starts[index]! -= shift;
+      this.ends[index]! -= shift;
     }
   }
 
   /** Bytes received but not yet parsed. */
-  get waitingBytes(): number {
-    return this.#incoming.arrivedEnd - this.#at;
+  get unparsedBytes(): number {
+    return this.#incoming.receivedEnd - this.#offset;
   }
 
   /** Parses the next request. Returns false if none is complete. */
   next(): boolean {
     while (this.protocolError === undefined) {
-      if (this.#expected > 0) return this.#readArguments();
-      this.#begin = this.#at;
+      if (this.#remainingArguments > 0) return this.#readArguments();
+      this.#requestStart = this.#offset;
       this.count = 0;
-      if (this.starts.length > keptPositions) {
+      if (this.starts.length > reusedOffsetsMax) {
         this.starts = [];
         this.ends = [];
       }
-      if (this.#at === this.#incoming.end) return this.#letGo();
-      const isArray = this.#incoming.bytes[this.#at] === star;
-      if (!(isArray ? this.#readArrayHead() : this.#readInline())) return false;
+      if (this.#offset === this.#incoming.end) return this.#releaseBuffer();
+      const isArray = this.#incoming.bytes[this.#offset] === star;
+      if (!(isArray ? this.#readArrayHeader() : this.#readInline())) return false;
       if (!isArray && this.count > 0) return true;
     }
     return false;
   }
 
   /** Releases the buffer and resets the offsets. */
-  #letGo(): false {
+  #releaseBuffer(): false {
     this.#incoming.clear();
-    this.#begin = 0;
-    this.#at = 0;
-    this.#searched = 0;
+    this.#requestStart = 0;
+    this.#offset = 0;
+    this.#searchedEnd = 0;
     return false;
   }
 
   /** Returns false if the line is incomplete or invalid. An empty array is skipped. */
-  #readArrayHead(): boolean {
+  #readArrayHeader(): boolean {
     const count = this.#readNumber('too big mbulk count string');
     if (count === undefined) return false;
     if (Number.isNaN(count) || count > this.#limits.argumentsMax) {
       return this.#fail('invalid multibulk length');
     }
-    if (count > unauthenticatedLimits.argumentsMax && !this.isTrusted) {
+    if (count > unauthenticatedLimits.argumentsMax && !this.isAuthenticated) {
       return this.#fail('unauthenticated multibulk length');
     }
-    this.#expected = Math.max(0, count);
+    this.#remainingArguments = Math.max(0, count);
     return true;
   }
 
   #readArguments(): boolean {
     const { bytes, end } = this.#incoming;
-    while (this.#expected > 0) {
-      if (this.#bulkLength === unknownLength && !this.#readBulkHead()) return false;
-      const bulkEnd = this.#at + this.#bulkLength;
+    while (this.#remainingArguments > 0) {
+      if (this.#bulkLength === unknownLength && !this.#readBulkHeader()) return false;
+      const bulkEnd = this.#offset + this.#bulkLength;
       if (bulkEnd + 2 > end) return false;
-      this.starts[this.count] = this.#at;
+      this.starts[this.count] = this.#offset;
       this.ends[this.count] = bulkEnd;
       this.count++;
-      this.#at = bulkEnd + 2;
+      this.#offset = bulkEnd + 2;
       this.#bulkLength = unknownLength;
-      this.#expected--;
+      this.#remainingArguments--;
     }
     this.bytes = bytes;
     return true;
   }
 
-  #readBulkHead(): boolean {
-    const first = this.#incoming.bytes[this.#at]!;
+  #readBulkHeader(): boolean {
+    const typeByte = this.#incoming.bytes[this.#offset]!;
     const length = this.#readNumber('too big bulk count string');
     if (length === undefined) return false;
-    if (first !== dollar) return this.#fail(`expected '$', got '${String.fromCharCode(first)}'`);
+    if (typeByte !== dollar)
+      return this.#fail(`expected '$', got '${String.fromCharCode(typeByte)}'`);
     if (!(length >= 0 && length <= this.#limits.bulkBytesMax)) {
       return this.#fail('invalid bulk length');
     }
-    if (length > unauthenticatedLimits.bulkBytesMax && !this.isTrusted) {
+    if (length > unauthenticatedLimits.bulkBytesMax && !this.isAuthenticated) {
       return this.#fail('unauthenticated bulk length');
     }
-    if (this.#at + length - this.#begin > this.#limits.requestBytesMax) {
+    if (this.#offset + length - this.#requestStart > this.#limits.requestBytesMax) {
       return this.#fail(`too big request, more than ${this.#limits.requestBytesMax} bytes`);
     }
     this.#bulkLength = length;
@@ -152,30 +153,30 @@ export class RequestParser implements Request {
    * Reads the line at `#offset` as a type byte and a number. Returns NaN if the number is invalid,
    * and undefined if the line is incomplete or too long; the latter fails with `tooLongMessage`.
    */
-  #readNumber(tooLong: string): number | undefined {
+  #readNumber(tooLongMessage: string): number | undefined {
     const { bytes, end } = this.#incoming;
     let value = 0;
-    let at = this.#at + 1;
-    for (; at < end; at++) {
-      const byte = bytes[at]!;
-      if (byte < zero || byte > nine) break;
-      value = value * 10 + (byte - zero);
+    let offset = this.#offset + 1;
+    for (; offset < end; offset++) {
+      const byte = bytes[offset]!;
+      if (byte < asciiZero || byte > asciiNine) break;
+      value = value * 10 + (byte - asciiZero);
     }
-    const digits = at - this.#at - 1;
-    const isPlain = digits > 0 && (digits === 1 || bytes[this.#at + 1] !== zero);
-    if (isPlain && at + 1 < end && bytes[at] === carriageReturn) {
-      this.#at = at + 2;
+    const digits = offset - this.#offset - 1;
+    const isCanonical = digits > 0 && (digits === 1 || bytes[this.#offset + 1] !== asciiZero);
+    if (isCanonical && offset + 1 < end && bytes[offset] === carriageReturn) {
+      this.#offset = offset + 2;
       return value;
     }
-    return this.#readUnusualNumber(tooLong);
+    return this.#readNumberSlowly(tooLongMessage);
   }
 
   /** Slow path for a line that is incomplete, negative or invalid. */
-  #readUnusualNumber(tooLong: string): number | undefined {
-    const lineEnd = this.#findInLine(carriageReturn, tooLong);
+  #readNumberSlowly(tooLongMessage: string): number | undefined {
+    const lineEnd = this.#findInLine(carriageReturn, tooLongMessage);
     if (lineEnd === undefined || lineEnd + 1 >= this.#incoming.end) return undefined;
-    const value = parseInteger(this.#incoming.bytes, this.#at + 1, lineEnd);
-    this.#at = lineEnd + 2;
+    const value = parseInteger(this.#incoming.bytes, this.#offset + 1, lineEnd);
+    this.#offset = lineEnd + 2;
     return value === undefined ? Number.NaN : Number(value);
   }
 
@@ -184,10 +185,10 @@ export class RequestParser implements Request {
     const lineEnd = this.#findInLine(lineFeed, 'too big inline request');
     if (lineEnd === undefined) return false;
     const { bytes } = this.#incoming;
-    const hasReturn = lineEnd > this.#at && bytes[lineEnd - 1] === carriageReturn;
-    const words = splitInline(bytes, this.#at, hasReturn ? lineEnd - 1 : lineEnd);
+    const hasReturn = lineEnd > this.#offset && bytes[lineEnd - 1] === carriageReturn;
+    const words = splitInline(bytes, this.#offset, hasReturn ? lineEnd - 1 : lineEnd);
     if (words === undefined) return this.#fail('unbalanced quotes in request');
-    this.#at = lineEnd + 1;
+    this.#offset = lineEnd + 1;
     this.bytes = words.bytes;
     this.starts = words.starts;
     this.ends = words.ends;
@@ -196,20 +197,20 @@ export class RequestParser implements Request {
   }
 
   /** Returns the offset of `byte` in the line that starts at `#offset`, if it has arrived. */
-  #findInLine(byte: number, tooLong: string): number | undefined {
+  #findInLine(byte: number, tooLongMessage: string): number | undefined {
     const { bytes, end } = this.#incoming;
-    const lineMax = this.#at + this.#limits.lineBytesMax;
-    const from = Math.max(this.#searched, this.#at);
+    const lineMax = this.#offset + this.#limits.lineBytesMax;
+    const from = Math.max(this.#searchedEnd, this.#offset);
     const to = Math.min(end, lineMax + 1);
     const found = bytes.subarray(from, to).indexOf(byte);
     if (found >= 0) return from + found;
-    this.#searched = to;
-    if (end > lineMax) this.#fail(tooLong);
+    this.#searchedEnd = to;
+    if (end > lineMax) this.#fail(tooLongMessage);
     return undefined;
   }
 
-  #fail(what: string): false {
-    this.protocolError = `ERR Protocol error: ${what}`;
-    return this.#letGo();
+  #fail(message: string): false {
+    this.protocolError = `ERR Protocol error: ${message}`;
+    return this.#releaseBuffer();
   }
 }

@@ -6,21 +6,21 @@
  * copy, so slow clients share a value with the store.
  */
 import { FieldReader, MalformedDataError, putBytes } from '../store/pieces.js';
-import { failure, type Reply, replyType } from './reply.js';
+import { errorReply, type Reply, replyType } from './reply.js';
 
 /** A connection uses RESP2 until the client selects RESP3 with HELLO. */
 export type RespVersion = 2 | 3;
 
 const slabBytes = 64 * 1024;
 /** Longer bulk strings are not copied. */
-const longBytesMin = 32 * 1024;
+const zeroCopyBytesMin = 32 * 1024;
 /** Upper bound on the size of a type byte, a length and two line ends. */
 const framingBytes = 32;
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
-const zero = 0x30;
+const asciiZero = 0x30;
 const minusOne = [0x2d, 0x31] as const;
-const textMark = [0x74, 0x78, 0x74, 0x3a] as const; // txt:
+const textPrefix = [0x74, 0x78, 0x74, 0x3a] as const; // txt:
 /** Maximum nesting depth. No reply of this release is deeper. */
 const depthMax = 8;
 
@@ -28,113 +28,120 @@ export class ReplyWriter {
   #slab = new Uint8Array(slabBytes);
   /** The range of the slab that has been written but not yet taken. */
   #start = 0;
-  #at = 0;
+  #offset = 0;
   /** Completed buffers before that range, also not yet taken. */
-  #runs: Uint8Array[] = [];
-  #runBytes = 0;
+  #buffers: Uint8Array[] = [];
+  #bufferedBytes = 0;
 
   /** Bytes written since the last `take`. */
   get length(): number {
-    return this.#runBytes + this.#at - this.#start;
+    return this.#bufferedBytes + this.#offset - this.#start;
   }
 
   write(reply: Reply, version: RespVersion): void {
-    if (reply[0] === replyType.bulk && reply.length > longBytesMin) return this.#writeLong(reply);
-    const before = this.#at - this.#start;
+    if (reply[0] === replyType.bulk && reply.length > zeroCopyBytesMin)
+      return this.#writeLong(reply);
+    const lengthBefore = this.#offset - this.#start;
     try {
       this.#write(reply, 0, reply.length, version, 0);
     } catch (error) {
       if (!(error instanceof MalformedDataError)) throw error;
-      this.#at = this.#start + before;
+      this.#offset = this.#start + lengthBefore;
       const text = `ERR unreadable reply: ${error.message}. Do all servers run the same release?`;
-      this.#writeLine(failure(text), 0, failure(text).length);
+      this.#writeLine(errorReply(text), 0, errorReply(text).length);
     }
   }
 
   /** Returns the written buffers in order, and resets the writer. */
   take(): readonly Uint8Array[] {
-    this.#endRun(this.#slab.subarray(this.#start, this.#at));
-    this.#start = this.#at;
-    const taken = this.#runs;
-    this.#runs = [];
-    this.#runBytes = 0;
-    return taken;
+    this.#addBuffer(this.#slab.subarray(this.#start, this.#offset));
+    this.#start = this.#offset;
+    const buffers = this.#buffers;
+    this.#buffers = [];
+    this.#bufferedBytes = 0;
+    return buffers;
   }
 
   #writeLong(reply: Reply): void {
     this.#reserve(framingBytes);
-    this.#head(replyType.bulk, reply.length - 1);
-    this.#endRun(this.#slab.subarray(this.#start, this.#at));
-    this.#start = this.#at;
-    this.#endRun(reply.subarray(1));
+    this.#writeHeader(replyType.bulk, reply.length - 1);
+    this.#addBuffer(this.#slab.subarray(this.#start, this.#offset));
+    this.#start = this.#offset;
+    this.#addBuffer(reply.subarray(1));
     this.#reserve(framingBytes);
-    this.#lineEnd();
+    this.#writeLineEnd();
   }
 
-  #endRun(bytes: Uint8Array): void {
+  #addBuffer(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    this.#runs.push(bytes);
-    this.#runBytes += bytes.length;
+    this.#buffers.push(bytes);
+    this.#bufferedBytes += bytes.length;
   }
 
-  #write(from: Uint8Array, start: number, end: number, version: RespVersion, depth: number): void {
-    const type = from[start];
+  #write(
+    source: Uint8Array,
+    start: number,
+    end: number,
+    version: RespVersion,
+    depth: number,
+  ): void {
+    const type = source[start];
     switch (type) {
       case replyType.status:
       case replyType.error:
       case replyType.integer:
-        return this.#writeLine(from, start, end);
+        return this.#writeLine(source, start, end);
       case replyType.bulk:
-        return this.#writeBulk(from, start + 1, end);
+        return this.#writeBulk(source, start + 1, end);
       case replyType.nil:
         return this.#writeNil(replyType.bulk, version);
       case replyType.nilArray:
         return this.#writeNil(replyType.array, version);
       case replyType.verbatim:
-        return this.#writeVerbatim(from, start + 1, end, version);
+        return this.#writeVerbatim(source, start + 1, end, version);
       case replyType.array:
       case replyType.set:
       case replyType.map:
-        return this.#writeAggregate(from.subarray(start, end), type, version, depth);
-      case replyType.inVersion:
-        return this.#write(from, start + 2, end, from[start + 1] === 3 ? 3 : 2, depth);
+        return this.#writeAggregate(source.subarray(start, end), type, version, depth);
+      case replyType.withRespVersion:
+        return this.#write(source, start + 2, end, source[start + 1] === 3 ? 3 : 2, depth);
       default:
         throw new MalformedDataError(`its type is ${type ?? 'missing'}`);
     }
   }
 
-  #writeLine(from: Uint8Array, start: number, end: number): void {
+  #writeLine(source: Uint8Array, start: number, end: number): void {
     this.#reserve(end - start + framingBytes);
-    this.#at = putBytes(this.#slab, this.#at, from, start, end);
-    this.#lineEnd();
+    this.#offset = putBytes(this.#slab, this.#offset, source, start, end);
+    this.#writeLineEnd();
   }
 
-  #writeBulk(from: Uint8Array, start: number, end: number): void {
+  #writeBulk(source: Uint8Array, start: number, end: number): void {
     this.#reserve(end - start + framingBytes);
-    this.#head(replyType.bulk, end - start);
-    this.#at = putBytes(this.#slab, this.#at, from, start, end);
-    this.#lineEnd();
+    this.#writeHeader(replyType.bulk, end - start);
+    this.#offset = putBytes(this.#slab, this.#offset, source, start, end);
+    this.#writeLineEnd();
   }
 
   /** RESP2 encodes null as a length of -1. */
   #writeNil(type: number, version: RespVersion): void {
     this.#reserve(framingBytes);
     if (version === 3) {
-      this.#slab[this.#at++] = replyType.nil;
+      this.#slab[this.#offset++] = replyType.nil;
     } else {
-      this.#slab[this.#at++] = type;
-      for (const byte of minusOne) this.#slab[this.#at++] = byte;
+      this.#slab[this.#offset++] = type;
+      for (const byte of minusOne) this.#slab[this.#offset++] = byte;
     }
-    this.#lineEnd();
+    this.#writeLineEnd();
   }
 
-  #writeVerbatim(from: Uint8Array, start: number, end: number, version: RespVersion): void {
-    if (version === 2) return this.#writeBulk(from, start, end);
+  #writeVerbatim(source: Uint8Array, start: number, end: number, version: RespVersion): void {
+    if (version === 2) return this.#writeBulk(source, start, end);
     this.#reserve(end - start + framingBytes);
-    this.#head(replyType.verbatim, end - start + textMark.length);
-    for (const byte of textMark) this.#slab[this.#at++] = byte;
-    this.#at = putBytes(this.#slab, this.#at, from, start, end);
-    this.#lineEnd();
+    this.#writeHeader(replyType.verbatim, end - start + textPrefix.length);
+    for (const byte of textPrefix) this.#slab[this.#offset++] = byte;
+    this.#offset = putBytes(this.#slab, this.#offset, source, start, end);
+    this.#writeLineEnd();
   }
 
   #writeAggregate(reply: Uint8Array, type: number, version: RespVersion, depth: number): void {
@@ -143,8 +150,8 @@ export class ReplyWriter {
     let count = 0;
     for (; counter.hasMore; count++) counter.next();
     this.#reserve(framingBytes);
-    if (version === 2) this.#head(replyType.array, count);
-    else this.#head(type, type === replyType.map ? Math.floor(count / 2) : count);
+    if (version === 2) this.#writeHeader(replyType.array, count);
+    else this.#writeHeader(type, type === replyType.map ? Math.floor(count / 2) : count);
     const elements = new FieldReader(reply, 1);
     while (elements.hasMore) {
       elements.next();
@@ -153,29 +160,29 @@ export class ReplyWriter {
   }
 
   /** Writes a type byte, a length and a line end. */
-  #head(type: number, length: number): void {
-    this.#slab[this.#at++] = type;
+  #writeHeader(type: number, length: number): void {
+    this.#slab[this.#offset++] = type;
     let scale = 1;
     while (scale * 10 <= length) scale *= 10;
     for (; scale >= 1; scale /= 10) {
-      this.#slab[this.#at++] = zero + (Math.floor(length / scale) % 10);
+      this.#slab[this.#offset++] = asciiZero + (Math.floor(length / scale) % 10);
     }
-    this.#lineEnd();
+    this.#writeLineEnd();
   }
 
-  #lineEnd(): void {
-    this.#slab[this.#at++] = carriageReturn;
-    this.#slab[this.#at++] = lineFeed;
+  #writeLineEnd(): void {
+    this.#slab[this.#offset++] = carriageReturn;
+    this.#slab[this.#offset++] = lineFeed;
   }
 
   /** Ensures space for `bytes` more bytes. Only the range not yet taken moves to a new slab. */
   #reserve(bytes: number): void {
-    if (this.#at + bytes <= this.#slab.length) return;
-    const written = this.#at - this.#start;
+    if (this.#offset + bytes <= this.#slab.length) return;
+    const written = this.#offset - this.#start;
     const slab = new Uint8Array(Math.max(slabBytes, 2 * written + bytes));
-    slab.set(this.#slab.subarray(this.#start, this.#at));
+    slab.set(this.#slab.subarray(this.#start, this.#offset));
     this.#slab = slab;
     this.#start = 0;
-    this.#at = written;
+    this.#offset = written;
   }
 }

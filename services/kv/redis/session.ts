@@ -1,77 +1,77 @@
 /** The state that command handlers see: their connection, and the front end that it belongs to. */
 import type { CommandPort } from './commandPort.js';
-import type { FrontLimits } from './limits.js';
+import type { RedisLimits } from './limits.js';
 import type { Reply } from './reply.js';
 import type { RespVersion } from './respReply.js';
-import type { Settings } from './settings.js';
-import type { Transaction, Watching } from './transaction.js';
+import type { ConfigSettings } from './settings.js';
+import type { QueuedTransaction, WatchedKeys } from './transaction.js';
 
 /** Callbacks around a command's round trip to the cluster. */
-export interface Steps {
+export interface CommandHooks {
   /** Called just before the command is submitted. For a write, all earlier reads have completed. */
-  readonly before?: () => void;
+  readonly beforeSubmit?: () => void;
   /** Maps the cluster's reply, or the error in its place, to the client's reply. */
-  readonly after: (reply: Reply) => Reply;
+  readonly transformReply: (reply: Reply) => Reply;
 }
 
 /** A connection, as seen by the running command. */
-export interface Session {
-  readonly client: Client;
-  readonly front: Front;
+export interface RedisSession {
+  readonly client: ClientState;
+  readonly frontEnd: FrontEnd;
   /** Queues a reply behind those of earlier requests. */
-  answer(reply: Reply): void;
+  reply(reply: Reply): void;
   /** Submits a store command to the log, and replies with its result. */
-  execute(command: Uint8Array, steps?: Steps): void;
+  execute(command: Uint8Array, hooks?: CommandHooks): void;
   /** Submits a query, and replies with its result. */
-  query(query: Uint8Array, steps?: Steps): void;
+  query(query: Uint8Array, hooks?: CommandHooks): void;
   /** Stops parsing requests until the returned function is called. */
-  hold(): () => void;
+  suspend(): () => void;
   /** Stops reading, and closes once all pending replies have been sent. */
   end(): void;
 }
 
 /** Per-connection state and client settings. */
-export interface Client {
+export interface ClientState {
   readonly id: number;
   /** `host:port` of the remote and of the local end. */
   readonly address: string;
   readonly localAddress: string;
   /** Wall-clock times of the connect and of the latest input, in ms. */
   readonly connectedMs: number;
-  activeMs: number;
+  lastActiveMs: number;
   name: string;
   libraryName: string;
   libraryVersion: string;
   protocol: RespVersion;
   isAuthenticated: boolean;
   /** CLIENT REPLY mode. `skip` suppresses only the next command's reply. */
-  replies: 'on' | 'off' | 'skip';
+  replyMode: 'on' | 'off' | 'skip';
   /** Whether the current command's reply is suppressed. */
   isSilent: boolean;
-  isNotEvicted: boolean;
-  isNotTouching: boolean;
+  isNoEvict: boolean;
+  isNoTouch: boolean;
   lastCommand: string;
   /** Whether the client understands slots, and so can be redirected with MOVED. */
-  knowsSlots: boolean;
+  isClusterAware: boolean;
   /** The transaction opened by MULTI, if any. */
-  transaction: Transaction | undefined;
-  watching: Watching | undefined;
+  transaction: QueuedTransaction | undefined;
+  watchedKeys: WatchedKeys | undefined;
   /** Bytes of unparsed requests and of unsent replies. */
-  readonly buffered: () => { readonly requestBytes: number; readonly answerBytes: number };
+  readonly buffered: () => { readonly requestBytes: number; readonly replyBytes: number };
   /** Closes the connection immediately. */
   kill(): void;
 }
 
 /** State shared by all connections of a Redis front end. */
-export interface Front {
+export interface FrontEnd {
   readonly port: CommandPort;
-  readonly limits: FrontLimits;
+  readonly limits: RedisLimits;
   /** Whether every client is treated as cluster-aware, as in Redis Cluster. */
   readonly isForClusters: boolean;
   /** The password that AUTH requires, if any. */
   readonly password: string | undefined;
-  readonly settings: Settings;
-  readonly clients: ReadonlyMap<number, Client>;
+  readonly settings: ConfigSettings;
+  readonly clients: ReadonlyMap<number, ClientState>;
   readonly tcpPort: number;
   /** Wall-clock time of the start, in ms. */
   readonly startedMs: number;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Settings } from './settings.js';
+import { ConfigSettings } from './settings.js';
 
 describe('ConfigSettings', () => {
   it('stores settings and finds them by pattern', () => {
-    const settings = new Settings({ maxclients: '10' });
+    const settings = new ConfigSettings({ maxclients: '10' });
     expect(
       settings.set([
         ['some-name', 'on'],
@@ -18,21 +18,22 @@ describe('ConfigSettings', () => {
   });
 
   it('rejects a read-only setting, and then stores none', () => {
-    const settings = new Settings({ maxclients: '10' });
-    const wrong = settings.set([
+    const settings = new ConfigSettings({ maxclients: '10' });
+    const error = settings.set([
       ['other', '1'],
       ['maxclients', '20'],
     ]);
-    expect(wrong).toEqual({ name: 'maxclients', why: "can't set immutable config" });
+    expect(error).toEqual({ name: 'maxclients', why: "can't set immutable config" });
     expect(settings.matching(['other'])).toEqual([]);
   });
 
   it('limits the length and number of settings', () => {
-    const settings = new Settings({});
-    expect(settings.set([['name', 'x'.repeat(5000)]])?.why).toMatch('longer than');
-    let refused = 0;
-    for (let n = 0; n < 1100; n++) if (settings.set([[`name ${n}`, '']]) !== undefined) refused++;
-    expect(refused).toBe(100);
+    const settings = new ConfigSettings({});
+    expect(settings.set([['name', 'x'.repeat(5000)]])?.reason).toMatch('longer than');
+    let rejectedCount = 0;
+    for (let n = 0; n < 1100; n++)
+      if (settings.set([[`name ${n}`, '']]) !== undefined) rejectedCount++;
+    expect(rejectedCount).toBe(100);
     expect(settings.set([['name 1', 'again']])).toBeUndefined();
   });
 });

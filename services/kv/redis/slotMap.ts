@@ -10,7 +10,7 @@ export interface SlotMap {
   /** This process's id; see {@link SlotProcess}. */
   readonly id: string;
   /** Number of the current shard plan; 0 if the cluster is a single group. */
-  readonly number: number;
+  readonly planNumber: number;
   /**
    * Calls `done` with the groups in creation order. Takes about a second at most, even if some
    * groups are unreachable.
@@ -19,12 +19,12 @@ export interface SlotMap {
   /**
    * The slots that this process leads. Undefined with a single group, where any process serves all.
    */
-  own(): readonly Shards[] | undefined;
+  ownSlots(): readonly Shards[] | undefined;
   /**
    * Returns the `MOVED` reply for a command whose slot another process leads. Returns undefined if
    * no other leader is known.
    */
-  redirection(command: Uint8Array): Reply | undefined;
+  redirectFor(command: Uint8Array): Reply | undefined;
 }
 
 /** A group and the slots that it currently serves. */
@@ -48,17 +48,17 @@ export interface SlotProcess {
 }
 
 /** The slot map of a port that serves all slots itself. */
-export const soleSlotMap: SlotMap = {
+export const standaloneSlotMap: SlotMap = {
   id: '0'.repeat(40),
-  number: 0,
+  planNumber: 0,
   groups(done) {
     const slots = [{ first: 0, last: slotCount - 1 }];
     done([{ name: '', slots, isServed: true, processes: [{ id: this.id, address: undefined }] }]);
   },
-  own: () => undefined,
-  redirection: () => undefined,
+  ownSlots: () => undefined,
+  redirectFor: () => undefined,
 };
 
 /** The server mode reported to clients. A single group appears as a standalone server. */
-export const modeOf = (slots: SlotMap | undefined) =>
-  (slots?.number ?? 0) > 0 ? 'cluster' : 'standalone';
+export const redisModeOf = (slots: SlotMap | undefined) =>
+  (slots?.planNumber ?? 0) > 0 ? 'cluster' : 'standalone';

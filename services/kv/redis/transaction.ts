@@ -9,65 +9,65 @@
 import { latin1 } from '../store/latin1.js';
 import { FieldReader } from '../store/pieces.js';
 import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionBytes.js';
-import { array, inVersion, type Reply, replyType } from './reply.js';
+import { array, type Reply, replyType, withRespVersion } from './reply.js';
 import { argument, type Request } from './request.js';
 import type { RespVersion } from './respReply.js';
 
 /** A deferred local command and its position in the transaction. */
-interface Aside {
-  readonly place: number;
-  readonly answer: () => Reply;
+interface DeferredCommand {
+  readonly position: number;
+  readonly run: () => Reply;
 }
 
 /** Approximate memory overhead of a deferred command, in bytes. */
-const asideBytes = 250;
+const deferredOverheadBytes = 250;
 
-export class Transaction {
+export class QueuedTransaction {
   /** Set once a command has been rejected. EXEC will fail, and nothing more is queued. */
-  isRefused = false;
+  isAborted = false;
   /** Whether a queued command may grow the data. */
   mayGrow = false;
   /** Number of queued commands. */
   count = 0;
-  #bytes = new TransactionEncoder();
-  #aside: Aside[] = [];
-  #asideBytes = 0;
+  #encoder = new TransactionEncoder();
+  #deferred: DeferredCommand[] = [];
+  #deferredBytes = 0;
 
   /** Memory held by the queued commands, in bytes. */
   get length(): number {
-    return this.#bytes.length + this.#asideBytes;
+    return this.#encoder.length + this.#deferredBytes;
   }
 
   /** Whether the transaction contains no store command. */
   get isLocal(): boolean {
-    return this.#bytes.length === 0;
+    return this.#encoder.length === 0;
   }
 
-  get hasAside(): boolean {
-    return this.#aside.length > 0;
+  get hasDeferred(): boolean {
+    return this.#deferred.length > 0;
   }
 
-  refuse(): void {
-    this.isRefused = true;
-    this.#bytes = new TransactionEncoder();
-    this.#aside = [];
-    this.#asideBytes = 0;
+  abort(): void {
+    this.isAborted = true;
+    this.#encoder = new TransactionEncoder();
+    this.#deferred = [];
+    this.#deferredBytes = 0;
   }
 
   /** Queues a store command. */
   add(command: Uint8Array): void {
     this.count++;
-    this.#bytes.add(command);
+    this.#encoder.add(command);
   }
 
   /** Queues a local command, which holds `bytes` of memory until it runs. */
-  addAside(answer: () => Reply, bytes: number): void {
-    this.#aside.push({ place: this.count++, answer });
-    this.#asideBytes += bytes + asideBytes;
+  defer(run: () => Reply, bytes: number): void {
+    this.#deferred.push({ position: this.count++, run });
+    this.#deferredBytes += bytes + deferredOverheadBytes;
   }
 
   encode(watched: readonly WatchedKey[]) {
-    return this.#bytes.encode(watched);
+    return this.#encoder.encode(watched);
   }
 
   /**
@@ -75,18 +75,18 @@ export class Transaction {
    * For an array, runs the deferred commands and merges their replies in. The array is written in
    * `version`, and each element in the client's protocol version at that point.
    */
-  answerWith(stored: Reply, version: RespVersion, client: { protocol: RespVersion }): Reply {
-    if (stored[0] !== replyType.array || this.#aside.length === 0) return stored;
-    const fromStore = new FieldReader(stored, 1);
+  buildReply(storeReply: Reply, version: RespVersion, client: { protocol: RespVersion }): Reply {
+    if (storeReply[0] !== replyType.array || this.#deferred.length === 0) return storeReply;
+    const storeReplies = new FieldReader(storeReply, 1);
     const replies: Reply[] = [];
     const push = (reply: Reply) => {
-      replies.push(client.protocol === version ? reply : inVersion(client.protocol, reply));
+      replies.push(client.protocol === version ? reply : withRespVersion(client.protocol, reply));
     };
-    for (const { place, answer } of this.#aside) {
-      while (replies.length < place) push(fromStore.field());
-      push(answer());
+    for (const { position, run } of this.#deferred) {
+      while (replies.length < position) push(storeReplies.field());
+      push(run());
     }
-    while (fromStore.hasMore) push(fromStore.field());
+    while (storeReplies.hasMore) push(storeReplies.field());
     return array(replies);
   }
 }
@@ -95,7 +95,7 @@ export class Transaction {
 const unknownVersion = Number.MAX_SAFE_INTEGER;
 
 /** The keys that a client watches. */
-export class Watching {
+export class WatchedKeys {
   readonly #keys = new Map<string, WatchedKey>();
   /** Encoded size of the keys in a transaction, in bytes. */
   length = 0;
@@ -109,8 +109,8 @@ export class Watching {
   }
 
   /** Marks every key as changed. Called when too many keys are watched. */
-  loseTrack(): void {
-    for (const one of this.#keys.values()) one.version = unknownVersion;
+  invalidateAll(): void {
+    for (const watched of this.#keys.values()) watched.version = unknownVersion;
   }
 
   /**
@@ -121,20 +121,23 @@ export class Watching {
     const added: (WatchedKey | undefined)[] = [];
     for (let index = 1; index < request.count; index++) {
       const name = latin1(request.bytes, request.starts[index], request.ends[index]);
-      const known = this.#keys.get(name);
-      const one = known ?? { key: argument(request, index).slice(), version: unknownVersion };
-      added.push(one.version === unknownVersion ? one : undefined);
-      if (known !== undefined) continue;
-      this.#keys.set(name, one);
-      this.length += watchedBytes(one.key);
+      const existing = this.#keys.get(name);
+      const watched = existing ?? {
+        key: argument(request, index).slice(),
+        version: unknownVersion,
+      };
+      added.push(watched.version === unknownVersion ? watched : undefined);
+      if (existing !== undefined) continue;
+      this.#keys.set(name, watched);
+      this.length += watchedBytes(watched.key);
     }
     return (versions) => {
       if (versions[0] !== replyType.array) return;
       const reader = new FieldReader(versions, 1);
-      for (const one of added) {
+      for (const watched of added) {
         reader.next();
         const version = Number(latin1(versions, reader.start + 1, reader.end));
-        if (one !== undefined) one.version = version;
+        if (watched !== undefined) watched.version = version;
       }
     };
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { defaultLimits } from '../redis/limits.js';
+import { defaultRedisLimits } from '../redis/limits.js';
 import { RequestParser } from '../redis/resp.js';
 import { commandFromRequest, encodeCommand, operation } from './kvCommand.js';
 import { latin1Bytes } from './latin1.js';
@@ -9,8 +9,8 @@ const encode = (words: readonly string[]) =>
 
 /** Feeds the requests to a parser in socket-sized chunks until the first one is parsed. */
 function parserOf(...requests: readonly (readonly string[])[]): RequestParser {
-  const parser = new RequestParser(defaultLimits);
-  parser.isTrusted = true;
+  const parser = new RequestParser(defaultRedisLimits);
+  parser.isAuthenticated = true;
   const bytes = latin1Bytes(requests.map(encode).join(''));
   let isParsed = false;
   for (let offset = 0; !isParsed; offset += 65_536) {

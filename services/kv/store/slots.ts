@@ -10,7 +10,7 @@ import { decodeShardOrder, encodeShardOrder, type ShardVerdict } from '../../sha
 import type { Shards } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
-import { failure, type Reply, replyType } from '../redis/reply.js';
+import { errorReply, type Reply, replyType } from '../redis/reply.js';
 import { keySlot, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import { CommandReader, commandHeaderBytes, operation, scanFlag } from './kvCommand.js';
@@ -252,8 +252,8 @@ export function dropSlots(keyspace: Keyspace, slots: Shards): void {
 
 /** Encodes a Redis Cluster redirect. It names a group instead of an address. */
 export function encodeRedirect(reason: 'busy' | 'moved', slot: number, to: string): Reply {
-  if (reason === 'moved') return failure(`MOVED ${slot} ${to}`);
-  return failure(`TRYAGAIN slot ${slot} is on its way to ${to}`);
+  if (reason === 'moved') return errorReply(`MOVED ${slot} ${to}`);
+  return errorReply(`TRYAGAIN slot ${slot} is on its way to ${to}`);
 }
 
 const redirectPattern = /^(MOVED|TRYAGAIN) (?:slot )?(\d+)(?:.* (\S+))?/u;

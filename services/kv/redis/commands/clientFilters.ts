@@ -1,28 +1,28 @@
 /** CLIENT LIST and CLIENT KILL with their filters. They only see this server's connections. */
 
 import { syntaxError } from '../errors.js';
-import { failure, integer, ok, type Reply, verbatim } from '../reply.js';
+import { errorReply, integer, ok, type Reply, verbatim } from '../reply.js';
 import { argumentText, integerArgument, keyword, type Request } from '../request.js';
-import type { Client, Session } from '../session.js';
-import { clientLine } from './clientLine.js';
-import type { Run } from './command.js';
+import type { ClientState, RedisSession } from '../session.js';
+import { formatClientLine } from './clientLine.js';
+import type { CommandHandler } from './command.js';
 
-type Filter = (client: Client) => boolean;
+type ClientFilter = (client: ClientState) => boolean;
 
 const clientTypes = ['normal', 'master', 'replica', 'slave', 'pubsub'];
 
-export const listClients: Run = (request, session) => {
+export const listClients: CommandHandler = (request, session) => {
   const filter = listFilter(request);
-  if ('error' in filter) return session.answer(filter.error);
-  const nowMs = session.front.port.wallMs();
+  if ('error' in filter) return session.reply(filter.error);
+  const nowMs = session.frontEnd.port.wallMs();
   let text = '';
-  for (const client of session.front.clients.values()) {
-    if (filter.matches(client)) text += clientLine(client, nowMs);
+  for (const client of session.frontEnd.clients.values()) {
+    if (filter.matches(client)) text += formatClientLine(client, nowMs);
   }
-  session.answer(verbatim(text));
+  session.reply(verbatim(text));
 };
 
-function listFilter(request: Request): { matches: Filter } | { error: Reply } {
+function listFilter(request: Request): { matches: ClientFilter } | { error: Reply } {
   if (request.count === 2) return { matches: () => true };
   const word = keyword(request, 2);
   if (request.count === 4 && word === 'type') return typeFilter(request, 3);
@@ -30,47 +30,47 @@ function listFilter(request: Request): { matches: Filter } | { error: Reply } {
   const ids = new Set<number | bigint>();
   for (let index = 3; index < request.count; index++) {
     const id = integerArgument(request, index);
-    if (id === undefined) return { error: failure('ERR Invalid client ID') };
+    if (id === undefined) return { error: errorReply('ERR Invalid client ID') };
     ids.add(id);
   }
   return { matches: (client) => ids.has(client.id) };
 }
 
-export const killClients: Run = (request, session) => {
+export const killClients: CommandHandler = (request, session) => {
   if (request.count === 3) {
     // The legacy form may kill the caller's own connection.
     const address = argumentText(request, 2);
-    const killed = kill(session, [(client) => client.address === address], false);
-    return session.answer(killed === 0 ? failure('ERR No such client') : ok);
+    const killedCount = kill(session, [(client) => client.address === address], false);
+    return session.reply(killedCount === 0 ? errorReply('ERR No such client') : ok);
   }
-  const filters: Filter[] = [];
-  let skipsAsker = true;
+  const filters: ClientFilter[] = [];
+  let skipsCaller = true;
   for (let index = 2; index < request.count; index += 2) {
-    if (index + 1 >= request.count) return session.answer(syntaxError);
+    if (index + 1 >= request.count) return session.reply(syntaxError);
     if (keyword(request, index) === 'skipme') {
       const choice = keyword(request, index + 1);
-      if (choice !== 'yes' && choice !== 'no') return session.answer(syntaxError);
-      skipsAsker = choice === 'yes';
+      if (choice !== 'yes' && choice !== 'no') return session.reply(syntaxError);
+      skipsCaller = choice === 'yes';
     } else {
       const filter = killFilter(request, index, session);
-      if ('error' in filter) return session.answer(filter.error);
+      if ('error' in filter) return session.reply(filter.error);
       filters.push(filter.matches);
     }
   }
-  session.answer(integer(kill(session, filters, skipsAsker)));
+  session.reply(integer(kill(session, filters, skipsCaller)));
 };
 
 function killFilter(
   request: Request,
   index: number,
-  session: Session,
-): { matches: Filter } | { error: Reply } {
+  session: RedisSession,
+): { matches: ClientFilter } | { error: Reply } {
   const text = argumentText(request, index + 1);
   const value = integerArgument(request, index + 1);
   switch (keyword(request, index)) {
     case 'id':
       if (value === undefined || value < 1) {
-        return { error: failure('ERR client-id should be greater than 0') };
+        return { error: errorReply('ERR client-id should be greater than 0') };
       }
       return { matches: (client) => client.id === value };
     case 'addr':
@@ -80,15 +80,15 @@ function killFilter(
     case 'type':
       return typeFilter(request, index + 1);
     case 'user':
-      if (text !== 'default') return { error: failure(`ERR No such user '${text}'`) };
+      if (text !== 'default') return { error: errorReply(`ERR No such user '${text}'`) };
       return { matches: (client) => client.isAuthenticated };
     case 'maxage': {
       if (value === undefined) {
-        return { error: failure('ERR maxage is not an integer or out of range') };
+        return { error: errorReply('ERR maxage is not an integer or out of range') };
       }
-      if (value <= 0) return { error: failure('ERR maxage should be greater than 0') };
-      const latestMs = session.front.port.wallMs() - Number(value) * 1000;
-      return { matches: (client) => client.connectedMs <= latestMs };
+      if (value <= 0) return { error: errorReply('ERR maxage should be greater than 0') };
+      const connectedBeforeMs = session.frontEnd.port.wallMs() - Number(value) * 1000;
+      return { matches: (client) => client.connectedMs <= connectedBeforeMs };
     }
     default:
       return { error: syntaxError };
@@ -96,22 +96,26 @@ function killFilter(
 }
 
 /** Every connection is of type `normal`. */
-function typeFilter(request: Request, index: number): { matches: Filter } | { error: Reply } {
+function typeFilter(request: Request, index: number): { matches: ClientFilter } | { error: Reply } {
   const type = keyword(request, index);
   if (clientTypes.includes(type)) return { matches: () => type === 'normal' };
-  const unknown = argumentText(request, index);
-  return { error: failure(`ERR Unknown client type '${unknown}'`) };
+  const typeName = argumentText(request, index);
+  return { error: errorReply(`ERR Unknown client type '${typeName}'`) };
 }
 
-function kill(session: Session, filters: readonly Filter[], skipsAsker: boolean): number {
-  let killed = 0;
-  for (const client of session.front.clients.values()) {
-    const isAsker = client === session.client;
-    if ((isAsker && skipsAsker) || !filters.every((matches) => matches(client))) continue;
-    killed++;
+function kill(
+  session: RedisSession,
+  filters: readonly ClientFilter[],
+  skipsCaller: boolean,
+): number {
+  let killedCount = 0;
+  for (const client of session.frontEnd.clients.values()) {
+    const isCaller = client === session.client;
+    if ((isCaller && skipsCaller) || !filters.every((matches) => matches(client))) continue;
+    killedCount++;
     // A client that kills itself gets its reply first.
-    if (isAsker) session.end();
+    if (isCaller) session.end();
     else client.kill();
   }
-  return killed;
+  return killedCount;
 }

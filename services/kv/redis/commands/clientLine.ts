@@ -1,16 +1,16 @@
 /** Formats a connection as a line of CLIENT LIST or CLIENT INFO, with the fields of Redis. */
-import type { Client } from '../session.js';
+import type { ClientState } from '../session.js';
 
 type Field = readonly [name: string, value: string | number];
 
 /** `nowMs` is the wall clock. */
-export function clientLine(client: Client, nowMs: number): string {
-  const seconds = (since: number) => Math.max(0, Math.floor((nowMs - since) / 1000));
-  const { transaction, watching } = client;
+export function formatClientLine(client: ClientState, nowMs: number): string {
+  const secondsSince = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
+  const { transaction, watchedKeys: watching } = client;
   const flags = [
     transaction === undefined ? '' : 'x',
-    client.isNotEvicted ? 'e' : '',
-    client.isNotTouching ? 'T' : '',
+    client.isNoEvict ? 'e' : '',
+    client.isNoTouch ? 'T' : '',
   ].join('');
   const fields: readonly Field[] = [
     ['id', client.id],
@@ -19,8 +19,8 @@ export function clientLine(client: Client, nowMs: number): string {
     // Node does not expose a socket's file descriptor.
     ['fd', -1],
     ['name', client.name],
-    ['age', seconds(client.connectedMs)],
-    ['idle', seconds(client.activeMs)],
+    ['age', secondsSince(client.connectedMs)],
+    ['idle', secondsSince(client.lastActiveMs)],
     ['flags', flags === '' ? 'N' : flags],
     ['db', 0],
     ['sub', 0],
@@ -41,8 +41,12 @@ export function clientLine(client: Client, nowMs: number): string {
 }
 
 /** Sizes in bytes. Fields for per-client buffers that only Redis has are 0. */
-function memoryFields({ transaction, watching, buffered }: Client): readonly Field[] {
-  const { requestBytes, answerBytes } = buffered();
+function memoryFields({
+  transaction,
+  watchedKeys: watching,
+  buffered,
+}: ClientState): readonly Field[] {
+  const { requestBytes, replyBytes: answerBytes } = buffered();
   const queuedBytes = transaction?.length ?? 0;
   return [
     ['qbuf', requestBytes],

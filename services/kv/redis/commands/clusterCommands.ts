@@ -12,15 +12,15 @@ import {
   array,
   bulkText,
   emptyArray,
-  failure,
+  errorReply,
   integer,
   ok,
   type Reply,
   replyType,
 } from '../reply.js';
 import { argument, argumentText, integerArgument } from '../request.js';
-import type { Session } from '../session.js';
-import { soleSlotMap } from '../slotMap.js';
+import type { RedisSession } from '../session.js';
+import { standaloneSlotMap } from '../slotMap.js';
 import {
   type ClusterView,
   infoReply,
@@ -29,67 +29,74 @@ import {
   shardsReply,
   slotsReply,
 } from './clusterReplies.js';
-import { type Command, command, container, noKeys, type Run } from './command.js';
+import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 
-const slotMapOf = (session: Session) => session.front.port.slots ?? soleSlotMap;
+const slotMapOf = (session: RedisSession) => session.frontEnd.port.slots ?? standaloneSlotMap;
 
 /** Fetches the cluster's topology and replies with `format` of it. */
-function tell(session: Session, make: (view: ClusterView) => Reply): void {
-  const map = slotMapOf(session);
+function replyWithTopology(session: RedisSession, format: (view: ClusterView) => Reply): void {
+  const slotMap = slotMapOf(session);
   const { localAddress: ownAddress } = session.client;
-  const release = session.hold();
-  map.groups((groups) => {
-    release();
-    session.answer(make({ groups, number: map.number, ownId: map.id, ownAddress }));
+  const resume = session.suspend();
+  slotMap.groups((groups) => {
+    resume();
+    session.reply(
+      format({ groups, planNumber: slotMap.planNumber, ownId: slotMap.id, ownAddress }),
+    );
   });
 }
 
 /** A handler for a topology command. It marks the client as cluster-aware, enabling `MOVED`. */
-const where =
-  (make: (view: ClusterView) => Reply): Run =>
+const topologyHandler =
+  (format: (view: ClusterView) => Reply): CommandHandler =>
   (_request, session) => {
-    session.client.knowsSlots = true;
-    tell(session, make);
+    session.client.isClusterAware = true;
+    replyWithTopology(session, format);
   };
 
-const info: Run = (_request, session) => tell(session, infoReply);
+const info: CommandHandler = (_request, session) => replyWithTopology(session, infoReply);
 
-const myId: Run = (_request, session) => session.answer(bulkText(slotMapOf(session).id));
+const myId: CommandHandler = (_request, session) => session.reply(bulkText(slotMapOf(session).id));
 
-const keySlotOf: Run = (request, session) => session.answer(integer(keySlot(argument(request, 2))));
+const keySlotOf: CommandHandler = (request, session) =>
+  session.reply(integer(keySlot(argument(request, 2))));
 
-const countKeys: Run = (request, session) => {
+const countKeys: CommandHandler = (request, session) => {
   const slot = integerArgument(request, 2);
-  if (slot === undefined) return session.answer(notAnInteger);
-  if (!isSlot(slot)) return session.answer(failure('ERR Invalid slot'));
+  if (slot === undefined) return session.reply(notAnInteger);
+  if (!isSlot(slot)) return session.reply(errorReply('ERR Invalid slot'));
   const range = { first: Number(slot), last: Number(slot) };
   session.query(encodeCommand(operation.countSlots, 0, ...rangeArguments([range])));
 };
 
-const getKeys: Run = (request, session) => {
+const getKeys: CommandHandler = (request, session) => {
   const [slot, count] = [integerArgument(request, 2), integerArgument(request, 3)];
-  if (slot === undefined || count === undefined) return session.answer(notAnInteger);
+  if (slot === undefined || count === undefined) return session.reply(notAnInteger);
   if (!isSlot(slot) || count < 0) {
-    return session.answer(failure('ERR Invalid slot or number of keys'));
+    return session.reply(errorReply('ERR Invalid slot or number of keys'));
   }
-  const number = Number(slot);
-  const { begin } = hashRangeOf({ first: number, last: number });
-  const [from, most, last] = [begin, count, number].map((value) => latin1Bytes(String(value)));
-  const query = encodeCommand(operation.scan, 0, from!, most!, latin1Bytes('*'), last!);
-  session.query(query, { after: (reply) => keysIn(reply, number, Number(count)) });
+  const slotNumber = Number(slot);
+  const { begin } = hashRangeOf({ first: slotNumber, last: slotNumber });
+  const [from, countArgument, last] = [begin, count, slotNumber].map((value) =>
+    latin1Bytes(String(value)),
+  );
+  const query = encodeCommand(operation.scan, 0, from!, countArgument!, latin1Bytes('*'), last!);
+  session.query(query, {
+    transformReply: (reply) => keysFromScan(reply, slotNumber, Number(count)),
+  });
 };
 
 /**
  * Extracts at most `countMax` keys from a SCAN reply, which may have more because of hash
  * collisions.
  */
-function keysIn(scanned: Reply, slot: number, most: number): Reply {
-  if (scanned[0] !== replyType.array) return scanned;
-  const answer = new FieldReader(scanned, 1);
-  answer.next();
-  const reader = new FieldReader(answer.field(), 1);
+function keysFromScan(scanReply: Reply, slot: number, countMax: number): Reply {
+  if (scanReply[0] !== replyType.array) return scanReply;
+  const outer = new FieldReader(scanReply, 1);
+  outer.next();
+  const reader = new FieldReader(outer.field(), 1);
   const keys: Reply[] = [];
-  while (reader.hasMore && keys.length < most) {
+  while (reader.hasMore && keys.length < countMax) {
     const key = reader.field();
     if (keySlot(key, 1) === slot) keys.push(key);
   }
@@ -98,49 +105,88 @@ function keysIn(scanned: Reply, slot: number, most: number): Reply {
 
 const isSlot = (slot: number | bigint) => slot >= 0 && slot < slotCount;
 
-const replicas: Run = (request, session) => {
+const replicas: CommandHandler = (request, session) => {
   const id = argumentText(request, 2);
-  tell(session, (view) => replicasReply(view, id) ?? unknownNode(id));
+  replyWithTopology(session, (view) => replicasReply(view, id) ?? unknownNode(id));
 };
 
-const failureReports: Run = (request, session) => {
+const failureReports: CommandHandler = (request, session) => {
   const id = argumentText(request, 2);
-  tell(session, (view) => (replicasReply(view, id) === undefined ? unknownNode(id) : integer(0)));
+  replyWithTopology(session, (view) =>
+    replicasReply(view, id) === undefined ? unknownNode(id) : integer(0),
+  );
 };
 
-const unknownNode = (id: string) => failure(`ERR Unknown node ${id}`);
+const unknownNode = (id: string) => errorReply(`ERR Unknown node ${id}`);
 
 /** There is no cluster bus. */
-const links: Run = (_request, session) => session.answer(emptyArray);
+const links: CommandHandler = (_request, session) => session.reply(emptyArray);
 
-const understand: Run = (_request, session) => {
-  session.client.knowsSlots = true;
-  session.answer(ok);
+const markClusterAware: CommandHandler = (_request, session) => {
+  session.client.isClusterAware = true;
+  session.reply(ok);
 };
 
-const stale = 'stale';
+const staleFlags = 'stale';
 /** Commands that reply asynchronously cannot be deferred to EXEC. */
-const later = 'stale no_multi';
-const connection = 'loading stale fast';
+const asyncFlags = 'stale no_multi';
+const connectionFlags = 'loading stale fast';
 
-const sub = (name: string, arity: number, flags: string, summary: string, run: Run) =>
-  command(`cluster|${name}`, arity, flags, noKeys, summary, run);
+const subcommand = (
+  name: string,
+  arity: number,
+  flags: string,
+  summary: string,
+  run: CommandHandler,
+) => command(`cluster|${name}`, arity, flags, noKeys, summary, run);
 
-export const clusterCommands: readonly Command[] = [
+export const clusterCommands: readonly RedisCommand[] = [
   container('cluster', -2, 'Describes which processes serve which slots.', [
-    sub('slots', 2, later, 'Lists slot ranges and their processes.', where(slotsReply)),
-    sub('shards', 2, later, 'Lists groups, slots and processes.', where(shardsReply)),
-    sub('nodes', 2, later, 'Lists processes and their slots.', where(nodesReply)),
-    sub('info', 2, later, 'Reports whether every slot is served.', info),
-    sub('myid', 2, stale, 'The id of this process.', myId),
-    sub('keyslot', 3, stale, 'The slot of a key.', keySlotOf),
-    sub('countkeysinslot', 3, 'readonly stale', 'Counts the keys in a slot.', countKeys),
-    sub('getkeysinslot', 4, 'readonly stale', 'Keys of a slot.', getKeys),
-    sub('replicas', 3, later, 'Lists the followers of a process.', replicas),
-    sub('count-failure-reports', 3, later, 'Always 0.', failureReports),
-    sub('links', 2, stale, 'Always empty: there is no cluster bus.', links),
+    subcommand(
+      'slots',
+      2,
+      asyncFlags,
+      'Lists slot ranges and their processes.',
+      topologyHandler(slotsReply),
+    ),
+    subcommand(
+      'shards',
+      2,
+      asyncFlags,
+      'Lists groups, slots and processes.',
+      topologyHandler(shardsReply),
+    ),
+    subcommand(
+      'nodes',
+      2,
+      asyncFlags,
+      'Lists processes and their slots.',
+      topologyHandler(nodesReply),
+    ),
+    subcommand('info', 2, asyncFlags, 'Reports whether every slot is served.', info),
+    subcommand('myid', 2, staleFlags, 'The id of this process.', myId),
+    subcommand('keyslot', 3, staleFlags, 'The slot of a key.', keySlotOf),
+    subcommand('countkeysinslot', 3, 'readonly stale', 'Counts the keys in a slot.', countKeys),
+    subcommand('getkeysinslot', 4, 'readonly stale', 'Keys of a slot.', getKeys),
+    subcommand('replicas', 3, asyncFlags, 'Lists the followers of a process.', replicas),
+    subcommand('count-failure-reports', 3, asyncFlags, 'Always 0.', failureReports),
+    subcommand('links', 2, staleFlags, 'Always empty: there is no cluster bus.', links),
   ]),
-  command('readonly', 1, connection, noKeys, 'Marks the client as cluster-aware.', understand),
-  command('readwrite', 1, connection, noKeys, 'Marks the client as cluster-aware.', understand),
-  command('asking', 1, 'fast', noKeys, 'Marks the client as cluster-aware.', understand),
+  command(
+    'readonly',
+    1,
+    connectionFlags,
+    noKeys,
+    'Marks the client as cluster-aware.',
+    markClusterAware,
+  ),
+  command(
+    'readwrite',
+    1,
+    connectionFlags,
+    noKeys,
+    'Marks the client as cluster-aware.',
+    markClusterAware,
+  ),
+  command('asking', 1, 'fast', noKeys, 'Marks the client as cluster-aware.', markClusterAware),
 ];

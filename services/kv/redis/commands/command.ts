@@ -1,6 +1,6 @@
 /** The definition of a Redis command, as listed in the command tables. */
 import type { Request } from '../request.js';
-import type { Session } from '../session.js';
+import type { RedisSession } from '../session.js';
 
 /**
  * Positions of the keys among the arguments: first, last and step. A last of -1 means the final
@@ -11,16 +11,16 @@ export type KeyPositions = readonly [first: number, last: number, step: number];
 export const noKeys: KeyPositions = [0, 0, 0];
 export const oneKey: KeyPositions = [1, 1, 1];
 export const twoKeys: KeyPositions = [1, 2, 1];
-export const allKeys: KeyPositions = [1, -1, 1];
+export const allArgumentsKeys: KeyPositions = [1, -1, 1];
 export const keysAndValues: KeyPositions = [1, -1, 2];
 
 /**
  * Handles a command by calling one of `reply`, `execute` and `query`, once. It must not retain
  * `request`.
  */
-export type Run = (request: Request, session: Session) => void;
+export type CommandHandler = (request: Request, session: RedisSession) => void;
 
-export interface Command {
+export interface RedisCommand {
   /** In lower case. A subcommand is prefixed with its container, as in `client|id`. */
   readonly name: string;
   /** Number of arguments, including the name. A negative value gives the minimum. */
@@ -30,8 +30,8 @@ export interface Command {
   readonly keys: KeyPositions;
   readonly summary: string;
   /** Undefined if the second argument must name one of `subcommands`. */
-  readonly run: Run | undefined;
-  readonly subcommands: readonly Command[];
+  readonly run: CommandHandler | undefined;
+  readonly subcommands: readonly RedisCommand[];
 }
 
 /** Defines a command. `flags` are separated by spaces. */
@@ -41,8 +41,8 @@ export function command(
   flags: string,
   keys: KeyPositions,
   summary: string,
-  run: Run,
-): Command {
+  run: CommandHandler,
+): RedisCommand {
   return { name, arity, flags: flags.split(' '), keys, summary, run, subcommands: [] };
 }
 
@@ -51,8 +51,8 @@ export function container(
   name: string,
   arity: number,
   summary: string,
-  subcommands: readonly Command[],
-  run?: Run,
-): Command {
+  subcommands: readonly RedisCommand[],
+  run?: CommandHandler,
+): RedisCommand {
   return { name, arity, flags: ['loading', 'stale'], keys: noKeys, summary, run, subcommands };
 }

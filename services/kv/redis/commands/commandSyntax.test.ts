@@ -1,14 +1,14 @@
 /** COMMAND DOCS and the manual must agree with the command table. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { type Argument, commandArguments } from './commandSyntax.js';
-import { commands } from './commandTable.js';
+import { type ArgumentSpec, commandArguments } from './commandSyntax.js';
+import { redisCommands } from './commandTable.js';
 
 /** The minimum number of words that an argument takes. */
-function wordsOf({ type, token, parts = [], isOptional = false }: Argument): number {
+function wordCountMin({ type, token, parts = [], isOptional = false }: ArgumentSpec): number {
   if (isOptional) return 0;
-  if (type === 'oneof') return Math.min(...parts.map(wordsOf));
-  if (type === 'block') return parts.reduce((sum, part) => sum + wordsOf(part), 0);
+  if (type === 'oneof') return Math.min(...parts.map(wordCountMin));
+  if (type === 'block') return parts.reduce((sum, part) => sum + wordCountMin(part), 0);
   return token === undefined || type === 'pure-token' ? 1 : 2;
 }
 
@@ -16,11 +16,14 @@ const manual = readFileSync(new URL('../../../../docs/redis.md', import.meta.url
 
 describe('the documented arguments', () => {
   it("match each command's arity", () => {
-    for (const one of commands.flatMap((top) => [top, ...top.subcommands])) {
-      if (one.run === undefined) continue;
-      const words = commandArguments(one.name).reduce((sum, part) => sum + wordsOf(part), 0);
-      const nameWords = one.name.split('|').length;
-      expect(nameWords + words, one.name).toBe(Math.abs(one.arity));
+    for (const command of redisCommands.flatMap((parent) => [parent, ...parent.subcommands])) {
+      if (command.run === undefined) continue;
+      const words = commandArguments(command.name).reduce(
+        (sum, part) => sum + wordCountMin(part),
+        0,
+      );
+      const nameWords = command.name.split('|').length;
+      expect(nameWords + words, command.name).toBe(Math.abs(command.arity));
     }
   });
 
@@ -59,11 +62,11 @@ describe('the documented arguments', () => {
 it('lists exactly the implemented commands in the manual', () => {
   const table = manual.split('## Commands')[1]!.split('\n\n')[1]!;
   const words = [...table.matchAll(/`([^`]+)`/gu)].flatMap(([, word = '']) => word.split(' '));
-  const subcommands = commands.flatMap((top) => top.subcommands.map(({ name }) => name));
-  const named = new Set(subcommands.map((name) => name.split('|')[1]!.toUpperCase()));
-  const tops = commands.map(({ name }) => name.toUpperCase());
+  const subcommands = redisCommands.flatMap((parent) => parent.subcommands.map(({ name }) => name));
+  const subcommandNames = new Set(subcommands.map((name) => name.split('|')[1]!.toUpperCase()));
+  const commandNames = redisCommands.map(({ name }) => name.toUpperCase());
   const isKnown = (word: string) =>
-    tops.includes(word) || named.has(word) || ['HELP', '0'].includes(word);
+    commandNames.includes(word) || subcommandNames.has(word) || ['HELP', '0'].includes(word);
   expect(words.filter((word) => !isKnown(word))).toEqual([]);
-  expect([...tops, ...named].filter((name) => !words.includes(name))).toEqual([]);
+  expect([...commandNames, ...subcommandNames].filter((name) => !words.includes(name))).toEqual([]);
 });

@@ -5,15 +5,16 @@
  * Notation: lower-case words are placeholders and upper-case words are literals. `[]` marks an
  * optional part, `{}` a group, `|` alternatives, and `...` repetition.
  */
-import { array, bulkText, map, type Reply, setOf, status } from '../reply.js';
+import { array, bulkText, mapReply, type Reply, setReply, statusReply } from '../reply.js';
 
-const until = 'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds';
-const when = '[NX|XX|GT|LT]';
-const flush = '[ASYNC|SYNC]';
+const expiryOptions =
+  'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds';
+const expiryConditions = '[NX|XX|GT|LT]';
+const flushModes = '[ASYNC|SYNC]';
 
 /** Syntax by command name. Commands that are not listed take no arguments. */
 const commandSyntax: Readonly<Record<string, string>> = {
-  set: `key value [NX|XX] [GET] [${until}|KEEPTTL]`,
+  set: `key value [NX|XX] [GET] [${expiryOptions}|KEEPTTL]`,
   get: 'key',
   append: 'key value',
   strlen: 'key',
@@ -25,7 +26,7 @@ const commandSyntax: Readonly<Record<string, string>> = {
   psetex: 'key milliseconds value',
   getset: 'key value',
   getdel: 'key',
-  getex: `key [${until}|PERSIST]`,
+  getex: `key [${expiryOptions}|PERSIST]`,
   getrange: 'key start end',
   substr: 'key start end',
   setrange: 'key offset value',
@@ -39,10 +40,10 @@ const commandSyntax: Readonly<Record<string, string>> = {
   exists: 'key...',
   touch: 'key...',
   type: 'key',
-  expire: `key seconds ${when}`,
-  pexpire: `key milliseconds ${when}`,
-  expireat: `key unix-time-seconds ${when}`,
-  pexpireat: `key unix-time-milliseconds ${when}`,
+  expire: `key seconds ${expiryConditions}`,
+  pexpire: `key milliseconds ${expiryConditions}`,
+  expireat: `key unix-time-seconds ${expiryConditions}`,
+  pexpireat: `key unix-time-milliseconds ${expiryConditions}`,
   persist: 'key',
   ttl: 'key',
   pttl: 'key',
@@ -53,8 +54,8 @@ const commandSyntax: Readonly<Record<string, string>> = {
   copy: 'source destination [DB destination-db] [REPLACE]',
   scan: 'cursor [MATCH pattern] [COUNT count] [TYPE type]',
   keys: 'pattern',
-  flushall: flush,
-  flushdb: flush,
+  flushall: flushModes,
+  flushdb: flushModes,
   watch: 'key...',
   hello: '[protover] [AUTH username password] [SETNAME clientname]',
   auth: '[username] password',
@@ -71,7 +72,7 @@ const commandSyntax: Readonly<Record<string, string>> = {
   info: '[section...]',
   'config|get': 'parameter...',
   'config|set': '{parameter value}...',
-  'function|flush': flush,
+  'function|flush': flushModes,
   debug: 'word...',
   'command|docs': '[command-name...]',
   'command|info': '[command-name...]',
@@ -93,7 +94,7 @@ const commandSyntax: Readonly<Record<string, string>> = {
 /**
  * Redis argument types by placeholder. Others are strings, unless listed in `integerPlaceholders`.
  */
-const types: Readonly<Record<string, string>> = {
+const placeholderTypes: Readonly<Record<string, string>> = {
   key: 'key',
   newkey: 'key',
   source: 'key',
@@ -103,45 +104,45 @@ const types: Readonly<Record<string, string>> = {
   'unix-time-seconds': 'unix-time',
   'unix-time-milliseconds': 'unix-time',
 };
-const integers = new Set(
+const integerPlaceholders = new Set(
   'seconds milliseconds start end offset increment decrement cursor count index slot'.split(' '),
 );
-for (const name of ['destination-db', 'protover', 'client-id']) integers.add(name);
+for (const name of ['destination-db', 'protover', 'client-id']) integerPlaceholders.add(name);
 
 /** Matches a word, a bar, an ellipsis or a bracket. */
-const token = /[[\]{}|]|\.{3}|[^\s[\]{}|.]+/gu;
+const tokenPattern = /[[\]{}|]|\.{3}|[^\s[\]{}|.]+/gu;
 
 /** An argument, or a group of arguments. */
-export interface Argument {
+export interface ArgumentSpec {
   readonly name: string;
   /** A Redis argument type, such as `key`, `integer`, `pure-token`, `oneof` or `block`. */
   readonly type: string;
   /** The literal that precedes the argument or, for a `pure-token`, constitutes it. */
   readonly token?: string;
-  readonly parts?: readonly Argument[];
+  readonly parts?: readonly ArgumentSpec[];
   readonly isOptional?: boolean;
   readonly isMultiple?: boolean;
 }
 
 /** Returns the parsed arguments of a command. */
-export function commandArguments(name: string): readonly Argument[] {
-  return new SyntaxReader(commandSyntax[name]?.match(token) ?? []).alternatives();
+export function commandArguments(name: string): readonly ArgumentSpec[] {
+  return new SyntaxReader(commandSyntax[name]?.match(tokenPattern) ?? []).alternatives();
 }
 
 /** Formats arguments for COMMAND DOCS. */
-export function documentedArguments(all: readonly Argument[]): Reply {
+export function documentedArguments(specs: readonly ArgumentSpec[]): Reply {
   return array(
-    all.map((one) => {
-      const flags = [one.isOptional && 'optional', one.isMultiple && 'multiple'].filter(Boolean);
+    specs.map((spec) => {
+      const flags = [spec.isOptional && 'optional', spec.isMultiple && 'multiple'].filter(Boolean);
       const fields: [string, Reply][] = [
-        ['name', bulkText(one.name)],
-        ['type', bulkText(one.type)],
+        ['name', bulkText(spec.name)],
+        ['type', bulkText(spec.type)],
       ];
-      if (one.token !== undefined) fields.push(['token', bulkText(one.token)]);
+      if (spec.token !== undefined) fields.push(['token', bulkText(spec.token)]);
       if (flags.length > 0)
-        fields.push(['flags', setOf(flags.map((flag) => status(String(flag))))]);
-      if (one.parts !== undefined) fields.push(['arguments', documentedArguments(one.parts)]);
-      return map(fields);
+        fields.push(['flags', setReply(flags.map((flag) => statusReply(String(flag))))]);
+      if (spec.parts !== undefined) fields.push(['arguments', documentedArguments(spec.parts)]);
+      return mapReply(fields);
     }),
   );
 }
@@ -154,33 +155,33 @@ class SyntaxReader {
   }
 
   /** Parses up to the end or a closing bracket. Alternatives become one `oneof` argument. */
-  alternatives(): Argument[] {
-    const branches: Argument[][] = [[]];
-    for (let next = this.#tokens.shift(); next !== undefined; next = this.#tokens.shift()) {
+  alternatives(): ArgumentSpec[] {
+    const branches: ArgumentSpec[][] = [[]];
+    for (let word = this.#tokens.shift(); word !== undefined; word = this.#tokens.shift()) {
       const branch = branches.at(-1)!;
-      if (next === ']' || next === '}') break;
-      if (next === '|') branches.push([]);
-      else if (next === '...') branch.push({ ...branch.pop()!, isMultiple: true });
-      else branch.push(this.#argument(next));
+      if (word === ']' || word === '}') break;
+      if (word === '|') branches.push([]);
+      else if (word === '...') branch.push({ ...branch.pop()!, isMultiple: true });
+      else branch.push(this.#argument(word));
     }
     if (branches.length === 1) return branches[0]!;
-    return [{ name: 'choice', type: 'oneof', parts: branches.map(single) }];
+    return [{ name: 'choice', type: 'oneof', parts: branches.map(asOneArgument) }];
   }
 
-  #argument(next: string): Argument {
-    if (next === '{') return single(this.alternatives());
-    if (next === '[') return { ...single(this.alternatives()), isOptional: true };
-    if (next !== next.toUpperCase()) return named(next);
+  #argument(word: string): ArgumentSpec {
+    if (word === '{') return asOneArgument(this.alternatives());
+    if (word === '[') return { ...asOneArgument(this.alternatives()), isOptional: true };
+    if (word !== word.toUpperCase()) return placeholder(word);
     const [following = ''] = this.#tokens;
-    if (/^[a-z]/u.test(following)) return { ...named(this.#tokens.shift()!), token: next };
-    return { name: next.toLowerCase(), type: 'pure-token', token: next };
+    if (/^[a-z]/u.test(following)) return { ...placeholder(this.#tokens.shift()!), token: word };
+    return { name: word.toLowerCase(), type: 'pure-token', token: word };
   }
 }
 
-const named = (name: string): Argument => ({
+const placeholder = (name: string): ArgumentSpec => ({
   name,
-  type: types[name] ?? (integers.has(name) ? 'integer' : 'string'),
+  type: placeholderTypes[name] ?? (integerPlaceholders.has(name) ? 'integer' : 'string'),
 });
 
-const single = (all: readonly Argument[]): Argument =>
-  all.length === 1 ? all[0]! : { name: 'group', type: 'block', parts: all };
+const asOneArgument = (specs: readonly ArgumentSpec[]): ArgumentSpec =>
+  specs.length === 1 ? specs[0]! : { name: 'group', type: 'block', parts: specs };

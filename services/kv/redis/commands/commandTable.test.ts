@@ -1,25 +1,28 @@
 import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../store/latin1.js';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontOptions, testFront } from '../conversation.fixture.js';
-import { commands, findCommand } from './commandTable.js';
+import { type FrontEndOptions, testFrontEnd } from '../conversation.fixture.js';
+import { findCommand, redisCommands } from './commandTable.js';
 
 /** A client on a local port. `send` strips the final line end from replies. */
-function client(options: FrontOptions = {}) {
+function client(options: FrontEndOptions = {}) {
   const port = localPort();
-  const { front, connect } = testFront(port, options);
-  const conversation = connect();
-  const ask = (line: string) => conversation.ask(...line.split(' ')).replace(/\r\n$/, '');
-  return { port, front, connect, conversation, ask };
+  const { front: frontEnd, connect } = testFrontEnd(port, options);
+  const testClient = connect();
+  const send = (line: string) => testClient.send(...line.split(' ')).replace(/\r\n$/, '');
+  return { port, front: frontEnd, connect, testClient, send };
 }
 
 /** Sends each command and asserts its reply. */
-function dialogue(lines: readonly (readonly [string, string])[], options?: FrontOptions): void {
-  const { ask } = client(options);
-  for (const [asked, answer] of lines) expect(ask(asked), asked).toBe(answer);
+function expectReplies(
+  lines: readonly (readonly [string, string])[],
+  options?: FrontEndOptions,
+): void {
+  const { ask: send } = client(options);
+  for (const [command, expected] of lines) expect(send(command), command).toBe(expected);
 }
 
-const wrongNumber = (name: string) => `-ERR wrong number of arguments for '${name}' command`;
+const wrongArityError = (name: string) => `-ERR wrong number of arguments for '${name}' command`;
 const notAnInteger = '-ERR value is not an integer or out of range';
 
 describe('the command table', () => {
@@ -28,9 +31,9 @@ describe('the command table', () => {
       const bytes = latin1Bytes(name);
       return { bytes, count: 1, starts: [0], ends: [bytes.length] };
     };
-    for (const one of commands) {
-      expect(findCommand(request(one.name))).toBe(one);
-      expect(findCommand(request(one.name.toUpperCase()))).toBe(one);
+    for (const command of redisCommands) {
+      expect(findCommand(request(command.name))).toBe(command);
+      expect(findCommand(request(command.name.toUpperCase()))).toBe(command);
     }
     // The last one has the hash of 'get'.
     for (const name of [
@@ -48,29 +51,29 @@ describe('the command table', () => {
   });
 
   it('reports a wrong number of arguments as Redis does', () => {
-    const { ask } = client();
-    for (const one of commands) {
-      if (Math.abs(one.arity) < 2) continue;
-      expect(ask(one.name)).toBe(wrongNumber(one.name));
+    const { ask: send } = client();
+    for (const command of redisCommands) {
+      if (Math.abs(command.arity) < 2) continue;
+      expect(send(command.name)).toBe(wrongArityError(command.name));
     }
-    expect(ask('GET a b')).toBe(wrongNumber('get'));
-    expect(ask('CLIENT SETNAME')).toBe(wrongNumber('client|setname'));
-    expect(ask('MSET a 1 b')).toBe(wrongNumber('mset'));
-    expect(ask('PING a b')).toBe(wrongNumber('ping'));
-    expect(ask('CONFIG SET a 1 b')).toBe(wrongNumber('config|set'));
+    expect(send('GET a b')).toBe(wrongArityError('get'));
+    expect(send('CLIENT SETNAME')).toBe(wrongArityError('client|setname'));
+    expect(send('MSET a 1 b')).toBe(wrongArityError('mset'));
+    expect(send('PING a b')).toBe(wrongArityError('ping'));
+    expect(send('CONFIG SET a 1 b')).toBe(wrongArityError('config|set'));
   });
 
   it('reports unknown commands as Redis does', () => {
-    dialogue([
+    expectReplies([
       ['FOO', "-ERR unknown command 'FOO', with args beginning with: "],
       ['foo a b', "-ERR unknown command 'foo', with args beginning with: 'a' 'b' "],
       ['CLIENT FOO', "-ERR unknown subcommand 'FOO'. Try CLIENT HELP."],
     ]);
-    const { conversation } = client();
-    expect(conversation.ask('a\r\nb', 'c\nd')).toBe(
+    const { conversation: testClient } = client();
+    expect(testClient.send('a\r\nb', 'c\nd')).toBe(
       "-ERR unknown command 'a  b', with args beginning with: 'c d' \r\n",
     );
-    expect(conversation.ask('x'.repeat(9000), 'y'.repeat(9000)).length).toBeLessThan(400);
+    expect(testClient.send('x'.repeat(9000), 'y'.repeat(9000)).length).toBeLessThan(400);
   });
 
   it('lists the subcommands of a command for HELP', () => {
@@ -78,24 +81,24 @@ describe('the command table', () => {
   });
 
   it('ends a connection that speaks HTTP', () => {
-    const { conversation } = client();
-    expect(conversation.say('POST / HTTP/1.1\r\nHost: x\r\nSET a 1\r\n')).toBe('');
-    expect(conversation.isClosed).toBe(true);
+    const { conversation: testClient } = client();
+    expect(testClient.sendRaw('POST / HTTP/1.1\r\nHost: x\r\nSET a 1\r\n')).toBe('');
+    expect(testClient.isClosed).toBe(true);
   });
 });
 
 describe('strings', () => {
   it('are binary-safe', () => {
-    const { conversation } = client();
-    expect(conversation.ask('SET', '\x00\r\nkey', '\xff\x00\r\n')).toBe('+OK\r\n');
-    expect(conversation.ask('GET', '\x00\r\nkey')).toBe('$4\r\n\xff\x00\r\n\r\n');
-    expect(conversation.ask('GET', 'other')).toBe('$-1\r\n');
-    expect(conversation.ask('SET', '', '')).toBe('+OK\r\n');
-    expect(conversation.ask('GET', '')).toBe('$0\r\n\r\n');
+    const { conversation: testClient } = client();
+    expect(testClient.send('SET', '\x00\r\nkey', '\xff\x00\r\n')).toBe('+OK\r\n');
+    expect(testClient.send('GET', '\x00\r\nkey')).toBe('$4\r\n\xff\x00\r\n\r\n');
+    expect(testClient.send('GET', 'other')).toBe('$-1\r\n');
+    expect(testClient.send('SET', '', '')).toBe('+OK\r\n');
+    expect(testClient.send('GET', '')).toBe('$0\r\n\r\n');
   });
 
   it('are set conditionally', () => {
-    dialogue([
+    expectReplies([
       ['SET a 1 XX', '$-1'],
       ['SET a 1 NX', '+OK'],
       ['SET a 2 nx', '$-1'],
@@ -115,25 +118,25 @@ describe('strings', () => {
   });
 
   it('expire according to the options of SET', () => {
-    const { port, ask } = client();
-    ask('SET s 1 EX 10');
-    ask('SET ms 1 PX 10000');
-    ask(`SET sAt 1 EXAT ${port.nowMs / 1000 + 10}`);
-    ask(`SET msAt 1 PXAT ${port.nowMs + 10_000}`);
-    for (const key of ['s', 'ms', 'sAt', 'msAt']) expect(ask(`PTTL ${key}`)).toBe(':10000');
-    ask('SET s 2 KEEPTTL');
-    ask('SET ms 2');
-    expect(ask('TTL s')).toBe(':10');
-    expect(ask('TTL ms')).toBe(':-1');
-    expect(ask('TTL none')).toBe(':-2');
+    const { port, ask: send } = client();
+    send('SET s 1 EX 10');
+    send('SET ms 1 PX 10000');
+    send(`SET sAt 1 EXAT ${port.nowMs / 1000 + 10}`);
+    send(`SET msAt 1 PXAT ${port.nowMs + 10_000}`);
+    for (const key of ['s', 'ms', 'sAt', 'msAt']) expect(send(`PTTL ${key}`)).toBe(':10000');
+    send('SET s 2 KEEPTTL');
+    send('SET ms 2');
+    expect(send('TTL s')).toBe(':10');
+    expect(send('TTL ms')).toBe(':-1');
+    expect(send('TTL none')).toBe(':-2');
     port.nowMs += 9999;
-    expect(ask('EXISTS s ms sAt msAt')).toBe(':4');
+    expect(send('EXISTS s ms sAt msAt')).toBe(':4');
     port.nowMs += 1;
-    expect(ask('EXISTS s ms sAt msAt')).toBe(':1');
+    expect(send('EXISTS s ms sAt msAt')).toBe(':1');
   });
 
   it('with an expiry in the past are removed immediately', () => {
-    dialogue([
+    expectReplies([
       ['SET a 1', '+OK'],
       ['SET a 2 PXAT 1', '+OK'],
       ['GET a', '$-1'],
@@ -148,7 +151,7 @@ describe('strings', () => {
 
   it('reject invalid expiry times', () => {
     const invalid = (name: string) => `-ERR invalid expire time in '${name}' command`;
-    dialogue([
+    expectReplies([
       ['SET a 1 EX 0', invalid('set')],
       ['SET a 1 PX -1', invalid('set')],
       ['SET a 1 EXAT 0', invalid('set')],
@@ -172,7 +175,7 @@ describe('strings', () => {
   });
 
   it('support APPEND and STRLEN', () => {
-    dialogue([
+    expectReplies([
       ['APPEND a abc', ':3'],
       ['APPEND a de', ':5'],
       ['GET a', '$5\r\nabcde'],
@@ -185,7 +188,7 @@ describe('strings', () => {
   });
 
   it('are incremented and decremented within 64 bits', () => {
-    dialogue([
+    expectReplies([
       ['INCR n', ':1'],
       ['INCRBY n 41', ':42'],
       ['DECR n', ':41'],
@@ -202,7 +205,7 @@ describe('strings', () => {
 
   it('are incremented by decimal numbers exactly', () => {
     const notAFloat = '-ERR value is not a valid float';
-    dialogue([
+    expectReplies([
       ['SET n 10.50', '+OK'],
       ['INCRBYFLOAT n 0.1', '$4\r\n10.6'],
       ['INCRBYFLOAT n -5', '$3\r\n5.6'],
@@ -226,7 +229,7 @@ describe('strings', () => {
   });
 
   it('support GETRANGE and SETRANGE', () => {
-    dialogue([
+    expectReplies([
       ['SETRANGE a 3 xy', ':5'],
       ['GET a', '$5\r\n\0\0\0xy'],
       ['SET a 0123456789 EX 10', '+OK'],
@@ -243,14 +246,14 @@ describe('strings', () => {
       ['SETRANGE a -1 x', '-ERR offset is out of range'],
       ['SETRANGE a 8388608 x', '-ERR string exceeds maximum allowed size (proto-max-bulk-len)'],
     ]);
-    const { conversation } = client();
-    expect(conversation.ask('SETRANGE', 'a', '5', '')).toBe(':0\r\n');
-    expect(conversation.ask('EXISTS', 'a')).toBe(':0\r\n');
+    const { conversation: testClient } = client();
+    expect(testClient.send('SETRANGE', 'a', '5', '')).toBe(':0\r\n');
+    expect(testClient.send('EXISTS', 'a')).toBe(':0\r\n');
   });
 
   it('support GETEX', () => {
     const invalid = "-ERR invalid expire time in 'getex' command";
-    dialogue([
+    expectReplies([
       ['GETEX a EX 10', '$-1'],
       ['SET a 1', '+OK'],
       ['GETEX a', '$1\r\n1'],
@@ -268,14 +271,14 @@ describe('strings', () => {
   });
 
   it('support MSET, MSETNX, SETEX and PSETEX', () => {
-    dialogue([
+    expectReplies([
       ['MSET a 1 b 2 a 3', '+OK'],
       ['MGET a b', '*2\r\n$1\r\n3\r\n$1\r\n2'],
       ['MSETNX new 1 a 1', ':0'],
       ['EXISTS new', ':0'],
       ['MSETNX new 1 new 2', ':1'],
       ['GET new', '$1\r\n2'],
-      ['MSETNX new 1 new', wrongNumber('msetnx')],
+      ['MSETNX new 1 new', wrongArityError('msetnx')],
       ['SETEX c 10 x', '+OK'],
       ['TTL c', ':10'],
       ['PSETEX c 1500 y', '+OK'],
@@ -286,7 +289,7 @@ describe('strings', () => {
 
 describe('keys', () => {
   it('support DEL, EXISTS, TYPE, DBSIZE and FLUSHALL', () => {
-    dialogue([
+    expectReplies([
       ['MSET a 1 b 2 c 3', '+OK'],
       ['DBSIZE', ':3'],
       ['EXISTS a a nosuch', ':2'],
@@ -305,7 +308,7 @@ describe('keys', () => {
   });
 
   it('are renamed and copied with their expiries', () => {
-    dialogue([
+    expectReplies([
       ['RENAME a b', '-ERR no such key'],
       ['SET a 1 EX 10', '+OK'],
       ['SET b 2', '+OK'],
@@ -330,33 +333,33 @@ describe('keys', () => {
   });
 
   it('with long values are independent of their copies', () => {
-    const { ask } = client();
+    const { ask: send } = client();
     const long = 'x'.repeat(5000);
-    ask(`SET a ${long}`);
-    ask('APPEND a 1');
-    ask('COPY a b');
-    ask('APPEND a 2');
-    ask('APPEND b 3');
-    ask('RENAME a c');
-    ask('APPEND c 4');
-    expect(ask('GETRANGE c -3 -1')).toBe('$3\r\n124');
-    expect(ask('GETRANGE b -2 -1')).toBe('$2\r\n13');
+    send(`SET a ${long}`);
+    send('APPEND a 1');
+    send('COPY a b');
+    send('APPEND a 2');
+    send('APPEND b 3');
+    send('RENAME a c');
+    send('APPEND c 4');
+    expect(send('GETRANGE c -3 -1')).toBe('$3\r\n124');
+    expect(send('GETRANGE b -2 -1')).toBe('$2\r\n13');
   });
 
   it('are found by SCAN, KEYS and RANDOMKEY', () => {
-    const { ask } = client();
-    expect(ask('RANDOMKEY')).toBe('$-1');
-    expect(ask('SCAN 0')).toBe('*2\r\n$1\r\n0\r\n*0');
-    ask('MSET user:1 a user:2 b Other c');
-    const found = (reply: string) =>
+    const { ask: send } = client();
+    expect(send('RANDOMKEY')).toBe('$-1');
+    expect(send('SCAN 0')).toBe('*2\r\n$1\r\n0\r\n*0');
+    send('MSET user:1 a user:2 b Other c');
+    const keysIn = (reply: string) =>
       reply.match(/user:1|user:2|Other/g)?.toSorted((a, b) => (a < b ? -1 : 1));
-    expect(found(ask('SCAN 0'))).toEqual(['Other', 'user:1', 'user:2']);
-    expect(found(ask('SCAN 0 MATCH user:* COUNT 100 TYPE string'))).toEqual(['user:1', 'user:2']);
-    expect(ask('SCAN 0 TYPE hash')).toBe('*2\r\n$1\r\n0\r\n*0');
-    expect(found(ask('KEYS o*'))).toBeUndefined();
-    expect(found(ask('KEYS [Ou]*[1r]'))).toEqual(['Other', 'user:1']);
-    expect(found(ask('RANDOMKEY'))?.length).toBe(1);
-    for (const [asked, error] of [
+    expect(keysIn(send('SCAN 0'))).toEqual(['Other', 'user:1', 'user:2']);
+    expect(keysIn(send('SCAN 0 MATCH user:* COUNT 100 TYPE string'))).toEqual(['user:1', 'user:2']);
+    expect(send('SCAN 0 TYPE hash')).toBe('*2\r\n$1\r\n0\r\n*0');
+    expect(keysIn(send('KEYS o*'))).toBeUndefined();
+    expect(keysIn(send('KEYS [Ou]*[1r]'))).toEqual(['Other', 'user:1']);
+    expect(keysIn(send('RANDOMKEY'))?.length).toBe(1);
+    for (const [command, error] of [
       ['SCAN x', '-ERR invalid cursor'],
       ['SCAN 99999999999999999999', '-ERR invalid cursor'],
       ['SCAN 0 COUNT 0', '-ERR syntax error'],
@@ -364,13 +367,13 @@ describe('keys', () => {
       ['SCAN 0 MATCH', '-ERR syntax error'],
       ['SCAN 0 FOO 1', '-ERR syntax error'],
     ] as const) {
-      expect(ask(asked), asked).toBe(error);
+      expect(send(command), command).toBe(error);
     }
-    expect(ask('SCAN 18446744073709551615')).toBe('*2\r\n$1\r\n0\r\n*0');
+    expect(send('SCAN 18446744073709551615')).toBe('*2\r\n$1\r\n0\r\n*0');
   });
 
   it('are given expiries conditionally', () => {
-    dialogue([
+    expectReplies([
       ['EXPIRE a 10', ':0'],
       ['SET a 1', '+OK'],
       ['EXPIRE a 10 XX', ':0'],
@@ -398,19 +401,19 @@ describe('keys', () => {
 
 describe('the connection', () => {
   it('speaks RESP2 until HELLO 3, and again after RESET', () => {
-    const { ask } = client();
-    expect(ask('HELLO')).toMatch(/^\*14\r\n\$6\r\nserver\r\n.*proto\r\n:2\r\n/s);
-    expect(ask('HELLO 3')).toMatch(/^%7\r\n\$6\r\nserver\r\n.*proto\r\n:3\r\n/s);
-    expect(ask('GET a')).toBe('_');
-    expect(ask('HELLO 4')).toBe('-NOPROTO unsupported protocol version');
-    expect(ask('HELLO x')).toBe('-ERR Protocol version is not an integer or out of range');
-    expect(ask('HELLO 3 FOO')).toBe("-ERR Syntax error in HELLO option 'FOO'");
-    expect(ask('RESET')).toBe('+RESET');
-    expect(ask('GET a')).toBe('$-1');
+    const { ask: send } = client();
+    expect(send('HELLO')).toMatch(/^\*14\r\n\$6\r\nserver\r\n.*proto\r\n:2\r\n/s);
+    expect(send('HELLO 3')).toMatch(/^%7\r\n\$6\r\nserver\r\n.*proto\r\n:3\r\n/s);
+    expect(send('GET a')).toBe('_');
+    expect(send('HELLO 4')).toBe('-NOPROTO unsupported protocol version');
+    expect(send('HELLO x')).toBe('-ERR Protocol version is not an integer or out of range');
+    expect(send('HELLO 3 FOO')).toBe("-ERR Syntax error in HELLO option 'FOO'");
+    expect(send('RESET')).toBe('+RESET');
+    expect(send('GET a')).toBe('$-1');
   });
 
   it('requires the password before any other command', () => {
-    dialogue(
+    expectReplies(
       [
         ['GET a', '-NOAUTH Authentication required.'],
         ['PING', '-NOAUTH Authentication required.'],
@@ -427,21 +430,23 @@ describe('the connection', () => {
       ],
       { password: 'secret' },
     );
-    const { ask } = client({ password: 'secret' });
-    expect(ask('HELLO 3')).toMatch(/^-NOAUTH HELLO must be called with the client already/);
-    expect(ask('HELLO 3 AUTH default wrong')).toMatch(/^-WRONGPASS/);
-    expect(ask('HELLO 3 AUTH default secret SETNAME me')).toMatch(/^%7/);
-    expect(ask('CLIENT GETNAME')).toBe('$2\r\nme');
+    const { ask: send } = client({ password: 'secret' });
+    expect(send('HELLO 3')).toMatch(/^-NOAUTH HELLO must be called with the client already/);
+    expect(send('HELLO 3 AUTH default wrong')).toMatch(/^-WRONGPASS/);
+    expect(send('HELLO 3 AUTH default secret SETNAME me')).toMatch(/^%7/);
+    expect(send('CLIENT GETNAME')).toBe('$2\r\nme');
   });
 
   it('reports an error for AUTH if no password is configured', () => {
-    const { ask } = client();
-    expect(ask('AUTH any')).toMatch(/^-ERR AUTH <password> called without any password configured/);
-    expect(ask('AUTH default any')).toBe('+OK');
+    const { ask: send } = client();
+    expect(send('AUTH any')).toMatch(
+      /^-ERR AUTH <password> called without any password configured/,
+    );
+    expect(send('AUTH default any')).toBe('+OK');
   });
 
   it('has one database', () => {
-    dialogue([
+    expectReplies([
       ['SELECT 0', '+OK'],
       ['SELECT 1', '-ERR DB index is out of range'],
       ['SELECT x', notAnInteger],
@@ -449,52 +454,52 @@ describe('the connection', () => {
   });
 
   it('describes itself with CLIENT', () => {
-    const { port, ask } = client();
-    expect(ask('CLIENT ID')).toBe(':1');
-    expect(ask('CLIENT GETNAME')).toBe('$-1');
-    expect(ask('CLIENT SETNAME me')).toBe('+OK');
-    expect(ask('CLIENT SETINFO LIB-NAME lib')).toBe('+OK');
-    expect(ask('CLIENT SETINFO lib-ver 1.2')).toBe('+OK');
-    expect(ask('CLIENT SETINFO foo 1')).toBe("-ERR Unrecognized option 'foo'");
-    expect(ask('CLIENT NO-EVICT on')).toBe('+OK');
-    expect(ask('CLIENT NO-TOUCH maybe')).toBe('-ERR syntax error');
+    const { port, ask: send } = client();
+    expect(send('CLIENT ID')).toBe(':1');
+    expect(send('CLIENT GETNAME')).toBe('$-1');
+    expect(send('CLIENT SETNAME me')).toBe('+OK');
+    expect(send('CLIENT SETINFO LIB-NAME lib')).toBe('+OK');
+    expect(send('CLIENT SETINFO lib-ver 1.2')).toBe('+OK');
+    expect(send('CLIENT SETINFO foo 1')).toBe("-ERR Unrecognized option 'foo'");
+    expect(send('CLIENT NO-EVICT on')).toBe('+OK');
+    expect(send('CLIENT NO-TOUCH maybe')).toBe('-ERR syntax error');
     port.nowMs += 3000;
-    const line = ask('CLIENT INFO');
+    const line = send('CLIENT INFO');
     expect(line).toMatch(
       /id=1 addr=client:1 laddr=server:6379 fd=-1 name=me age=3 idle=0 flags=e db=0/,
     );
     expect(line).toMatch(/cmd=client\|info user=default redir=-1 resp=2 lib-name=lib lib-ver=1.2/);
-    const { conversation } = client();
-    expect(conversation.ask('CLIENT', 'SETNAME', 'a b')).toMatch(/^-ERR Client names cannot/);
-    expect(conversation.ask('CLIENT', 'SETNAME', '\xff\n')).toMatch(/^-ERR Client names cannot/);
+    const { conversation: testClient } = client();
+    expect(testClient.send('CLIENT', 'SETNAME', 'a b')).toMatch(/^-ERR Client names cannot/);
+    expect(testClient.send('CLIENT', 'SETNAME', '\xff\n')).toMatch(/^-ERR Client names cannot/);
   });
 
   it('lists and kills other connections', () => {
-    const { connect, ask } = client();
+    const { connect, ask: send } = client();
     const [second, third] = [connect(), connect()];
-    expect(ask('CLIENT LIST').match(/id=/g)?.length).toBe(3);
-    expect(ask('CLIENT LIST TYPE pubsub')).toBe('$0\r\n');
-    expect(ask('CLIENT LIST ID 2 9').match(/id=\d/g)).toEqual(['id=2']);
-    expect(ask('CLIENT LIST TYPE foo')).toBe("-ERR Unknown client type 'foo'");
-    expect(ask('CLIENT LIST FOO')).toBe('-ERR syntax error');
-    expect(ask('CLIENT KILL nowhere:1')).toBe('-ERR No such client');
-    expect(ask('CLIENT KILL client:2')).toBe('+OK');
+    expect(send('CLIENT LIST').match(/id=/g)?.length).toBe(3);
+    expect(send('CLIENT LIST TYPE pubsub')).toBe('$0\r\n');
+    expect(send('CLIENT LIST ID 2 9').match(/id=\d/g)).toEqual(['id=2']);
+    expect(send('CLIENT LIST TYPE foo')).toBe("-ERR Unknown client type 'foo'");
+    expect(send('CLIENT LIST FOO')).toBe('-ERR syntax error');
+    expect(send('CLIENT KILL nowhere:1')).toBe('-ERR No such client');
+    expect(send('CLIENT KILL client:2')).toBe('+OK');
     expect([second.isKilled, third.isKilled]).toEqual([true, false]);
-    expect(ask('CLIENT KILL ID 3 TYPE normal SKIPME yes')).toBe(':1');
+    expect(send('CLIENT KILL ID 3 TYPE normal SKIPME yes')).toBe(':1');
     expect(third.isKilled).toBe(true);
-    expect(ask('CLIENT KILL ID 0')).toBe('-ERR client-id should be greater than 0');
-    expect(ask('CLIENT KILL ID 1')).toBe(':0');
+    expect(send('CLIENT KILL ID 0')).toBe('-ERR client-id should be greater than 0');
+    expect(send('CLIENT KILL ID 1')).toBe(':0');
   });
 
   it('replies to a client that kills itself, and closes', () => {
-    const { ask, conversation } = client();
-    expect(ask('CLIENT KILL ID 1 SKIPME no')).toBe(':1');
-    expect(conversation.isClosed).toBe(true);
+    const { ask: send, conversation: testClient } = client();
+    expect(send('CLIENT KILL ID 1 SKIPME no')).toBe(':1');
+    expect(testClient.isClosed).toBe(true);
   });
 
   it('suppresses replies according to CLIENT REPLY', () => {
-    const { conversation } = client();
-    const replies = conversation.say(
+    const { conversation: testClient } = client();
+    const replies = testClient.sendRaw(
       'CLIENT REPLY SKIP\r\nSET a 1\r\nGET a\r\nCLIENT REPLY OFF\r\nSET a 2\r\nGET a\r\nFOO\r\n' +
         'CLIENT REPLY SKIP\r\nPING\r\nCLIENT REPLY ON\r\nGET a\r\n',
     );
@@ -502,16 +507,16 @@ describe('the connection', () => {
   });
 
   it('closes after QUIT without running later commands', () => {
-    const { conversation, port } = client();
-    expect(conversation.say('SET a 1\r\nQUIT\r\nSET b 1\r\n')).toBe('+OK\r\n+OK\r\n');
-    expect(conversation.isClosed).toBe(true);
+    const { conversation: testClient, port } = client();
+    expect(testClient.sendRaw('SET a 1\r\nQUIT\r\nSET b 1\r\n')).toBe('+OK\r\n+OK\r\n');
+    expect(testClient.isClosed).toBe(true);
     expect(port.store.counts().keys).toBe(1);
   });
 });
 
 describe('the server', () => {
   it('answers PING, ECHO and TIME', () => {
-    dialogue([
+    expectReplies([
       ['PING', '+PONG'],
       ['PING hello', '$5\r\nhello'],
       ['ECHO hello', '$5\r\nhello'],
@@ -520,11 +525,11 @@ describe('the server', () => {
   });
 
   it('has the INFO that clients look for', () => {
-    const { port, ask } = client();
-    ask('MSET a 1 b 2');
-    ask('EXPIRE a 10');
+    const { port, ask: send } = client();
+    send('MSET a 1 b 2');
+    send('EXPIRE a 10');
     port.nowMs += 5000;
-    const info = ask('INFO');
+    const info = send('INFO');
     for (const line of [
       '# Server',
       'redis_version:7.4.0',
@@ -545,18 +550,18 @@ describe('the server', () => {
     // Clients use the last of two lines with the same name.
     const names = info.match(/^\w+(?=:)/gm) ?? [];
     expect(new Set(names).size).toBe(names.length);
-    expect(ask('INFO raftchart')).toContain('\r\nrole:leader\r\n');
-    expect(ask('INFO keyspace')).toMatch(/^\$\d+\r\n# Keyspace\r\ndb0:[^#]*$/);
-    expect(ask('INFO replication RAFTCHART').match(/# \w+/g)).toEqual([
+    expect(send('INFO raftchart')).toContain('\r\nrole:leader\r\n');
+    expect(send('INFO keyspace')).toMatch(/^\$\d+\r\n# Keyspace\r\ndb0:[^#]*$/);
+    expect(send('INFO replication RAFTCHART').match(/# \w+/g)).toEqual([
       '# Replication',
       '# Raftchart',
     ]);
-    ask('CONFIG RESETSTAT');
-    expect(ask('INFO stats')).toContain('total_commands_processed:1\r\n');
+    send('CONFIG RESETSTAT');
+    expect(send('INFO stats')).toContain('total_commands_processed:1\r\n');
   });
 
   it('stores settings, and rejects changes to read-only ones', () => {
-    dialogue([
+    expectReplies([
       ['CONFIG GET save', '*2\r\n$4\r\nsave\r\n$0\r\n'],
       ['CONFIG GET APPENDONLY', '*2\r\n$10\r\nappendonly\r\n$3\r\nyes'],
       ['CONFIG SET foo bar', '+OK'],
@@ -571,36 +576,36 @@ describe('the server', () => {
   });
 
   it('describes its commands', () => {
-    const { ask } = client();
-    expect(ask('COMMAND COUNT')).toBe(`:${commands.length}`);
-    expect(ask('COMMAND')).toMatch(new RegExp(`^\\*${commands.length}\r\n\\*10\r\n`));
-    expect(ask('COMMAND INFO get nosuch')).toBe(
+    const { ask: send } = client();
+    expect(send('COMMAND COUNT')).toBe(`:${redisCommands.length}`);
+    expect(send('COMMAND')).toMatch(new RegExp(`^\\*${redisCommands.length}\r\n\\*10\r\n`));
+    expect(send('COMMAND INFO get nosuch')).toBe(
       '*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n' +
         '*2\r\n+@fast\r\n+@read\r\n*0\r\n*0\r\n*0\r\n$-1',
     );
-    expect(ask('COMMAND DOCS get nosuch')).toMatch(
+    expect(send('COMMAND DOCS get nosuch')).toMatch(
       /^\*2\r\n\$3\r\nget\r\n\*6\r\n\$7\r\nsummary.*group\r\n\$6\r\nstring.*arguments\r\n\*1\r\n/s,
     );
-    expect(ask('COMMAND DOCS exec client|id')).toMatch(
+    expect(send('COMMAND DOCS exec client|id')).toMatch(
       /group\r\n\$12\r\ntransactions.*connection/s,
     );
-    expect(ask('ROLE')).toBe('*3\r\n$6\r\nmaster\r\n:0\r\n*0');
-    expect(ask('COMMAND GETKEYS mset a 1 b 2')).toBe('*2\r\n$1\r\na\r\n$1\r\nb');
-    expect(ask('COMMAND GETKEYS del a b')).toBe('*2\r\n$1\r\na\r\n$1\r\nb');
-    expect(ask('COMMAND GETKEYS ping')).toBe('-ERR The command has no key arguments');
-    expect(ask('COMMAND GETKEYS nosuch')).toBe('-ERR Invalid command specified');
-    expect(ask('COMMAND GETKEYS get')).toBe(
+    expect(send('ROLE')).toBe('*3\r\n$6\r\nmaster\r\n:0\r\n*0');
+    expect(send('COMMAND GETKEYS mset a 1 b 2')).toBe('*2\r\n$1\r\na\r\n$1\r\nb');
+    expect(send('COMMAND GETKEYS del a b')).toBe('*2\r\n$1\r\na\r\n$1\r\nb');
+    expect(send('COMMAND GETKEYS ping')).toBe('-ERR The command has no key arguments');
+    expect(send('COMMAND GETKEYS nosuch')).toBe('-ERR Invalid command specified');
+    expect(send('COMMAND GETKEYS get')).toBe(
       '-ERR Invalid number of arguments specified for command',
     );
-    expect(ask('COMMAND LIST')).toMatch(new RegExp(`^\\*${commands.length}\r\n`));
-    expect(ask('COMMAND LIST FILTERBY PATTERN g?t')).toBe('*1\r\n$3\r\nget');
-    expect(ask('COMMAND LIST FILTERBY ACLCAT read')).toMatch(/\r\nmget/);
-    expect(ask('COMMAND LIST FILTERBY MODULE x')).toBe('*0');
-    expect(ask('COMMAND LIST FOO')).toBe('-ERR syntax error');
+    expect(send('COMMAND LIST')).toMatch(new RegExp(`^\\*${redisCommands.length}\r\n`));
+    expect(send('COMMAND LIST FILTERBY PATTERN g?t')).toBe('*1\r\n$3\r\nget');
+    expect(send('COMMAND LIST FILTERBY ACLCAT read')).toMatch(/\r\nmget/);
+    expect(send('COMMAND LIST FILTERBY MODULE x')).toBe('*0');
+    expect(send('COMMAND LIST FOO')).toBe('-ERR syntax error');
   });
 
   it('has the stubs that test suites call', () => {
-    dialogue([
+    expectReplies([
       ['FUNCTION FLUSH', '+OK'],
       ['FUNCTION FLUSH ASYNC', '+OK'],
       ['FUNCTION FLUSH NOW', '-ERR syntax error'],

@@ -17,12 +17,12 @@ export interface ExpiryRules {
   readonly command: string;
 }
 
-const latestMs = Number.MAX_SAFE_INTEGER;
+const expiryMaxMs = Number.MAX_SAFE_INTEGER;
 /** Lower values overflow 64 bits when converted to ms. */
-const earliestSeconds = integerMin / 1000n;
+const expiryMinSeconds = integerMin / 1000n;
 
 /** Returns the expiry in ms as decimal digits for a store command, or an error reply. */
-export function expiryDigits(
+export function parseExpiry(
   request: Request,
   index: number,
   rules: ExpiryRules,
@@ -30,9 +30,9 @@ export function expiryDigits(
   const value = integerArgument(request, index);
   if (value === undefined) return { error: notAnInteger };
   const ms = Number(value) * rules.unitMs;
-  const isTooEarly = rules.unitMs === 1000 && value < earliestSeconds;
-  if (isTooEarly || (ms <= 0 && !rules.mayBePast) || rules.originMs + ms > latestMs) {
+  const isTooEarly = rules.unitMs === 1000 && value < expiryMinSeconds;
+  if (isTooEarly || (ms <= 0 && !rules.mayBePast) || rules.originMs + ms > expiryMaxMs) {
     return { error: invalidExpireTime(rules.command) };
   }
-  return { digits: latin1Bytes(String(Math.max(ms, -latestMs))) };
+  return { digits: latin1Bytes(String(Math.max(ms, -expiryMaxMs))) };
 }

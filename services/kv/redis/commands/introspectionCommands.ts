@@ -7,62 +7,66 @@ import {
   bulk,
   bulkText,
   emptyArray,
-  failure,
+  errorReply,
   integer,
-  map,
+  mapReply,
   nil,
   type Reply,
-  setOf,
-  status,
+  setReply,
+  statusReply,
 } from '../reply.js';
 import { argument, argumentText, keyword, type Request } from '../request.js';
-import { type Command, command, container, noKeys, type Run } from './command.js';
+import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 import { commandArguments, documentedArguments } from './commandSyntax.js';
 
 /** Returns a command's Redis documentation group, such as `string` or `generic`. */
-export type GroupOf = (command: Command) => string;
+export type DocGroupOf = (command: RedisCommand) => string;
 
 /** Defines COMMAND. `table` is a function because the table contains COMMAND itself. */
-export function commandCommands(
-  table: () => readonly Command[],
-  groupOf: GroupOf,
-): readonly Command[] {
-  const every: Run = (_request, session) => session.answer(array(table().map(describe)));
-  const count: Run = (_request, session) => session.answer(integer(table().length));
-  const list: Run = (request, session) => session.answer(listed(table(), request));
-  const details: Run = (request, session) => {
-    if (request.count === 2) return every(request, session);
-    const found = named(table(), request);
-    session.answer(array(found.map((one) => (one === undefined ? nil : describe(one)))));
+export function introspectionCommands(
+  table: () => readonly RedisCommand[],
+  groupOf: DocGroupOf,
+): readonly RedisCommand[] {
+  const describeAll: CommandHandler = (_request, session) =>
+    session.reply(array(table().map(describe)));
+  const count: CommandHandler = (_request, session) => session.reply(integer(table().length));
+  const list: CommandHandler = (request, session) => session.reply(listReply(table(), request));
+  const details: CommandHandler = (request, session) => {
+    if (request.count === 2) return describeAll(request, session);
+    const found = namedCommands(table(), request);
+    session.reply(array(found.map((entry) => (entry === undefined ? nil : describe(entry)))));
   };
-  const docs: Run = (request, session) => {
-    const all = request.count === 2 ? table() : named(table(), request);
-    session.answer(
-      documented(
-        all.filter((one) => one !== undefined),
+  const docs: CommandHandler = (request, session) => {
+    const entries = request.count === 2 ? table() : namedCommands(table(), request);
+    session.reply(
+      docsReply(
+        entries.filter((entry) => entry !== undefined),
         groupOf,
       ),
     );
   };
-  const keys: Run = (request, session) => session.answer(keysOf(table(), request));
-  const sub = (name: string, arity: number, summary: string, run: Run) =>
+  const keys: CommandHandler = (request, session) => session.reply(keysOf(table(), request));
+  const subcommand = (name: string, arity: number, summary: string, run: CommandHandler) =>
     command(`command|${name}`, arity, 'loading stale', noKeys, summary, run);
   const subcommands = [
-    sub('count', 2, 'Returns the number of commands.', count),
-    sub('docs', -2, 'Returns the documentation of commands.', docs),
-    sub('info', -2, 'Arity, flags and keys of commands.', details),
-    sub('list', -2, 'The names of the commands.', list),
-    sub('getkeys', -3, 'Which arguments of a command are keys.', keys),
+    subcommand('count', 2, 'Returns the number of commands.', count),
+    subcommand('docs', -2, 'Returns the documentation of commands.', docs),
+    subcommand('info', -2, 'Arity, flags and keys of commands.', details),
+    subcommand('list', -2, 'The names of the commands.', list),
+    subcommand('getkeys', -3, 'Which arguments of a command are keys.', keys),
   ];
-  return [container('command', -1, 'The commands of this server.', subcommands, every)];
+  return [container('command', -1, 'The commands of this server.', subcommands, describeAll)];
 }
 
 /** Looks up the commands named from the third argument on. Unknown names yield undefined. */
-function named(table: readonly Command[], request: Request): (Command | undefined)[] {
+function namedCommands(
+  table: readonly RedisCommand[],
+  request: Request,
+): (RedisCommand | undefined)[] {
   const byName = new Map(
-    table.flatMap((one) => [one, ...one.subcommands]).map((one) => [one.name, one]),
+    table.flatMap((entry) => [entry, ...entry.subcommands]).map((entry) => [entry.name, entry]),
   );
-  const found: (Command | undefined)[] = [];
+  const found: (RedisCommand | undefined)[] = [];
   for (let index = 2; index < request.count; index++)
     found.push(byName.get(keyword(request, index)));
   return found;
@@ -72,44 +76,44 @@ function named(table: readonly Command[], request: Request): (Command | undefine
  * An entry of COMMAND INFO: name, arity, flags, first key, last key, step, ACL categories, tips,
  * key specifications and subcommands.
  */
-function describe(one: Command): Reply {
-  const isFast = one.flags.includes('fast');
+function describe(entry: RedisCommand): Reply {
+  const isFast = entry.flags.includes('fast');
   const categories: string[] = [isFast ? '@fast' : '@slow'];
-  if (one.flags.includes('write')) categories.push('@write');
-  if (one.flags.includes('readonly')) categories.push('@read');
-  if (one.flags.includes('admin')) categories.push('@admin', '@dangerous');
+  if (entry.flags.includes('write')) categories.push('@write');
+  if (entry.flags.includes('readonly')) categories.push('@read');
+  if (entry.flags.includes('admin')) categories.push('@admin', '@dangerous');
   return array([
-    bulkText(one.name),
-    integer(one.arity),
-    setOf(one.flags.map(status)),
-    ...one.keys.map(integer),
-    setOf(categories.map(status)),
+    bulkText(entry.name),
+    integer(entry.arity),
+    setReply(entry.flags.map(statusReply)),
+    ...entry.keys.map(integer),
+    setReply(categories.map(statusReply)),
     emptyArray,
     emptyArray,
-    array(one.subcommands.map(describe)),
+    array(entry.subcommands.map(describe)),
   ]);
 }
 
-function documented(all: readonly Command[], groupOf: GroupOf): Reply {
-  return map(
-    all.map((one) => {
-      const taken = commandArguments(one.name);
+function docsReply(entries: readonly RedisCommand[], groupOf: DocGroupOf): Reply {
+  return mapReply(
+    entries.map((entry) => {
+      const specs = commandArguments(entry.name);
       const fields: [string, Reply][] = [
-        ['summary', bulkText(one.summary)],
-        ['group', bulkText(groupOf(one))],
+        ['summary', bulkText(entry.summary)],
+        ['group', bulkText(groupOf(entry))],
       ];
-      if (taken.length > 0) fields.push(['arguments', documentedArguments(taken)]);
-      if (one.subcommands.length > 0) {
-        fields.push(['subcommands', documented(one.subcommands, groupOf)]);
+      if (specs.length > 0) fields.push(['arguments', documentedArguments(specs)]);
+      if (entry.subcommands.length > 0) {
+        fields.push(['subcommands', docsReply(entry.subcommands, groupOf)]);
       }
-      return [one.name, map(fields)];
+      return [entry.name, mapReply(fields)];
     }),
   );
 }
 
 /** COMMAND LIST [FILTERBY PATTERN pattern | ACLCAT category | MODULE name]. */
-function listed(table: readonly Command[], request: Request): Reply {
-  const names = table.map((one) => one.name);
+function listReply(table: readonly RedisCommand[], request: Request): Reply {
+  const names = table.map((entry) => entry.name);
   if (request.count === 2) return array(names.map(bulkText));
   if (request.count !== 5 || keyword(request, 2) !== 'filterby') return syntaxError;
   const pattern = argumentText(request, 4);
@@ -117,7 +121,7 @@ function listed(table: readonly Command[], request: Request): Reply {
     case 'pattern':
       return array(names.filter((name) => globMatch(pattern, name)).map(bulkText));
     case 'aclcat':
-      return array(inCategory(table, pattern.toLowerCase()).map((one) => bulkText(one.name)));
+      return array(inCategory(table, pattern.toLowerCase()).map((entry) => bulkText(entry.name)));
     case 'module':
       return emptyArray;
     default:
@@ -125,22 +129,22 @@ function listed(table: readonly Command[], request: Request): Reply {
   }
 }
 
-function inCategory(table: readonly Command[], category: string): readonly Command[] {
+function inCategory(table: readonly RedisCommand[], category: string): readonly RedisCommand[] {
   const flag = category === 'read' ? 'readonly' : category;
-  if (flag === 'slow') return table.filter((one) => !one.flags.includes('fast'));
+  if (flag === 'slow') return table.filter((entry) => !entry.flags.includes('fast'));
   const isKnown = ['readonly', 'write', 'fast', 'admin'].includes(flag);
-  return isKnown ? table.filter((one) => one.flags.includes(flag)) : [];
+  return isKnown ? table.filter((entry) => entry.flags.includes(flag)) : [];
 }
 
-function keysOf(table: readonly Command[], request: Request): Reply {
+function keysOf(table: readonly RedisCommand[], request: Request): Reply {
   const name = keyword(request, 2);
-  const asked = table.find((one) => one.name === name);
+  const target = table.find((entry) => entry.name === name);
   const count = request.count - 2;
-  if (asked === undefined) return failure('ERR Invalid command specified');
-  const [first, last, step] = asked.keys;
-  if (first === 0) return failure('ERR The command has no key arguments');
-  const isWrong = asked.arity > 0 ? count !== asked.arity : count < -asked.arity;
-  if (isWrong) return failure('ERR Invalid number of arguments specified for command');
+  if (target === undefined) return errorReply('ERR Invalid command specified');
+  const [first, last, step] = target.keys;
+  if (first === 0) return errorReply('ERR The command has no key arguments');
+  const hasWrongArity = target.arity > 0 ? count !== target.arity : count < -target.arity;
+  if (hasWrongArity) return errorReply('ERR Invalid number of arguments specified for command');
   const keys: Reply[] = [];
   const end = last < 0 ? count + last : last;
   for (let index = first; index <= end; index += step) {

@@ -11,35 +11,42 @@ import {
 } from '../../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../../store/latin1.js';
 import { databaseOutOfRange, notAnInteger, syntaxError } from '../errors.js';
-import { failure, type Reply } from '../reply.js';
+import { errorReply, type Reply } from '../reply.js';
 import { argument, argumentText, integerArgument, keyword, type Request } from '../request.js';
-import { allKeys, type Command, command, oneKey, type Run, twoKeys } from './command.js';
-import { expiryDigits } from './expiryArgument.js';
+import {
+  allArgumentsKeys,
+  type CommandHandler,
+  command,
+  oneKey,
+  type RedisCommand,
+  twoKeys,
+} from './command.js';
+import { parseExpiry } from './expiryArgument.js';
 
-const remove: Run = (request, session) =>
+const remove: CommandHandler = (request, session) =>
   session.execute(commandFromRequest(operation.remove, 0, request));
 
-const exists: Run = (request, session) =>
+const exists: CommandHandler = (request, session) =>
   session.query(commandFromRequest(operation.exists, 0, request));
 
-const type: Run = (request, session) =>
+const type: CommandHandler = (request, session) =>
   session.query(commandFromRequest(operation.type, 0, request));
 
-const persist: Run = (request, session) =>
+const persist: CommandHandler = (request, session) =>
   session.execute(commandFromRequest(operation.persist, 0, request));
 
 /** EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT. */
-const expires =
-  (name: string, unitMs: 1 | 1000, isRelative: boolean): Run =>
+const expireHandler =
+  (name: string, unitMs: 1 | 1000, isRelative: boolean): CommandHandler =>
   (request, session) => {
-    const conditions = expireConditions(request);
-    if ('error' in conditions) return session.answer(conditions.error);
-    const originMs = isRelative ? session.front.port.wallMs() : 0;
-    const read = expiryDigits(request, 2, { unitMs, originMs, mayBePast: true, command: name });
-    if ('error' in read) return session.answer(read.error);
+    const conditions = parseExpireConditions(request);
+    if ('error' in conditions) return session.reply(conditions.error);
+    const originMs = isRelative ? session.frontEnd.port.wallMs() : 0;
+    const parsed = parseExpiry(request, 2, { unitMs, originMs, mayBePast: true, command: name });
+    if ('error' in parsed) return session.reply(parsed.error);
     const flags = conditions.flags | (isRelative ? expireFlag.relative : 0);
     const key = argument(request, 1);
-    session.execute(encodeCommand(operation.expire, flags, key, read.digits));
+    session.execute(encodeCommand(operation.expire, flags, key, parsed.digits));
   };
 
 const conditionFlags: Readonly<Record<string, number>> = {
@@ -49,42 +56,42 @@ const conditionFlags: Readonly<Record<string, number>> = {
   lt: expireFlag.ifEarlier,
 };
 
-function expireConditions(request: Request): { flags: number } | { error: Reply } {
+function parseExpireConditions(request: Request): { flags: number } | { error: Reply } {
   let flags = 0;
   for (let index = 3; index < request.count; index++) {
     const word = keyword(request, index);
     if (!Object.hasOwn(conditionFlags, word)) {
-      return { error: failure(`ERR Unsupported option ${argumentText(request, index)}`) };
+      return { error: errorReply(`ERR Unsupported option ${argumentText(request, index)}`) };
     }
     flags |= conditionFlags[word]!;
   }
   const { ifNoExpiry: ifNone, ifLater, ifEarlier } = expireFlag;
   if ((flags & ifNone) !== 0 && flags !== ifNone) {
-    const what = 'NX and XX, GT or LT options at the same time are not compatible';
-    return { error: failure(`ERR ${what}`) };
+    const message = 'NX and XX, GT or LT options at the same time are not compatible';
+    return { error: errorReply(`ERR ${message}`) };
   }
   if ((flags & ifLater) !== 0 && (flags & ifEarlier) !== 0) {
-    const what = 'GT and LT options at the same time are not compatible';
-    return { error: failure(`ERR ${what}`) };
+    const message = 'GT and LT options at the same time are not compatible';
+    return { error: errorReply(`ERR ${message}`) };
   }
   return { flags };
 }
 
 /** TTL, PTTL, EXPIRETIME and PEXPIRETIME. The query carries this server's wall clock. */
-const expiry =
-  (flags: number): Run =>
+const ttlHandler =
+  (flags: number): CommandHandler =>
   (request, session) => {
-    const wallMs = latin1Bytes(String(Math.floor(session.front.port.wallMs())));
+    const wallMs = latin1Bytes(String(Math.floor(session.frontEnd.port.wallMs())));
     session.query(encodeCommand(operation.expiry, flags, argument(request, 1), wallMs));
   };
 
 const rename =
-  (flags: number): Run =>
+  (flags: number): CommandHandler =>
   (request, session) =>
     session.execute(commandFromRequest(operation.rename, flags, request));
 
 /** COPY source destination [DB 0] [REPLACE]. */
-const copy: Run = (request, session) => {
+const copy: CommandHandler = (request, session) => {
   let flags = 0;
   for (let index = 3; index < request.count; index++) {
     const word = keyword(request, index);
@@ -92,69 +99,69 @@ const copy: Run = (request, session) => {
       flags = copyFlag.replace;
     } else if (word === 'db' && index + 1 < request.count) {
       const database = integerArgument(request, ++index);
-      if (database === undefined) return session.answer(notAnInteger);
-      if (database !== 0) return session.answer(databaseOutOfRange);
+      if (database === undefined) return session.reply(notAnInteger);
+      if (database !== 0) return session.reply(databaseOutOfRange);
     } else {
-      return session.answer(syntaxError);
+      return session.reply(syntaxError);
     }
   }
   if (latin1(argument(request, 1)) === latin1(argument(request, 2))) {
-    return session.answer(failure('ERR source and destination objects are the same'));
+    return session.reply(errorReply('ERR source and destination objects are the same'));
   }
   session.execute(commandFromRequest(operation.copy, flags, request, 1, 3));
 };
 
 const { seconds, absolute } = expiryFlag;
-const whenHint = 'NX, XX, GT and LT add conditions.';
+const conditionsHint = 'NX, XX, GT and LT add conditions.';
 
-export const keyCommands: readonly Command[] = [
-  command('del', -2, 'write', allKeys, 'Removes keys.', remove),
-  command('unlink', -2, 'write fast', allKeys, 'Removes keys.', remove),
-  command('exists', -2, 'readonly fast', allKeys, 'Counts the keys that exist.', exists),
-  command('touch', -2, 'readonly fast', allKeys, 'Counts the keys that exist.', exists),
+export const keyCommands: readonly RedisCommand[] = [
+  command('del', -2, 'write', allArgumentsKeys, 'Removes keys.', remove),
+  command('unlink', -2, 'write fast', allArgumentsKeys, 'Removes keys.', remove),
+  command('exists', -2, 'readonly fast', allArgumentsKeys, 'Counts the keys that exist.', exists),
+  command('touch', -2, 'readonly fast', allArgumentsKeys, 'Counts the keys that exist.', exists),
   command('type', 2, 'readonly fast', oneKey, 'Returns the type of a key.', type),
   command(
     'expire',
     -3,
     'write fast',
     oneKey,
-    `Sets a time to live in seconds; ${whenHint}`,
-    expires('expire', 1000, true),
+    `Sets a time to live in seconds; ${conditionsHint}`,
+    expireHandler('expire', 1000, true),
   ),
   command(
     'pexpire',
     -3,
     'write fast',
     oneKey,
-    `Sets a time to live in ms; ${whenHint}`,
-    expires('pexpire', 1, true),
+    `Sets a time to live in ms; ${conditionsHint}`,
+    expireHandler('pexpire', 1, true),
   ),
   command(
     'expireat',
     -3,
     'write fast',
     oneKey,
-    `Sets the expiry as a Unix time in seconds; ${whenHint}`,
-    expires('expireat', 1000, false),
+    `Sets the expiry as a Unix time in seconds; ${conditionsHint}`,
+    expireHandler('expireat', 1000, false),
   ),
   command(
     'pexpireat',
     -3,
     'write fast',
     oneKey,
-    `Sets the expiry as a Unix time in ms; ${whenHint}`,
-    expires('pexpireat', 1, false),
+    `Sets the expiry as a Unix time in ms; ${conditionsHint}`,
+    expireHandler('pexpireat', 1, false),
   ),
   command('persist', 2, 'write fast', oneKey, 'Removes the expiry of a key.', persist),
-  command('ttl', 2, 'readonly fast', oneKey, 'Seconds until a key expires.', expiry(seconds)),
-  command('pttl', 2, 'readonly fast', oneKey, 'Ms until a key expires.', expiry(0)),
+  command('ttl', 2, 'readonly fast', oneKey, 'Seconds until a key expires.', ttlHandler(seconds)),
+  command('pttl', 2, 'readonly fast', oneKey, 'Ms until a key expires.', ttlHandler(0)),
   command(
     'expiretime',
     2,
     'readonly fast',
     oneKey,
     'When a key expires, in seconds since 1970.',
-    expiry(seconds | absolute),
+    ttlHandler(seconds | absolute),
   ),
   command(
     'pexpiretime',
@@ -162,7 +169,7 @@ export const keyCommands: readonly Command[] = [
     'readonly fast',
     oneKey,
     'When a key expires, in ms since 1970.',
-    expiry(absolute),
+    ttlHandler(absolute),
   ),
   command('rename', 3, 'write', twoKeys, 'Renames a key.', rename(0)),
   command(

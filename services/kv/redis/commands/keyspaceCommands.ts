@@ -4,36 +4,36 @@ import { encodeCommand, operation, scanFlag } from '../../store/kvCommand.js';
 import { latin1Bytes } from '../../store/latin1.js';
 import { rangeArguments } from '../../store/slotRanges.js';
 import { notAnInteger, syntaxError } from '../errors.js';
-import { array, bulkText, emptyArray, failure, integer, nil, ok, type Reply } from '../reply.js';
+import { array, bulkText, emptyArray, errorReply, integer, nil, ok, type Reply } from '../reply.js';
 import { argument, argumentText, integerArgument, keyword, type Request } from '../request.js';
-import type { Session } from '../session.js';
-import { type Command, command, noKeys, type Run } from './command.js';
+import type { RedisSession } from '../session.js';
+import { type CommandHandler, command, noKeys, type RedisCommand } from './command.js';
 
 /** Redis accepts 64-bit cursors. Those returned here are key hashes, which are smaller. */
 const cursorMax = 2n ** 64n - 1n;
 const countDefault = 10;
 
 /** The final, empty reply of a scan. */
-const scannedAll = array([bulkText('0'), emptyArray]);
+const emptyScanReply = array([bulkText('0'), emptyArray]);
 
 /** SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. */
-const scan: Run = (request, session) => {
+const scan: CommandHandler = (request, session) => {
   const cursor = argumentText(request, 1);
   if (!/^\d{1,20}$/u.test(cursor) || BigInt(cursor) > cursorMax) {
-    return session.answer(failure('ERR invalid cursor'));
+    return session.reply(errorReply('ERR invalid cursor'));
   }
-  const options = scanOptions(request);
-  if ('error' in options) return session.answer(options.error);
+  const options = parseScanOptions(request);
+  if ('error' in options) return session.reply(options.error);
   const { pattern, count, isString } = options;
   // An oversized cursor is past every key, and no key has a type other than string.
   if (BigInt(cursor) > BigInt(Number.MAX_SAFE_INTEGER) || !isString) {
-    return session.answer(scannedAll);
+    return session.reply(emptyScanReply);
   }
   const numbers = [BigInt(cursor), count].map((number) => latin1Bytes(String(number)));
-  const own = ownSlots(session);
-  if (own?.length === 0) return session.answer(scannedAll);
-  const flags = own === undefined ? 0 : scanFlag.ranges;
-  const ranges = rangeArguments(own ?? []);
+  const ledSlots = ownSlots(session);
+  if (ledSlots?.length === 0) return session.reply(emptyScanReply);
+  const flags = ledSlots === undefined ? 0 : scanFlag.ranges;
+  const ranges = rangeArguments(ledSlots ?? []);
   session.query(encodeCommand(operation.scan, flags, ...numbers, pattern, ...ranges));
 };
 
@@ -43,7 +43,7 @@ interface ScanOptions {
   isString: boolean;
 }
 
-function scanOptions(request: Request): ScanOptions | { error: Reply } {
+function parseScanOptions(request: Request): ScanOptions | { error: Reply } {
   const options: ScanOptions = { pattern: latin1Bytes('*'), count: countDefault, isString: true };
   for (let index = 2; index < request.count; index += 2) {
     const word = keyword(request, index);
@@ -64,45 +64,45 @@ function scanOptions(request: Request): ScanOptions | { error: Reply } {
   return options;
 }
 
-const keys: Run = (request, session) => {
-  const own = ownSlots(session);
-  if (own?.length === 0) return session.answer(emptyArray);
+const keys: CommandHandler = (request, session) => {
+  const ledSlots = ownSlots(session);
+  if (ledSlots?.length === 0) return session.reply(emptyArray);
   const pattern = argument(request, 1);
-  session.query(encodeCommand(operation.keys, 0, pattern, ...rangeArguments(own ?? [])));
+  session.query(encodeCommand(operation.keys, 0, pattern, ...rangeArguments(ledSlots ?? [])));
 };
 
-const randomKey: Run = (_request, session) => {
-  const own = ownSlots(session);
-  if (own?.length === 0) return session.answer(nil);
-  const part = latin1Bytes(String(Math.floor(session.front.random() * 2 ** 32)));
-  session.query(encodeCommand(operation.randomKey, 0, part, ...rangeArguments(own ?? [])));
+const randomKey: CommandHandler = (_request, session) => {
+  const ledSlots = ownSlots(session);
+  if (ledSlots?.length === 0) return session.reply(nil);
+  const position = latin1Bytes(String(Math.floor(session.frontEnd.random() * 2 ** 32)));
+  session.query(encodeCommand(operation.randomKey, 0, position, ...rangeArguments(ledSlots ?? [])));
 };
 
-const count: Run = (_request, session) => {
-  const own = ownSlots(session);
-  if (own?.length === 0) return session.answer(integer(0));
-  const code = own === undefined ? operation.count : operation.countSlots;
-  session.query(encodeCommand(code, 0, ...rangeArguments(own ?? [])));
+const count: CommandHandler = (_request, session) => {
+  const ledSlots = ownSlots(session);
+  if (ledSlots?.length === 0) return session.reply(integer(0));
+  const opcode = ledSlots === undefined ? operation.count : operation.countSlots;
+  session.query(encodeCommand(opcode, 0, ...rangeArguments(ledSlots ?? [])));
 };
 
-const clear: Run = (request, session) => {
-  const isKnown = request.count === 1 || ['sync', 'async'].includes(keyword(request, 1));
-  if (request.count > 2 || !isKnown) return session.answer(syntaxError);
-  const own = ownSlots(session);
-  if (own?.length === 0) return session.answer(ok);
-  const code = own === undefined ? operation.clear : operation.clearSlots;
-  session.execute(encodeCommand(code, 0, ...rangeArguments(own ?? [])));
+const clear: CommandHandler = (request, session) => {
+  const isValidMode = request.count === 1 || ['sync', 'async'].includes(keyword(request, 1));
+  if (request.count > 2 || !isValidMode) return session.reply(syntaxError);
+  const ledSlots = ownSlots(session);
+  if (ledSlots?.length === 0) return session.reply(ok);
+  const opcode = ledSlots === undefined ? operation.clear : operation.clearSlots;
+  session.execute(encodeCommand(opcode, 0, ...rangeArguments(ledSlots ?? [])));
 };
 
 /**
  * A cluster-aware client queries every process and merges the results, so each process covers only
  * the slots that it leads. Undefined means all slots.
  */
-function ownSlots({ client, front }: Session): readonly Shards[] | undefined {
-  return client.knowsSlots ? front.port.slots?.own() : undefined;
+function ownSlots({ client, frontEnd: front }: RedisSession): readonly Shards[] | undefined {
+  return client.isClusterAware ? front.port.slots?.ownSlots() : undefined;
 }
 
-export const keyspaceCommands: readonly Command[] = [
+export const keyspaceCommands: readonly RedisCommand[] = [
   command('scan', -2, 'readonly', noKeys, 'Iterates over the keys with a cursor.', scan),
   command('keys', 2, 'readonly', noKeys, 'Returns all keys that match a pattern.', keys),
   command('randomkey', 1, 'readonly', noKeys, 'Returns a random key.', randomKey),

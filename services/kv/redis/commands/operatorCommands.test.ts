@@ -1,134 +1,134 @@
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
-import type { Operator, ServerOperator } from '../commandPort.js';
-import { type FrontOptions, testFront } from '../conversation.fixture.js';
+import type { ProcessAdmin, ServerAdmin } from '../commandPort.js';
+import { type FrontEndOptions, testFrontEnd } from '../conversation.fixture.js';
 
 /** A client of a fake server that records admin commands, and fails them with `error` if given. */
-function client(refusal?: string, options?: FrontOptions) {
-  const orders: (string | undefined)[][] = [];
-  const waiting: Parameters<Operator['changeMembers']>[1][] = [];
-  const main: ServerOperator = {
+function client(error?: string, options?: FrontEndOptions) {
+  const calls: (string | undefined)[][] = [];
+  const pendingChanges: Parameters<ProcessAdmin['changeMembers']>[1][] = [];
+  const main: ServerAdmin = {
     transfer: (to) => {
-      orders.push(['transfer', to]);
-      return refusal;
+      calls.push(['transfer', to]);
+      return error;
     },
     snapshot: () => {
-      orders.push(['snapshot']);
-      return refusal;
+      calls.push(['snapshot']);
+      return error;
     },
     report: () => ({ id: 's1', leaderId: undefined, followers: {} }),
     members: () => ({ index: 1, members: [], leaderId: undefined }),
     changeMembers: (change, done) => {
-      orders.push(['change', change]);
-      waiting.push(done);
+      calls.push(['change', change]);
+      pendingChanges.push(done);
     },
   };
-  const operator: Operator = {
+  const operator: ProcessAdmin = {
     ...main,
     servers: new Map([['main', main]]),
     shards: (done) => done(undefined, { plan: 1, groups: [] }),
     plan: (event, done) => done(event === '{}' ? 'type: give join' : undefined, { number: 2 }),
   };
-  const conversation = testFront({ ...localPort(), operator }, options).connect();
-  const ask = (line: string) => conversation.ask(...line.split(' ')).trimEnd();
-  const settle = (...answer: [refusal: string | undefined, index?: number]) => {
-    waiting.shift()!(...answer);
-    return conversation.turn().trimEnd();
+  const testClient = testFrontEnd({ ...localPort(), admin: operator }, options).connect();
+  const send = (line: string) => testClient.send(...line.split(' ')).trimEnd();
+  const settle = (...result: [refusal: string | undefined, index?: number]) => {
+    pendingChanges.shift()!(...result);
+    return testClient.tick().trimEnd();
   };
-  return { orders, ask, settle };
+  return { calls, send, settle };
 }
 
 describe('RAFTCHART', () => {
   it('passes on admin commands, ignoring case', () => {
-    const { orders, ask } = client();
-    expect(ask('RAFTCHART TRANSFER')).toBe('+OK');
-    expect(ask('raftchart transfer s2')).toBe('+OK');
-    expect(ask('Raftchart Snapshot')).toBe('+OK');
-    expect(orders).toEqual([['transfer', undefined], ['transfer', 's2'], ['snapshot']]);
+    const { orders: calls, ask: send } = client();
+    expect(send('RAFTCHART TRANSFER')).toBe('+OK');
+    expect(send('raftchart transfer s2')).toBe('+OK');
+    expect(send('Raftchart Snapshot')).toBe('+OK');
+    expect(calls).toEqual([['transfer', undefined], ['transfer', 's2'], ['snapshot']]);
   });
 
   it('reports why a command failed', () => {
-    const { ask } = client('server s1 does not lead, s2 does');
-    expect(ask('RAFTCHART TRANSFER')).toBe('-ERR server s1 does not lead, s2 does');
-    expect(ask('RAFTCHART SNAPSHOT')).toBe('-ERR server s1 does not lead, s2 does');
+    const { ask: send } = client('server s1 does not lead, s2 does');
+    expect(send('RAFTCHART TRANSFER')).toBe('-ERR server s1 does not lead, s2 does');
+    expect(send('RAFTCHART SNAPSHOT')).toBe('-ERR server s1 does not lead, s2 does');
   });
 
   it('reports JSON with null for missing values', () => {
-    const { ask } = client();
-    const document = (word: string) => JSON.parse(ask(`RAFTCHART ${word}`).split('\r\n')[1]!);
+    const { ask: send } = client();
+    const document = (word: string) => JSON.parse(send(`RAFTCHART ${word}`).split('\r\n')[1]!);
     expect(document('STATUS')).toEqual({ id: 's1', leaderId: null, followers: {} });
     expect(document('MEMBERS')).toEqual({ index: 1, members: [], leaderId: null });
   });
 
   it('holds back later replies until a membership change has started', () => {
-    const { orders, ask, settle } = client();
-    expect([ask('RAFTCHART CHANGE {"remove":["s3"]}'), ask('PING')]).toEqual(['', '']);
+    const { orders: calls, ask: send, settle } = client();
+    expect([send('RAFTCHART CHANGE {"remove":["s3"]}'), send('PING')]).toEqual(['', '']);
     expect(settle(undefined, 12)).toBe(':12\r\n+PONG');
-    expect(ask('RAFTCHART CHANGE {}')).toBe('');
+    expect(send('RAFTCHART CHANGE {}')).toBe('');
     expect(settle('a change is under way')).toBe('-ERR a change is under way');
-    expect(orders).toEqual([
+    expect(calls).toEqual([
       ['change', '{"remove":["s3"]}'],
       ['change', '{}'],
     ]);
   });
 
   it('addresses the server of a given group', () => {
-    const { orders, ask } = client();
-    expect(ask('RAFTCHART TRANSFER s2 main')).toBe('+OK');
-    expect(ask('RAFTCHART SNAPSHOT main')).toBe('+OK');
-    expect(ask('RAFTCHART SNAPSHOT main/2')).toContain('no server of group main/2; it hosts main');
-    expect(orders).toEqual([['transfer', 's2'], ['snapshot']]);
+    const { orders: calls, ask: send } = client();
+    expect(send('RAFTCHART TRANSFER s2 main')).toBe('+OK');
+    expect(send('RAFTCHART SNAPSHOT main')).toBe('+OK');
+    expect(send('RAFTCHART SNAPSHOT main/2')).toContain('no server of group main/2; it hosts main');
+    expect(calls).toEqual([['transfer', 's2'], ['snapshot']]);
   });
 
   it('reports and changes the shard plan', () => {
-    const { ask } = client();
-    expect(ask('RAFTCHART SHARDS')).toContain('{"plan":1,"groups":[]}');
-    expect(ask('RAFTCHART PLAN {"type":"leave"}')).toContain('{"number":2}');
-    expect(ask('RAFTCHART PLAN {}')).toBe('-ERR type: give join');
+    const { ask: send } = client();
+    expect(send('RAFTCHART SHARDS')).toContain('{"plan":1,"groups":[]}');
+    expect(send('RAFTCHART PLAN {"type":"leave"}')).toContain('{"number":2}');
+    expect(send('RAFTCHART PLAN {}')).toBe('-ERR type: give join');
   });
 
   it('rejects a membership change inside a transaction', () => {
-    const { orders, ask } = client();
-    ask('MULTI');
-    expect(ask('RAFTCHART CHANGE {}')).toBe('-ERR Command not allowed inside a transaction');
-    expect(ask('EXEC')).toContain('EXECABORT');
-    expect(orders).toEqual([]);
+    const { orders: calls, ask: send } = client();
+    send('MULTI');
+    expect(send('RAFTCHART CHANGE {}')).toBe('-ERR Command not allowed inside a transaction');
+    expect(send('EXEC')).toContain('EXECABORT');
+    expect(calls).toEqual([]);
   });
 
   it('offers help, and rejects invalid usage', () => {
-    const { orders, ask } = client();
+    const { orders: calls, ask: send } = client();
     for (const word of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'CHANGE']) {
-      expect(ask('RAFTCHART HELP')).toContain(`+${word}: `);
+      expect(send('RAFTCHART HELP')).toContain(`+${word}: `);
     }
-    expect(ask('RAFTCHART')).toContain('wrong number of arguments');
-    expect(ask('RAFTCHART TRANSFER s2 main s3')).toContain('wrong number of arguments');
-    expect(ask('RAFTCHART STATUS main now')).toContain('wrong number of arguments');
-    expect(ask('RAFTCHART STATUS main/2')).toContain('no server of group main/2; it hosts main');
-    expect(ask('RAFTCHART STOP')).toContain('unknown subcommand');
-    expect(orders).toEqual([]);
+    expect(send('RAFTCHART')).toContain('wrong number of arguments');
+    expect(send('RAFTCHART TRANSFER s2 main s3')).toContain('wrong number of arguments');
+    expect(send('RAFTCHART STATUS main now')).toContain('wrong number of arguments');
+    expect(send('RAFTCHART STATUS main/2')).toContain('no server of group main/2; it hosts main');
+    expect(send('RAFTCHART STOP')).toContain('unknown subcommand');
+    expect(calls).toEqual([]);
   });
 
   it('requires authentication', () => {
-    const { orders, ask } = client(undefined, { password: 'secret' });
+    const { orders: calls, ask: send } = client(undefined, { password: 'secret' });
     for (const words of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'TRANSFER s2']) {
-      expect(ask(`RAFTCHART ${words}`)).toBe('-NOAUTH Authentication required.');
+      expect(send(`RAFTCHART ${words}`)).toBe('-NOAUTH Authentication required.');
     }
-    expect(orders).toEqual([]);
-    ask('AUTH secret');
-    expect(ask('RAFTCHART SNAPSHOT')).toBe('+OK');
+    expect(calls).toEqual([]);
+    send('AUTH secret');
+    expect(send('RAFTCHART SNAPSHOT')).toBe('+OK');
   });
 
   it('fails on a port without servers', () => {
-    const conversation = testFront(localPort()).connect();
+    const testClient = testFrontEnd(localPort()).connect();
     for (const word of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'MEMBERS']) {
-      expect(conversation.ask('RAFTCHART', word)).toContain('-ERR no server of a cluster');
+      expect(testClient.send('RAFTCHART', word)).toContain('-ERR no server of a cluster');
     }
   });
 
   it('is listed by COMMAND', () => {
-    const { ask } = client();
-    expect(ask('COMMAND LIST')).toContain('raftchart');
-    expect(ask('COMMAND DOCS raftchart')).toContain('raftchart|transfer');
-    expect(ask('COMMAND INFO raftchart|snapshot')).toContain('+admin');
+    const { ask: send } = client();
+    expect(send('COMMAND LIST')).toContain('raftchart');
+    expect(send('COMMAND DOCS raftchart')).toContain('raftchart|transfer');
+    expect(send('COMMAND INFO raftchart|snapshot')).toContain('+admin');
   });
 });

@@ -4,17 +4,17 @@ import { commandFromRequest, encodeCommand, operation, setFlag } from '../../sto
 import { syntaxError } from '../errors.js';
 import type { Reply } from '../reply.js';
 import { argument, keyword, type Request } from '../request.js';
-import { type ExpiryRules, expiryDigits } from './expiryArgument.js';
+import { type ExpiryRules, parseExpiry } from './expiryArgument.js';
 
 /** Each option's flag, and the flags that conflict with it. */
-const options: Readonly<Record<string, { flag: number; not: number }>> = {
-  nx: { flag: setFlag.ifAbsent, not: setFlag.ifPresent },
-  xx: { flag: setFlag.ifPresent, not: setFlag.ifAbsent },
-  get: { flag: setFlag.returnOld, not: 0 },
-  keepttl: { flag: setFlag.keepExpiry, not: setFlag.expiresAt | setFlag.expiresIn },
+const setOptions: Readonly<Record<string, { flag: number; conflicts: number }>> = {
+  nx: { flag: setFlag.ifAbsent, conflicts: setFlag.ifPresent },
+  xx: { flag: setFlag.ifPresent, conflicts: setFlag.ifAbsent },
+  get: { flag: setFlag.returnOld, conflicts: 0 },
+  keepttl: { flag: setFlag.keepExpiry, conflicts: setFlag.expiresAt | setFlag.expiresIn },
 };
 
-const expiries: Readonly<Record<string, { flag: number; unitMs: 1 | 1000 }>> = {
+const expiryOptions: Readonly<Record<string, { flag: number; unitMs: 1 | 1000 }>> = {
   ex: { flag: setFlag.expiresIn, unitMs: 1000 },
   px: { flag: setFlag.expiresIn, unitMs: 1 },
   exat: { flag: setFlag.expiresAt, unitMs: 1000 },
@@ -22,7 +22,7 @@ const expiries: Readonly<Record<string, { flag: number; unitMs: 1 | 1000 }>> = {
 };
 
 /** Returns the store command for a SET with options, or an error reply. */
-export function setWithOptions(
+export function encodeSetWithOptions(
   request: Request,
   wallMs: number,
 ): { command: Uint8Array } | { error: Reply } {
@@ -30,30 +30,30 @@ export function setWithOptions(
   let expiry: { option: string; index: number } | undefined;
   for (let index = 3; index < request.count; index++) {
     const word = keyword(request, index);
-    if (Object.hasOwn(expiries, word)) {
+    if (Object.hasOwn(expiryOptions, word)) {
       // An expiry option may be repeated, and the last one wins. Different ones conflict.
-      const isClash = expiry !== undefined && expiry.option !== word;
-      if (isClash || (flags & setFlag.keepExpiry) !== 0 || index + 1 >= request.count) {
+      const isConflict = expiry !== undefined && expiry.option !== word;
+      if (isConflict || (flags & setFlag.keepExpiry) !== 0 || index + 1 >= request.count) {
         return { error: syntaxError };
       }
-      flags |= expiries[word]!.flag;
+      flags |= expiryOptions[word]!.flag;
       expiry = { option: word, index: ++index };
-    } else if (Object.hasOwn(options, word) && (flags & options[word]!.not) === 0) {
-      flags |= options[word]!.flag;
+    } else if (Object.hasOwn(setOptions, word) && (flags & setOptions[word]!.conflicts) === 0) {
+      flags |= setOptions[word]!.flag;
     } else {
       return { error: syntaxError };
     }
   }
   if (expiry === undefined)
     return { command: commandFromRequest(operation.set, flags, request, 1, 3) };
-  const read = optionDigits(request, expiry, 'set', wallMs);
-  if ('error' in read) return read;
+  const parsed = parseExpiryOption(request, expiry, 'set', wallMs);
+  if ('error' in parsed) return parsed;
   const [key, value] = [argument(request, 1), argument(request, 2)];
-  return { command: encodeCommand(operation.set, flags, key, value, read.digits) };
+  return { command: encodeCommand(operation.set, flags, key, value, parsed.digits) };
 }
 
 /** Returns the store command for a GETEX with an option, or an error reply. */
-export function getWithExpiry(
+export function encodeGetEx(
   request: Request,
   wallMs: number,
 ): { command: Uint8Array } | { error: Reply } {
@@ -62,21 +62,21 @@ export function getWithExpiry(
   if (option === 'persist' && request.count === 3) {
     return { command: encodeCommand(operation.getAndExpire, 0, key) };
   }
-  if (!Object.hasOwn(expiries, option) || request.count !== 4) return { error: syntaxError };
-  const read = optionDigits(request, { option, index: 3 }, 'getex', wallMs);
-  if ('error' in read) return read;
-  const { flag } = expiries[option]!;
-  return { command: encodeCommand(operation.getAndExpire, flag, key, read.digits) };
+  if (!Object.hasOwn(expiryOptions, option) || request.count !== 4) return { error: syntaxError };
+  const parsed = parseExpiryOption(request, { option, index: 3 }, 'getex', wallMs);
+  if ('error' in parsed) return parsed;
+  const { flag } = expiryOptions[option]!;
+  return { command: encodeCommand(operation.getAndExpire, flag, key, parsed.digits) };
 }
 
-function optionDigits(
+function parseExpiryOption(
   request: Request,
   { option, index }: { readonly option: string; readonly index: number },
   command: string,
   wallMs: number,
-): ReturnType<typeof expiryDigits> {
-  const { flag, unitMs } = expiries[option]!;
+): ReturnType<typeof parseExpiry> {
+  const { flag, unitMs } = expiryOptions[option]!;
   const originMs = flag === setFlag.expiresIn ? wallMs : 0;
   const rules: ExpiryRules = { unitMs, originMs, mayBePast: false, command };
-  return expiryDigits(request, index, rules);
+  return parseExpiry(request, index, rules);
 }

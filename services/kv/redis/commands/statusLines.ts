@@ -27,7 +27,7 @@ export function statusLines(status: Status): Record<string, string | number> {
 
 /** Formats a follower in the `name=value,...` form that INFO uses for compound fields. */
 function followerLine(follower: FollowerStatus): string {
-  const figures: [string, string | number][] = [
+  const fields: [string, string | number][] = [
     ['state', follower.state],
     ['match', follower.matchIndex],
     ['lag_entries', follower.lagEntries],
@@ -36,7 +36,7 @@ function followerLine(follower: FollowerStatus): string {
     ['silent_ms', follower.silentMs],
   ];
   if (follower.snapshotOffset !== undefined) {
-    figures.push(['snapshot_offset', follower.snapshotOffset]);
+    fields.push(['snapshot_offset', follower.snapshotOffset]);
   }
-  return figures.map(([name, value]) => `${name}=${value}`).join(',');
+  return fields.map(([name, value]) => `${name}=${value}`).join(',');
 }

@@ -4,106 +4,120 @@ import { integerMin } from '../../store/integer.js';
 import { commandFromRequest, encodeCommand, operation, setFlag } from '../../store/kvCommand.js';
 import { latin1Bytes } from '../../store/latin1.js';
 import { notAnInteger, wrongArity } from '../errors.js';
-import { failure } from '../reply.js';
+import { errorReply } from '../reply.js';
 import { argument, integerArgument, type Request } from '../request.js';
-import type { Session } from '../session.js';
-import { allKeys, type Command, command, keysAndValues, oneKey, type Run } from './command.js';
-import { expiryDigits } from './expiryArgument.js';
-import { getWithExpiry, setWithOptions } from './setOptions.js';
+import type { RedisSession } from '../session.js';
+import {
+  allArgumentsKeys,
+  type CommandHandler,
+  command,
+  keysAndValues,
+  oneKey,
+  type RedisCommand,
+} from './command.js';
+import { parseExpiry } from './expiryArgument.js';
+import { encodeGetEx, encodeSetWithOptions } from './setOptions.js';
 
 /** A handler for a write whose arguments go into the log unchanged. */
-const executes =
-  (code: number, flags = 0): Run =>
+const writeHandler =
+  (opcode: number, flags = 0): CommandHandler =>
   (request, session) =>
-    session.execute(commandFromRequest(code, flags, request));
+    session.execute(commandFromRequest(opcode, flags, request));
 
 /** A handler for a query whose arguments are passed on unchanged. */
-const asks =
-  (code: number): Run =>
+const queryHandler =
+  (opcode: number): CommandHandler =>
   (request, session) =>
-    session.query(commandFromRequest(code, 0, request));
+    session.query(commandFromRequest(opcode, 0, request));
 
-const set: Run = (request, session) => {
+const set: CommandHandler = (request, session) => {
   if (request.count === 3) return session.execute(commandFromRequest(operation.set, 0, request));
-  const read = setWithOptions(request, session.front.port.wallMs());
-  if ('error' in read) session.answer(read.error);
-  else session.execute(read.command);
+  const parsed = encodeSetWithOptions(request, session.frontEnd.port.wallMs());
+  if ('error' in parsed) session.reply(parsed.error);
+  else session.execute(parsed.command);
 };
 
 /** SETEX and PSETEX, whose expiry precedes the value. */
 const setExpiring =
-  (name: string, unitMs: 1 | 1000): Run =>
+  (name: string, unitMs: 1 | 1000): CommandHandler =>
   (request, session) => {
-    const originMs = session.front.port.wallMs();
-    const read = expiryDigits(request, 2, { unitMs, originMs, mayBePast: false, command: name });
-    if ('error' in read) return session.answer(read.error);
+    const originMs = session.frontEnd.port.wallMs();
+    const parsed = parseExpiry(request, 2, { unitMs, originMs, mayBePast: false, command: name });
+    if ('error' in parsed) return session.reply(parsed.error);
     const [key, value] = [argument(request, 1), argument(request, 3)];
-    session.execute(encodeCommand(operation.set, setFlag.expiresIn, key, value, read.digits));
+    session.execute(encodeCommand(operation.set, setFlag.expiresIn, key, value, parsed.digits));
   };
 
 const setAll =
-  (name: string, code: number): Run =>
+  (name: string, opcode: number): CommandHandler =>
   (request, session) => {
-    if (request.count % 2 === 0) session.answer(wrongArity(name));
-    else session.execute(commandFromRequest(code, 0, request));
+    if (request.count % 2 === 0) session.reply(wrongArity(name));
+    else session.execute(commandFromRequest(opcode, 0, request));
   };
 
 /** GETEX. Without an option, it is a plain read. */
-const getExpiring: Run = (request, session) => {
+const getExpiring: CommandHandler = (request, session) => {
   if (request.count === 2) return session.query(commandFromRequest(operation.get, 0, request));
-  const read = getWithExpiry(request, session.front.port.wallMs());
-  if ('error' in read) session.answer(read.error);
-  else session.execute(read.command);
+  const parsed = encodeGetEx(request, session.frontEnd.port.wallMs());
+  if ('error' in parsed) session.reply(parsed.error);
+  else session.execute(parsed.command);
 };
 
-const getRange: Run = (request, session) => {
-  const isRange = [2, 3].every((index) => integerArgument(request, index) !== undefined);
-  if (isRange) session.query(commandFromRequest(operation.getRange, 0, request));
-  else session.answer(notAnInteger);
+const getRange: CommandHandler = (request, session) => {
+  const areBoundsIntegers = [2, 3].every((index) => integerArgument(request, index) !== undefined);
+  if (areBoundsIntegers) session.query(commandFromRequest(operation.getRange, 0, request));
+  else session.reply(notAnInteger);
 };
 
-const setRange: Run = (request, session) => {
+const setRange: CommandHandler = (request, session) => {
   const offset = integerArgument(request, 2);
-  if (offset === undefined) session.answer(notAnInteger);
+  if (offset === undefined) session.reply(notAnInteger);
   else session.execute(commandFromRequest(operation.setRange, 0, request));
 };
 
 /** INCR and DECR. */
 const incrementByOne =
-  (amount: '1' | '-1'): Run =>
+  (amount: '1' | '-1'): CommandHandler =>
   (request, session) =>
     increment(request, session, amount);
 
-const incrementBy: Run = (request, session) => {
+const incrementBy: CommandHandler = (request, session) => {
   const amount = integerArgument(request, 2);
-  if (amount === undefined) session.answer(notAnInteger);
+  if (amount === undefined) session.reply(notAnInteger);
   else increment(request, session, String(amount));
 };
 
-const decrementBy: Run = (request, session) => {
+const decrementBy: CommandHandler = (request, session) => {
   const amount = integerArgument(request, 2);
-  if (amount === undefined) session.answer(notAnInteger);
-  else if (amount === integerMin) session.answer(failure('ERR decrement would overflow'));
+  if (amount === undefined) session.reply(notAnInteger);
+  else if (amount === integerMin) session.reply(errorReply('ERR decrement would overflow'));
   else increment(request, session, String(-amount));
 };
 
-function increment(request: Request, session: Session, amount: string): void {
+function increment(request: Request, session: RedisSession, amount: string): void {
   const key = argument(request, 1);
   session.execute(encodeCommand(operation.increment, 0, key, latin1Bytes(amount)));
 }
 
-const setIfAbsent = setFlag.ifAbsent | setFlag.integerReply;
+const setNxFlags = setFlag.ifAbsent | setFlag.integerReply;
 
-export const stringCommands: readonly Command[] = [
+export const stringCommands: readonly RedisCommand[] = [
   command('set', -3, 'write denyoom', oneKey, 'Sets a key to a string.', set),
-  command('get', 2, 'readonly fast', oneKey, 'Returns the value of a key.', asks(operation.get)),
+  command(
+    'get',
+    2,
+    'readonly fast',
+    oneKey,
+    'Returns the value of a key.',
+    queryHandler(operation.get),
+  ),
   command(
     'append',
     3,
     'write denyoom fast',
     oneKey,
     'Appends to a string.',
-    executes(operation.append),
+    writeHandler(operation.append),
   ),
   command(
     'strlen',
@@ -111,9 +125,16 @@ export const stringCommands: readonly Command[] = [
     'readonly fast',
     oneKey,
     'Returns the length of a string.',
-    asks(operation.length),
+    queryHandler(operation.length),
   ),
-  command('mget', -2, 'readonly fast', allKeys, 'Returns several values.', asks(operation.getAll)),
+  command(
+    'mget',
+    -2,
+    'readonly fast',
+    allArgumentsKeys,
+    'Returns several values.',
+    queryHandler(operation.getAll),
+  ),
   command(
     'mset',
     -3,
@@ -154,7 +175,7 @@ export const stringCommands: readonly Command[] = [
     'write denyoom fast',
     oneKey,
     'Sets a key that does not exist.',
-    executes(operation.set, setIfAbsent),
+    writeHandler(operation.set, setNxFlags),
   ),
   command(
     'setex',
@@ -178,7 +199,7 @@ export const stringCommands: readonly Command[] = [
     'write denyoom fast',
     oneKey,
     'Sets a key and returns its old value.',
-    executes(operation.set, setFlag.returnOld),
+    writeHandler(operation.set, setFlag.returnOld),
   ),
   command(
     'getdel',
@@ -186,7 +207,7 @@ export const stringCommands: readonly Command[] = [
     'write fast',
     oneKey,
     'Returns a value and deletes its key.',
-    executes(operation.getAndRemove),
+    writeHandler(operation.getAndRemove),
   ),
   command('incr', 2, 'write denyoom fast', oneKey, 'Adds one.', incrementByOne('1')),
   command('decr', 2, 'write denyoom fast', oneKey, 'Subtracts one.', incrementByOne('-1')),
@@ -197,7 +218,7 @@ export const stringCommands: readonly Command[] = [
     'write denyoom fast',
     oneKey,
     'Adds a decimal number, exactly.',
-    executes(operation.incrementDecimal),
+    writeHandler(operation.incrementDecimal),
   ),
   command('decrby', 3, 'write denyoom fast', oneKey, 'Subtracts a number.', decrementBy),
 ];

@@ -1,23 +1,23 @@
 /** MULTI, EXEC and WATCH, with replies worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontOptions, testFront } from '../conversation.fixture.js';
+import { type FrontEndOptions, testFrontEnd } from '../conversation.fixture.js';
 
-function clients(options: FrontOptions = {}) {
+function clients(options: FrontEndOptions = {}) {
   const port = localPort();
-  const { connect } = testFront(port, options);
+  const { connect } = testFrontEnd(port, options);
   const client = () => {
-    const conversation = connect();
-    const ask = (line: string) => conversation.ask(...line.split(' ')).replace(/\r\n$/, '');
-    return { conversation, ask };
+    const testClient = connect();
+    const send = (line: string) => testClient.send(...line.split(' ')).replace(/\r\n$/, '');
+    return { testClient, send };
   };
   return { port, client };
 }
 
 /** Sends each command and asserts its reply. */
-function dialogue(...lines: readonly (readonly [string, string])[]): void {
-  const { ask } = clients().client();
-  for (const [asked, answer] of lines) expect(ask(asked), asked).toBe(answer);
+function expectReplies(...lines: readonly (readonly [string, string])[]): void {
+  const { ask: send } = clients().client();
+  for (const [command, expected] of lines) expect(send(command), command).toBe(expected);
 }
 
 const aborted = '-EXECABORT Transaction discarded because of previous errors.';
@@ -25,20 +25,20 @@ const aborted = '-EXECABORT Transaction discarded because of previous errors.';
 describe('a transaction', () => {
   it('has no effect before EXEC, and then runs as one log entry', () => {
     const { port, client } = clients();
-    const [{ ask }, other] = [client(), client()];
-    expect(ask('MULTI')).toBe('+OK');
-    expect(ask('SET a 1')).toBe('+QUEUED');
-    expect(ask('INCRBY a 41')).toBe('+QUEUED');
-    expect(ask('GET a')).toBe('+QUEUED');
+    const [{ ask: send }, other] = [client(), client()];
+    expect(send('MULTI')).toBe('+OK');
+    expect(send('SET a 1')).toBe('+QUEUED');
+    expect(send('INCRBY a 41')).toBe('+QUEUED');
+    expect(send('GET a')).toBe('+QUEUED');
     expect(other.ask('GET a')).toBe('$-1');
     const before = port.status().appliedIndex as number;
-    expect(ask('EXEC')).toBe('*3\r\n+OK\r\n:42\r\n$2\r\n42');
+    expect(send('EXEC')).toBe('*3\r\n+OK\r\n:42\r\n$2\r\n42');
     expect(port.status().appliedIndex).toBe(before + 1);
-    expect(ask('GET a')).toBe('$2\r\n42');
+    expect(send('GET a')).toBe('$2\r\n42');
   });
 
   it('continues after a failing command, without rolling back', () => {
-    dialogue(
+    expectReplies(
       ['MULTI', '+OK'],
       ['SET a abc', '+QUEUED'],
       ['INCR a', '+QUEUED'],
@@ -56,11 +56,11 @@ describe('a transaction', () => {
     ['SET a', "-ERR wrong number of arguments for 'set' command"],
     ['NOSUCH', "-ERR unknown command 'NOSUCH', with args beginning with: "],
     ['CLIENT NOSUCH', "-ERR unknown subcommand 'NOSUCH'. Try CLIENT HELP."],
-  ])('with a rejected command (%s) has no effect', (refused, error) => {
-    dialogue(
+  ])('with a rejected command (%s) has no effect', (rejectedCommand, error) => {
+    expectReplies(
       ['MULTI', '+OK'],
       ['SET b 1', '+QUEUED'],
-      [refused, error],
+      [rejectedCommand, error],
       ['SET c 1', '+QUEUED'],
       ['EXEC', aborted],
       ['EXISTS b c', ':0'],
@@ -69,7 +69,7 @@ describe('a transaction', () => {
   });
 
   it('rejects nested MULTI and WATCH without being aborted', () => {
-    dialogue(
+    expectReplies(
       ['MULTI', '+OK'],
       ['MULTI', '-ERR MULTI calls can not be nested'],
       ['WATCH a', '-ERR WATCH inside MULTI is not allowed'],
@@ -81,7 +81,7 @@ describe('a transaction', () => {
   });
 
   it('ends with DISCARD, RESET or a malformed EXEC', () => {
-    dialogue(
+    expectReplies(
       ['DISCARD', '-ERR DISCARD without MULTI'],
       ['MULTI', '+OK'],
       ['SET a 1', '+QUEUED'],
@@ -101,64 +101,64 @@ describe('a transaction', () => {
   });
 
   it('runs local commands in position, and applies their settings from there on', () => {
-    const { ask } = clients().client();
+    const { ask: send } = clients().client();
     for (const line of ['MULTI', 'PING', 'GET a', 'HELLO 3', 'GET a', 'CLIENT SETNAME me'])
-      ask(line);
-    expect(ask('SELECT 1')).toBe('+QUEUED');
-    expect(ask('EXEC')).toMatch(
+      send(line);
+    expect(send('SELECT 1')).toBe('+QUEUED');
+    expect(send('EXEC')).toMatch(
       /^\*6\r\n\+PONG\r\n\$-1\r\n%7\r\n.*\r\n_\r\n\+OK\r\n-ERR DB index is out of range$/s,
     );
-    expect(ask('GET a')).toBe('_');
-    expect(ask('CLIENT GETNAME')).toBe('$2\r\nme');
+    expect(send('GET a')).toBe('_');
+    expect(send('CLIENT GETNAME')).toBe('$2\r\nme');
     // A transaction without reads or writes needs no log entry.
-    ask('MULTI');
-    ask('HELLO 2');
-    ask('ECHO x');
-    expect(ask('EXEC')).toMatch(/^\*2\r\n\*14\r\n.*\$1\r\nx$/s);
-    expect(ask('GET a')).toBe('$-1');
+    send('MULTI');
+    send('HELLO 2');
+    send('ECHO x');
+    expect(send('EXEC')).toMatch(/^\*2\r\n\*14\r\n.*\$1\r\nx$/s);
+    expect(send('GET a')).toBe('$-1');
   });
 
   it('can be pipelined together with later commands', () => {
-    const { conversation } = clients().client();
-    const all = 'WATCH a\r\nMULTI\r\nHELLO 3\r\nINCR a\r\nEXEC\r\nGET b\r\nQUIT\r\n';
-    expect(conversation.say(all)).toMatch(
+    const { conversation: testClient } = clients().client();
+    const requests = 'WATCH a\r\nMULTI\r\nHELLO 3\r\nINCR a\r\nEXEC\r\nGET b\r\nQUIT\r\n';
+    expect(testClient.sendRaw(requests)).toMatch(
       /^\+OK\r\n\+OK\r\n\+QUEUED\r\n\+QUEUED\r\n\*2\r\n%7\r\n.*:1\r\n_\r\n\+OK\r\n$/s,
     );
   });
 
   it('honours CLIENT REPLY, but replies in full if that is inside the transaction', () => {
-    const { conversation } = clients().client();
-    expect(conversation.say('CLIENT REPLY SKIP\r\nMULTI\r\nINCR a\r\nEXEC\r\n')).toBe(
+    const { conversation: testClient } = clients().client();
+    expect(testClient.sendRaw('CLIENT REPLY SKIP\r\nMULTI\r\nINCR a\r\nEXEC\r\n')).toBe(
       '+QUEUED\r\n*1\r\n:1\r\n',
     );
     const inside = 'MULTI\r\nCLIENT REPLY OFF\r\nINCR a\r\nEXEC\r\nPING\r\nCLIENT REPLY ON\r\n';
-    expect(conversation.say(inside)).toBe(
+    expect(testClient.sendRaw(inside)).toBe(
       '+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n:2\r\n+OK\r\n',
     );
   });
 
   it('that exceeds the command size limit is aborted', () => {
-    const { ask } = clients({ limits: { commandBytesMax: 1000 } }).client();
-    ask('MULTI');
-    expect(ask(`SET a ${'x'.repeat(600)}`)).toBe('+QUEUED');
-    expect(ask(`SET b ${'x'.repeat(600)}`)).toMatch(/^-ERR the transaction takes more than 1000/);
-    expect(ask('CLIENT LIST')).toBe('+QUEUED');
-    expect(ask('EXEC')).toBe(aborted);
-    ask('MULTI');
-    for (let n = 0; n < 10; n++) ask('PING');
-    expect(ask('EXEC')).toBe(aborted);
+    const { ask: send } = clients({ limits: { commandBytesMax: 1000 } }).client();
+    send('MULTI');
+    expect(send(`SET a ${'x'.repeat(600)}`)).toBe('+QUEUED');
+    expect(send(`SET b ${'x'.repeat(600)}`)).toMatch(/^-ERR the transaction takes more than 1000/);
+    expect(send('CLIENT LIST')).toBe('+QUEUED');
+    expect(send('EXEC')).toBe(aborted);
+    send('MULTI');
+    for (let n = 0; n < 10; n++) send('PING');
+    expect(send('EXEC')).toBe(aborted);
   });
 
   it('limits its reply to one message, and still runs the commands whose replies fit', () => {
-    const { ask } = clients().client();
-    ask(`SET a ${'x'.repeat(4_000_000)}`);
-    ask('MULTI');
-    for (const line of ['GET a', 'GET a', 'GET a', 'GET a', 'GETDEL a', 'SET b 1']) ask(line);
-    const answer = ask('EXEC');
-    expect(answer.split('$4000000').length - 1).toBe(3);
-    expect(answer.split('-ERR the replies of a transaction exceed').length - 1).toBe(2);
-    expect(answer.length).toBeLessThan(16 * 1024 * 1024);
-    expect(ask('EXISTS a b')).toBe(':2');
+    const { ask: send } = clients().client();
+    send(`SET a ${'x'.repeat(4_000_000)}`);
+    send('MULTI');
+    for (const line of ['GET a', 'GET a', 'GET a', 'GET a', 'GETDEL a', 'SET b 1']) send(line);
+    const reply = send('EXEC');
+    expect(reply.split('$4000000').length - 1).toBe(3);
+    expect(reply.split('-ERR the replies of a transaction exceed').length - 1).toBe(2);
+    expect(reply.length).toBeLessThan(16 * 1024 * 1024);
+    expect(send('EXISTS a b')).toBe(':2');
   });
 });
 
@@ -173,118 +173,120 @@ describe('a watched key', () => {
     ['COPY z a REPLACE'],
   ])('that %s changed makes EXEC fail', (change) => {
     const { client } = clients();
-    const [{ ask }, other] = [client(), client()];
-    ask('MSET a 0 z 0');
-    expect(ask('WATCH z a')).toBe('+OK');
+    const [{ ask: send }, other] = [client(), client()];
+    send('MSET a 0 z 0');
+    expect(send('WATCH z a')).toBe('+OK');
     other.ask(change);
-    ask('MULTI');
-    ask('SET done 1');
-    expect(ask('EXEC')).toBe('*-1');
-    expect(ask('EXISTS done')).toBe(':0');
-    ask('MULTI');
-    ask('SET done 1');
-    expect(ask('EXEC'), 'no longer watched').toBe('*1\r\n+OK');
+    send('MULTI');
+    send('SET done 1');
+    expect(send('EXEC')).toBe('*-1');
+    expect(send('EXISTS done')).toBe(':0');
+    send('MULTI');
+    send('SET done 1');
+    expect(send('EXEC'), 'no longer watched').toBe('*1\r\n+OK');
   });
 
   it('that is unchanged lets EXEC run, even if other keys changed', () => {
     const { client } = clients();
-    const [{ ask }, other] = [client(), client()];
-    ask('SET a 0');
-    ask('WATCH a nosuch');
+    const [{ ask: send }, other] = [client(), client()];
+    send('SET a 0');
+    send('WATCH a nosuch');
     other.ask('SET b 1');
     other.ask('GET a');
     other.ask('DEL nosuch');
-    ask('MULTI');
-    ask('INCR a');
-    expect(ask('EXEC')).toBe('*1\r\n:1');
+    send('MULTI');
+    send('INCR a');
+    expect(send('EXEC')).toBe('*1\r\n:1');
   });
 
   it("is also affected by the client's own writes, and released by UNWATCH, DISCARD and EXEC", () => {
-    const { ask } = clients().client();
+    const { ask: send } = clients().client();
     const tryExec = () => {
-      ask('MULTI');
-      ask('PING');
-      return ask('EXEC');
+      send('MULTI');
+      send('PING');
+      return send('EXEC');
     };
-    ask('WATCH a');
-    ask('SET a 1');
+    send('WATCH a');
+    send('SET a 1');
     expect(tryExec()).toBe('*-1');
     expect(tryExec()).toBe('*1\r\n+PONG');
     for (const end of ['UNWATCH', 'RESET']) {
-      ask('WATCH a');
-      ask('INCR a');
-      ask(end);
+      send('WATCH a');
+      send('INCR a');
+      send(end);
       expect(tryExec(), end).toBe('*1\r\n+PONG');
     }
-    ask('WATCH a');
-    ask('INCR a');
-    ask('MULTI');
-    ask('DISCARD');
+    send('WATCH a');
+    send('INCR a');
+    send('MULTI');
+    send('DISCARD');
     expect(tryExec()).toBe('*1\r\n+PONG');
   });
 
   it('counts as changed if it expires, but not if it had expired before WATCH', () => {
     const { port, client } = clients();
-    const { ask } = client();
-    ask('SET a 1 PX 100');
-    ask('WATCH a');
+    const { ask: send } = client();
+    send('SET a 1 PX 100');
+    send('WATCH a');
     port.nowMs += 100;
-    ask('MULTI');
-    ask('SET b 1');
-    expect(ask('EXEC')).toBe('*-1');
-    ask('SET a 1 PX 100');
+    send('MULTI');
+    send('SET b 1');
+    expect(send('EXEC')).toBe('*-1');
+    send('SET a 1 PX 100');
     port.nowMs += 100;
-    ask('WATCH a');
-    ask('MULTI');
-    ask('SET b 1');
-    expect(ask('EXEC')).toBe('*1\r\n+OK');
+    send('WATCH a');
+    send('MULTI');
+    send('SET b 1');
+    expect(send('EXEC')).toBe('*1\r\n+OK');
   });
 
   it('is counted by CLIENT INFO', () => {
-    const { ask } = clients().client();
-    ask('WATCH a b a');
-    expect(ask('CLIENT INFO')).toContain(' multi=-1 watch=2 ');
-    ask('MULTI');
-    ask('CLIENT INFO');
-    expect(ask('EXEC')).toContain(' multi=-1 watch=0 ');
+    const { ask: send } = clients().client();
+    send('WATCH a b a');
+    expect(send('CLIENT INFO')).toContain(' multi=-1 watch=2 ');
+    send('MULTI');
+    send('CLIENT INFO');
+    expect(send('EXEC')).toContain(' multi=-1 watch=0 ');
   });
 
   it('beyond the size limit is rejected, and makes EXEC fail', () => {
-    const { ask } = clients({ limits: { commandBytesMax: 1000 } }).client();
-    expect(ask(`WATCH ${'x'.repeat(600)}`)).toBe('+OK');
-    expect(ask('WATCH a')).toBe('-ERR too many keys are watched: UNWATCH, and begin again');
-    ask('MULTI');
-    ask('SET b 1');
-    expect(ask('EXEC')).toBe('*-1');
+    const { ask: send } = clients({ limits: { commandBytesMax: 1000 } }).client();
+    expect(send(`WATCH ${'x'.repeat(600)}`)).toBe('+OK');
+    expect(send('WATCH a')).toBe('-ERR too many keys are watched: UNWATCH, and begin again');
+    send('MULTI');
+    send('SET b 1');
+    expect(send('EXEC')).toBe('*-1');
   });
 
   it('whose version could not be read counts as changed', () => {
     const local = localPort();
     let isDown = true;
-    const { connect } = testFront({
+    const { connect } = testFrontEnd({
       ...local,
       query: (query, done) =>
         isDown ? done({ type: 'notDone', reason: 'a test' }) : local.query(query, done),
     });
-    const conversation = connect();
-    expect(conversation.say('WATCH a\r\nMULTI\r\nSET b 1\r\nEXEC\r\n')).toMatch(
+    const testClient = connect();
+    expect(testClient.sendRaw('WATCH a\r\nMULTI\r\nSET b 1\r\nEXEC\r\n')).toMatch(
       /^-CLUSTERDOWN .*\r\n\+OK\r\n\+QUEUED\r\n\*-1\r\n$/,
     );
     isDown = false;
-    expect(conversation.say('WATCH a\r\nMULTI\r\nSET b 1\r\nEXEC\r\n')).toMatch(/\*1\r\n\+OK\r\n$/);
+    expect(testClient.sendRaw('WATCH a\r\nMULTI\r\nSET b 1\r\nEXEC\r\n')).toMatch(
+      /\*1\r\n\+OK\r\n$/,
+    );
   });
 });
 
 describe('a transaction without a leader', () => {
   it('can be started and discarded, and EXEC reports that it was not executed', () => {
     const local = localPort();
-    const { connect } = testFront({
+    const { connect } = testFrontEnd({
       ...local,
       execute: (_command, done) => done({ type: 'notDone', reason: 'a test' }),
     });
-    const conversation = connect();
-    expect(conversation.say('MULTI\r\nSET a 1\r\nDISCARD\r\n')).toBe('+OK\r\n+QUEUED\r\n+OK\r\n');
-    const replies = conversation.say('MULTI\r\nPING\r\nSET a 1\r\nEXEC\r\nEXEC\r\nPING\r\n');
+    const testClient = connect();
+    expect(testClient.sendRaw('MULTI\r\nSET a 1\r\nDISCARD\r\n')).toBe('+OK\r\n+QUEUED\r\n+OK\r\n');
+    const replies = testClient.sendRaw('MULTI\r\nPING\r\nSET a 1\r\nEXEC\r\nEXEC\r\nPING\r\n');
     expect(replies).toMatch(/QUEUED\r\n-CLUSTERDOWN .*\r\n-ERR EXEC without MULTI\r\n\+PONG\r\n$/);
   });
 });

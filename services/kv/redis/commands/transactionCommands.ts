@@ -2,36 +2,48 @@
  * MULTI, EXEC, DISCARD, WATCH and UNWATCH. A transaction runs several commands as one log entry.
  */
 import { commandFromRequest, operation } from '../../store/kvCommand.js';
-import { transactionRefused } from '../errors.js';
-import { emptyArray, failure, nil, ok, type Reply, replyType, status } from '../reply.js';
-import { keptRequest, type Request } from '../request.js';
-import type { Client, Session } from '../session.js';
-import { Transaction, Watching } from '../transaction.js';
-import { allKeys, type Command, command, noKeys, type Run } from './command.js';
+import { execAborted } from '../errors.js';
+import { emptyArray, errorReply, nil, ok, type Reply, replyType, statusReply } from '../reply.js';
+import { copyRequest, type Request } from '../request.js';
+import type { ClientState, RedisSession } from '../session.js';
+import { QueuedTransaction, WatchedKeys } from '../transaction.js';
+import {
+  allArgumentsKeys,
+  type CommandHandler,
+  command,
+  noKeys,
+  type RedisCommand,
+} from './command.js';
 
-const queued = status('QUEUED');
-const execWithoutMulti = failure('ERR EXEC without MULTI');
-const discardWithoutMulti = failure('ERR DISCARD without MULTI');
-const nestedMulti = failure('ERR MULTI calls can not be nested');
-const watchInsideMulti = failure('ERR WATCH inside MULTI is not allowed');
-const tooManyWatched = failure('ERR too many keys are watched: UNWATCH, and begin again');
+const queued = statusReply('QUEUED');
+const execWithoutMulti = errorReply('ERR EXEC without MULTI');
+const discardWithoutMulti = errorReply('ERR DISCARD without MULTI');
+const nestedMulti = errorReply('ERR MULTI calls can not be nested');
+const watchInsideMulti = errorReply('ERR WATCH inside MULTI is not allowed');
+const tooManyWatched = errorReply('ERR too many keys are watched: UNWATCH, and begin again');
 
 /** Commands that run immediately even inside MULTI. */
-const runAtOnce = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
+const immediateCommands = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
 
 /**
  * Queues the command if a transaction is open and the command is queueable. Returns whether it did.
  */
-export function isQueued(asked: Command, request: Request, session: Session): boolean {
+export function tryQueue(
+  definition: RedisCommand,
+  request: Request,
+  session: RedisSession,
+): boolean {
   const { transaction } = session.client;
-  if (transaction === undefined || runAtOnce.has(asked.name)) return false;
-  if (!transaction.isRefused) queue(transaction, asked, request, session);
-  const most = session.front.limits.commandBytesMax;
-  if (transaction.length <= most) {
-    session.answer(queued);
+  if (transaction === undefined || immediateCommands.has(definition.name)) return false;
+  if (!transaction.isAborted) queue(transaction, definition, request, session);
+  const bytesMax = session.frontEnd.limits.commandBytesMax;
+  if (transaction.length <= bytesMax) {
+    session.reply(queued);
   } else {
-    transaction.refuse();
-    session.answer(failure(`ERR the transaction takes more than ${most} bytes; EXEC will fail`));
+    transaction.abort();
+    session.reply(
+      errorReply(`ERR the transaction takes more than ${bytesMax} bytes; EXEC will fail`),
+    );
   }
   return true;
 }
@@ -41,116 +53,124 @@ export function isQueued(asked: Command, request: Request, session: Session): bo
  * other handler is deferred until EXEC.
  */
 function queue(
-  transaction: Transaction,
-  { run, flags }: Command,
+  transaction: QueuedTransaction,
+  { run, flags }: RedisCommand,
   request: Request,
-  session: Session,
+  session: RedisSession,
 ): void {
   if (flags.includes('denyoom')) transaction.mayGrow = true;
   if (flags.includes('write') || flags.includes('readonly')) {
-    const keep = (command: Uint8Array) => transaction.add(command);
-    const answer = (reply: Reply) => transaction.addAside(() => reply, reply.length);
-    return run!(request, within(session, keep, answer));
+    const record = (command: Uint8Array) => transaction.add(command);
+    const onReply = (reply: Reply) => transaction.defer(() => reply, reply.length);
+    return run!(request, interceptedSession(session, record, onReply));
   }
-  const kept = keptRequest(request);
-  transaction.addAside(() => {
-    let answered: Reply = nil;
-    const answer = (reply: Reply) => {
-      answered = reply;
+  const requestCopy = copyRequest(request);
+  transaction.defer(() => {
+    let capturedReply: Reply = nil;
+    const onReply = (reply: Reply) => {
+      capturedReply = reply;
     };
-    run!(kept, within(session, hasNoState, answer));
-    return answered;
-  }, kept.bytes.length);
+    run!(requestCopy, interceptedSession(session, failStoreAccess, onReply));
+    return capturedReply;
+  }, requestCopy.bytes.length);
 }
 
-function hasNoState(): never {
+function failStoreAccess(): never {
   throw new Error('A command that is neither a read nor a write tried to access the store.');
 }
 
 /** Wraps a session so that a handler's commands and replies go to the given callbacks. */
-function within(
-  session: Session,
-  ask: (command: Uint8Array) => void,
-  answer: (reply: Reply) => void,
-): Session {
-  const { client, front } = session;
-  const [hold, end] = [() => session.hold(), () => session.end()];
-  return { client, front, hold, end, execute: ask, query: ask, answer };
+function interceptedSession(
+  session: RedisSession,
+  onCommand: (command: Uint8Array) => void,
+  onReply: (reply: Reply) => void,
+): RedisSession {
+  const { client, frontEnd: front } = session;
+  const [suspend, end] = [() => session.suspend(), () => session.end()];
+  return {
+    client,
+    frontEnd: front,
+    suspend,
+    end,
+    execute: onCommand,
+    query: onCommand,
+    reply: onReply,
+  };
 }
 
 /** Clears the client's MULTI and WATCH state. */
-export function endTransaction(client: Client): void {
+export function endTransaction(client: ClientState): void {
   client.transaction = undefined;
-  client.watching = undefined;
+  client.watchedKeys = undefined;
 }
 
-const multi: Run = (_request, session) => {
-  if (session.client.transaction !== undefined) return session.answer(nestedMulti);
-  session.client.transaction = new Transaction();
-  session.answer(ok);
+const multi: CommandHandler = (_request, session) => {
+  if (session.client.transaction !== undefined) return session.reply(nestedMulti);
+  session.client.transaction = new QueuedTransaction();
+  session.reply(ok);
 };
 
-const exec: Run = (_request, session) => {
+const exec: CommandHandler = (_request, session) => {
   const { client } = session;
-  const { transaction, watching, protocol } = client;
-  if (transaction === undefined) return session.answer(execWithoutMulti);
+  const { transaction, watchedKeys, protocol } = client;
+  if (transaction === undefined) return session.reply(execWithoutMulti);
   endTransaction(client);
-  if (transaction.isRefused) return session.answer(transactionRefused);
-  if (transaction.isLocal && watching === undefined) return execHere(transaction, session);
-  const { command, setVersions } = transaction.encode(watching?.all ?? []);
+  if (transaction.isAborted) return session.reply(execAborted);
+  if (transaction.isLocal && watchedKeys === undefined) return execLocally(transaction, session);
+  const { command, setVersions } = transaction.encode(watchedKeys?.all ?? []);
   // Suspend parsing: a deferred HELLO or CLIENT REPLY affects the requests after EXEC.
-  const release = transaction.hasAside ? session.hold() : undefined;
+  const resume = transaction.hasDeferred ? session.suspend() : undefined;
   session.execute(command, {
-    before: setVersions,
-    after(reply) {
-      release?.();
-      return transaction.answerWith(reply, protocol, client);
+    beforeSubmit: setVersions,
+    transformReply(reply) {
+      resume?.();
+      return transaction.buildReply(reply, protocol, client);
     },
   });
 };
 
 /** Runs a transaction of local commands. The reply uses the settings from before EXEC. */
-function execHere(transaction: Transaction, session: Session): void {
+function execLocally(transaction: QueuedTransaction, session: RedisSession): void {
   const { client } = session;
   const { protocol, isSilent } = client;
-  const reply = transaction.answerWith(emptyArray, protocol, client);
-  const chosen = client.protocol;
+  const reply = transaction.buildReply(emptyArray, protocol, client);
+  const newProtocol = client.protocol;
   client.protocol = protocol;
   client.isSilent = isSilent;
-  session.answer(reply);
-  client.protocol = chosen;
+  session.reply(reply);
+  client.protocol = newProtocol;
 }
 
-const discard: Run = (_request, session) => {
-  if (session.client.transaction === undefined) return session.answer(discardWithoutMulti);
+const discard: CommandHandler = (_request, session) => {
+  if (session.client.transaction === undefined) return session.reply(discardWithoutMulti);
   endTransaction(session.client);
-  session.answer(ok);
+  session.reply(ok);
 };
 
-const watch: Run = (request, session) => {
-  const { client, front } = session;
-  if (client.transaction !== undefined) return session.answer(watchInsideMulti);
-  const watching = (client.watching ??= new Watching());
-  if (watching.length > front.limits.commandBytesMax / 2) {
-    watching.loseTrack();
-    return session.answer(tooManyWatched);
+const watch: CommandHandler = (request, session) => {
+  const { client, frontEnd: front } = session;
+  if (client.transaction !== undefined) return session.reply(watchInsideMulti);
+  const watchedKeys = (client.watchedKeys ??= new WatchedKeys());
+  if (watchedKeys.length > front.limits.commandBytesMax / 2) {
+    watchedKeys.invalidateAll();
+    return session.reply(tooManyWatched);
   }
-  const learn = watching.add(request);
-  const after = (reply: Reply) => {
-    learn(reply);
+  const recordVersions = watchedKeys.add(request);
+  const transformReply = (reply: Reply) => {
+    recordVersions(reply);
     return reply[0] === replyType.array ? ok : reply;
   };
-  session.query(commandFromRequest(operation.versions, 0, request), { after });
+  session.query(commandFromRequest(operation.versions, 0, request), { transformReply });
 };
 
-const unwatch: Run = (_request, session) => {
-  session.client.watching = undefined;
-  session.answer(ok);
+const unwatch: CommandHandler = (_request, session) => {
+  session.client.watchedKeys = undefined;
+  session.reply(ok);
 };
 
 const flags = 'noscript loading stale fast';
 
-export const transactionCommands: readonly Command[] = [
+export const transactionCommands: readonly RedisCommand[] = [
   command('multi', 1, flags, noKeys, 'Starts a transaction.', multi),
   command(
     'exec',
@@ -161,6 +181,13 @@ export const transactionCommands: readonly Command[] = [
     exec,
   ),
   command('discard', 1, flags, noKeys, 'Discards the queued commands.', discard),
-  command('watch', -2, flags, allKeys, 'Makes EXEC fail if one of the keys changes.', watch),
+  command(
+    'watch',
+    -2,
+    flags,
+    allArgumentsKeys,
+    'Makes EXEC fail if one of the keys changes.',
+    watch,
+  ),
   command('unwatch', 1, flags, noKeys, 'Stops watching all keys.', unwatch),
 ];

@@ -1,6 +1,6 @@
 /** Operations on keys, independent of their values. */
 import { noSuchKey } from '../../redis/errors.js';
-import { array, integer, ok, status } from '../../redis/reply.js';
+import { array, integer, ok, statusReply } from '../../redis/reply.js';
 import { copyFlag, expireFlag, expiryFlag, renameFlag } from '../kvCommand.js';
 import { noExpiry } from '../record.js';
 import {
@@ -12,8 +12,8 @@ import {
   zeroReply,
 } from './operation.js';
 
-const stringTypeReply = status('string');
-const noneTypeReply = status('none');
+const stringTypeReply = statusReply('string');
+const noneTypeReply = statusReply('none');
 
 export const remove: KvOperation = (keyspace, command) => {
   let count = 0;

@@ -1,6 +1,15 @@
 /** Operations on the whole keyspace or on slot ranges. */
 import { globFilter } from '../../redis/globMatch.js';
-import { array, bulk, bulkText, failure, integer, nil, ok, type Reply } from '../../redis/reply.js';
+import {
+  array,
+  bulk,
+  bulkText,
+  errorReply,
+  integer,
+  nil,
+  ok,
+  type Reply,
+} from '../../redis/reply.js';
 import { slotCount } from '../keySlot.js';
 import { latin1 } from '../latin1.js';
 import type { ByteSpan } from '../record.js';
@@ -13,7 +22,7 @@ const scanKeysMax = 50_000;
 /** Approximate limit on the size of one SCAN reply. */
 const scanBytesMax = 1024 * 1024;
 
-const tooManyKeys = failure(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
+const tooManyKeys = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 export const clear: KvOperation = (keyspace) => {
   keyspace.clear();

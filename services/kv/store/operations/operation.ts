@@ -1,5 +1,5 @@
 /** The `Operation` type, and the limits and helpers that operations share. */
-import { failure, integer, type Reply } from '../../redis/reply.js';
+import { errorReply, integer, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import type { CommandReader } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
@@ -20,7 +20,7 @@ export type KvOperation = (keyspace: Keyspace, command: CommandReader, version: 
 
 export const zeroReply = integer(0);
 export const oneReply = integer(1);
-export const replyTooLong = failure(
+export const replyTooLong = errorReply(
   `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
 );
 

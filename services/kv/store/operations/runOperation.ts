@@ -2,7 +2,7 @@
  * Dispatches a command to its operation by opcode. Each key of `operation` must have a function of
  * the same name in one of the operation modules.
  */
-import { failure, type Reply } from '../../redis/reply.js';
+import { errorReply, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, operation } from '../kvCommand.js';
 import { MalformedDataError } from '../pieces.js';
@@ -21,7 +21,7 @@ export function runOperation(keyspace: Keyspace, command: Uint8Array, version: n
     return run(keyspace, new CommandReader(command), version);
   } catch (error) {
     if (!(error instanceof MalformedDataError)) throw error;
-    return failure(`ERR malformed command: ${error.message}`);
+    return errorReply(`ERR malformed command: ${error.message}`);
   }
 }
 
@@ -47,7 +47,7 @@ export function onlyReads(command: Uint8Array): boolean {
 }
 
 const unknownOperation = (opcode: number) =>
-  failure(`ERR this release has no operation ${opcode}; upgrade all servers`);
+  errorReply(`ERR this release has no operation ${opcode}; upgrade all servers`);
 
 const operationsByOpcode: readonly (KvOperation | undefined)[] = (() => {
   const byOpcode: (KvOperation | undefined)[] = Array.from({ length: 256 });

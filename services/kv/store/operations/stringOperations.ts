@@ -1,7 +1,7 @@
 /** Operations on strings. */
 import {
+  notAFloat,
   notAnInteger,
-  noValidFloat,
   offsetOutOfRange,
   stringTooLong,
   wouldBeInfinite,
@@ -108,7 +108,7 @@ export const incrementDecimal: KvOperation = (keyspace, command, version) => {
   const amount = parseDecimal(bytes, start, end);
   const existing = keyspace.get(key);
   const value = existing === undefined ? parseDecimal(zeroText) : decimalOf(existing);
-  if (value === undefined || amount === undefined) return noValidFloat;
+  if (value === undefined || amount === undefined) return notAFloat;
   const sum = addDecimals(value, amount);
   if (sum === undefined) return wouldBeInfinite;
   const text = latin1Bytes(sum);

@@ -4,7 +4,7 @@
  * A transaction is a single operation, so nothing interleaves with its commands. As in Redis, a
  * failing command yields an error reply and does not roll back the others.
  */
-import { array, failure, nilArray, type Reply } from '../../redis/reply.js';
+import { array, errorReply, nilArray, type Reply } from '../../redis/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, operation, setFlag } from '../kvCommand.js';
 import { fieldSize } from '../pieces.js';
@@ -18,10 +18,10 @@ import {
 
 type RunOperation = (keyspace: Keyspace, command: Uint8Array, version: number) => Reply;
 
-const repliesTooLong = failure(
+const repliesTooLong = errorReply(
   `ERR the replies of a transaction exceed ${replyBytesMax} bytes; this command was not run`,
 );
-const nestedTransaction = failure('ERR transactions cannot be nested');
+const nestedTransaction = errorReply('ERR transactions cannot be nested');
 
 /** Creates the EXEC operation, which executes each command with `run`. */
 export const transaction =
