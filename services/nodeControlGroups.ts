@@ -1,17 +1,16 @@
 /**
- * What the control groups of this process let it use, where Linux has them, as a container mostly
- * does.
+ * Reads the resource limits that Linux control groups (cgroups) impose on this process, typically
+ * in a container.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
-/** The text of a file of one group, by name; nothing where there is none. */
+/** Reads a file of one cgroup by name. Returns an empty string if it does not exist. */
 export type GroupFile = (name: string) => string;
 
 /**
- * The least of the limits that `limitIn` finds in the files of a group, over the process's own
- * group and all that it is in; undefined where none has any. `root` is where the file system
- * begins.
+ * Returns the lowest limit that `readLimit` finds in the process's cgroup and its ancestors, or
+ * undefined if there is none. `root` is the root of the file system.
  */
 export function leastLimit(
   controller: 'cpu' | 'memory',
@@ -25,8 +24,8 @@ export function leastLimit(
 }
 
 /**
- * Where limits may be: of the group itself, and of all that it is in. Within a container the group
- * may be named as it is outside, and be seen at the top.
+ * The folders that may hold limits: the cgroup's own and its ancestors'. In a container, the cgroup
+ * may have its host path as its name but be mounted at the top.
  */
 function folders(controller: string, root: string): string[] {
   return told(path.join(root, 'proc/self/cgroup'))

@@ -13,7 +13,7 @@ import { kvStateMachine } from './store/kvStore.js';
 
 const { electionTimeoutMaxMs } = defaultSettings;
 
-/** Always the same for one server, and another for each: elections are never split. */
+/** A constant per server, different for each, so that votes are never split. */
 const randomOf = (id: string): Random => ({
   integer: (below) => (id.charCodeAt(0) * 31) % below,
 });
@@ -24,7 +24,7 @@ interface Member {
   readonly store: WatchedStore;
 }
 
-/** A cluster in memory whose clock is wound by hand, with a leader that has committed something. */
+/** An in-memory cluster with a manual clock, whose leader has committed an entry. */
 function clusterOf(...ids: string[]) {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
@@ -57,7 +57,7 @@ function clusterOf(...ids: string[]) {
   until(() => members.some(({ actor }) => actor.isLeader && actor.lastApplied > 1));
   const leader = members.find(({ actor }) => actor.isLeader)!;
   const others = members.filter((member) => member !== leader);
-  /** Winds the clock until the order is answered: with why it failed, or nothing. */
+  /** Advances the clock until the command completes. Returns its error message, if any. */
   const ended = (order: (done: (error: Error | undefined) => void) => void) => {
     const answers: (string | undefined)[] = [];
     order((error) => answers.push(error?.message));
@@ -69,8 +69,8 @@ function clusterOf(...ids: string[]) {
   return { clock, network, leader, others, until, ended };
 }
 
-describe('an order to hand leadership over', () => {
-  it('is answered once another server leads', () => {
+describe('a leadership transfer', () => {
+  it('completes once another server leads', () => {
     const { leader, others, ended } = clusterOf('a', 'b', 'c');
     const [, to] = others;
     expect(ended((done) => leader.orders.transfer(to!.actor.id, done))).toBeUndefined();
@@ -78,7 +78,7 @@ describe('an order to hand leadership over', () => {
     expect(leader.actor.leaderId).toBe(to!.actor.id);
   });
 
-  it('is refused at once by whom it cannot be given to, who says who leads', () => {
+  it('fails immediately on a follower or for an unknown target', () => {
     const { leader, others, ended } = clusterOf('a', 'b', 'c');
     const [follower] = others;
     const refusal = ended((done) => follower!.orders.transfer(undefined, done));
@@ -86,7 +86,7 @@ describe('an order to hand leadership over', () => {
     expect(ended((done) => leader.orders.transfer('nobody', done))).toContain('no other voter');
   });
 
-  it('is refused where there is nobody else', () => {
+  it('fails if there is no other server', () => {
     const { leader, ended } = clusterOf('a');
     expect(ended((done) => leader.orders.transfer(undefined, done))).toContain(
       'nobody to hand over',
@@ -94,7 +94,7 @@ describe('an order to hand leadership over', () => {
     expect(leader.actor.isLeader).toBe(true);
   });
 
-  it('ends in the time of two elections, where nobody can take over', () => {
+  it('fails within two election timeouts if no server can take over', () => {
     const { clock, leader, others, ended } = clusterOf('a', 'b', 'c');
     for (const { actor } of others) actor.stop(() => {});
     const startedMs = clock.monotonicMs();
@@ -109,7 +109,7 @@ describe('an order to hand leadership over', () => {
     expect(endedMs - startedMs).toBeLessThanOrEqual(2 * electionTimeoutMaxMs);
   });
 
-  it('is not given twice, but to the same server', () => {
+  it('is idempotent for the same target, and rejects a different one while in progress', () => {
     const { leader, others } = clusterOf('a', 'b', 'c');
     const [first, second] = others.map(({ actor }) => actor.id);
     expect(leader.orders.beginTransfer(first)).toBeUndefined();
@@ -118,7 +118,7 @@ describe('an order to hand leadership over', () => {
     expect(leader.orders.beginTransfer(second)).toContain(`handing leadership over to ${first}`);
   });
 
-  it('is answered when the server stops', () => {
+  it('fails when the server stops', () => {
     const { leader, others, ended } = clusterOf('a', 'b', 'c');
     for (const { actor } of others) actor.stop(() => {});
     const reason = ended((done) => {
@@ -129,15 +129,15 @@ describe('an order to hand leadership over', () => {
   });
 });
 
-describe('an order to take a snapshot', () => {
-  it('is answered once it covers what was applied', () => {
+describe('a snapshot command', () => {
+  it('completes once a snapshot covers the applied entries', () => {
     const { leader, ended } = clusterOf('a', 'b', 'c');
     const wanted = leader.actor.lastApplied;
     expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
     expect(leader.actor.status().snapshotIndex).toBe(wanted);
   });
 
-  it('does nothing where the newest one covers everything', () => {
+  it('does nothing if the latest snapshot is up to date', () => {
     const { leader, ended } = clusterOf('a');
     expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
     const taken: unknown[] = [];
@@ -146,7 +146,7 @@ describe('an order to take a snapshot', () => {
     expect(taken).toEqual([]);
   });
 
-  it('covers more when more was applied', () => {
+  it('takes a new snapshot after more entries were applied', () => {
     const { leader, ended, until } = clusterOf('a');
     expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
     const before = leader.actor.status().snapshotIndex;
@@ -156,7 +156,7 @@ describe('an order to take a snapshot', () => {
     expect(leader.actor.status().snapshotIndex).toBe(before + 1);
   });
 
-  it('says why it failed, until one succeeds', () => {
+  it('reports its error until a snapshot succeeds', () => {
     const { leader, ended } = clusterOf('a');
     leader.store.failing.add('commit');
     expect(ended((done) => leader.orders.snapshot(done))).toContain('commit');
@@ -166,7 +166,7 @@ describe('an order to take a snapshot', () => {
     expect(leader.orders.snapshotError).toBeUndefined();
   });
 
-  it('is refused by a server that does not run', () => {
+  it('fails on a stopped server', () => {
     const { leader, ended } = clusterOf('a');
     leader.actor.stop(() => {});
     expect(ended((done) => leader.orders.snapshot(done))).toMatch(/does not run|stopped/u);

@@ -1,20 +1,22 @@
-/** What a server is told to do by whoever operates it, and how that went. */
+/**
+ * Administrative commands for one server, leadership transfer and snapshot, and their completion.
+ */
 
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
 import type { ServerActor } from '../../actors/serverActor.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
 
-/** Called once, with why it did not come about if it did not. */
+/** Called once, with an error if the command failed. */
 export type OrderDone = (error: Error | undefined) => void;
 
-/** How an order stands: not decided, done, or failed for a reason. */
+/** The state of a command: undefined while it is pending, `'done'`, or its error. */
 type End = undefined | 'done' | Error;
 
 export class ServerOrders {
   readonly #actor: ServerActor;
   readonly #clock: Clock;
-  /** A transfer that has not come to its end by then never will, ms. */
+  /** Timeout for a leadership transfer, in ms. */
   readonly #transferMsMax: number;
   #snapshotError: string | undefined;
 
@@ -28,17 +30,17 @@ export class ServerOrders {
     });
   }
 
-  /** Why the latest snapshot could not be had; undefined if it could. */
+  /** Why the latest snapshot failed; undefined if it succeeded. */
   get snapshotError(): string | undefined {
     return this.#snapshotError;
   }
 
-  /** Begins to hand leadership over; answers why it cannot even be tried. */
+  /** Starts a leadership transfer. Returns an error message if it cannot start. */
   beginTransfer(to: ServerId | undefined): string | undefined {
     const actor = this.#actor;
     if (!actor.isLeader) {
       const { leaderId } = actor;
-      const who = leaderId === undefined ? 'and nobody else is known to' : `${leaderId} does`;
+      const who = leaderId === undefined ? 'and no leader is known' : `${leaderId} does`;
       return `server ${actor.id} does not lead, ${who}`;
     }
     const { transferTo } = actor.status();
@@ -50,17 +52,17 @@ export class ServerOrders {
   }
 
   /**
-   * Hands leadership over, and answers once another server leads, as far as this one knows: it has
-   * given its vote by then. Bounded by two election timeouts.
+   * Transfers leadership, and calls `done` once this server knows of another leader. Times out
+   * after two election timeouts.
    */
   transfer(to: ServerId | undefined, done: OrderDone): void {
     const { id } = this.#actor;
     const end = this.#watch(done, (event): End => {
       if (event.type === 'transferAborted') {
-        return new Error(`server ${event.to} did not take over in time; ${id} leads on`);
+        return new Error(`server ${event.to} did not take over in time; ${id} remains leader`);
       }
       if (event.type === 'leadershipLost' && event.reason === 'noQuorum') {
-        return new Error(`server ${id} leads no more: too few of the others answered`);
+        return new Error(`server ${id} lost leadership: too few of the others answered`);
       }
       if (event.type !== 'changed') return undefined;
       const { leaderId } = event.status;
@@ -71,18 +73,20 @@ export class ServerOrders {
     end.after(this.#transferMsMax, 'no other server leads yet');
   }
 
-  /** Begins a snapshot of the state; answers why that cannot be. */
+  /** Starts a snapshot. Returns an error message if it cannot start. */
   beginSnapshot(): string | undefined {
     const { id, lastApplied, snapshotIndex, role } = this.#actor.status();
     if (role !== 'stopped' && lastApplied === 0) return `server ${id} has applied nothing yet`;
-    // It would be the same once more, under the same name.
+    // The latest snapshot is up to date; a new one would be identical.
     if (role !== 'stopped' && snapshotIndex >= lastApplied) return undefined;
     const refusal = this.#actor.takeSnapshot();
     if (refusal === undefined) this.#snapshotError = undefined;
     return refusal;
   }
 
-  /** Takes a snapshot, and answers once one is in place that covers all that is applied now. */
+  /**
+   * Takes a snapshot, and calls `done` once one covers everything applied at the time of the call.
+   */
   snapshot(done: OrderDone): void {
     const wanted = this.#actor.lastApplied;
     const end = this.#watch(done, (event): End => {
@@ -94,7 +98,7 @@ export class ServerOrders {
     else if (this.#actor.status().snapshotIndex >= wanted) end(undefined);
   }
 
-  /** Asks each event whether it is the end. */
+  /** Watches the server's events until `resultOf` reports a result. */
   #watch(done: OrderDone, endOf: (event: RaftEvent) => End): EndOrder {
     let isOver = false;
     let cancel = () => {};
@@ -120,13 +124,13 @@ export class ServerOrders {
   }
 }
 
-/** Ends an order, once; now, or after a time unless it has ended by then. */
+/** Completes a command once: immediately when called, or with an error after a timeout. */
 interface EndOrder {
   (error: Error | undefined): void;
   after(ms: number, reason: string): void;
 }
 
-/** Whether a snapshot of this server's own state could not be written. */
+/** Whether the event reports a failure to write this server's own snapshot. */
 function hasFailed(event: RaftEvent): event is Extract<RaftEvent, { type: 'snapshotFailed' }> {
   return event.type === 'snapshotFailed' && event.during === 'taking';
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { openDoor } from './checkRedisAuth.js';
 
-it('is closed to other machines without a password, unless somebody has asked for it', () => {
+it('requires a password beyond loopback, unless that is explicitly disabled', () => {
   const redisHost = '0.0.0.0';
   expect(openDoor({ redisHost })).toMatch(/need no password; set a password/u);
   expect(openDoor({ redisHost, password: '' })).toBeDefined();
@@ -9,6 +9,6 @@ it('is closed to other machines without a password, unless somebody has asked fo
   expect(openDoor({ redisHost, noPasswordBeyondLoopback: true })).toBeUndefined();
 });
 
-it.each([undefined, '127.0.0.1', '::1', 'localhost'])('is open on %s', (redisHost) => {
+it.each([undefined, '127.0.0.1', '::1', 'localhost'])('requires no password on %s', (redisHost) => {
   expect(openDoor({ redisHost })).toBeUndefined();
 });

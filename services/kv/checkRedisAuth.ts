@@ -1,4 +1,7 @@
-/** What must hold before Redis clients are heard: whoever connects can do everything. */
+/**
+ * Prevents serving Redis clients from other machines without a password, since any client has full
+ * access.
+ */
 import { isLoopback } from '../../actors/transport/address.js';
 
 interface Door {
@@ -7,7 +10,7 @@ interface Door {
   readonly noPasswordBeyondLoopback?: boolean | undefined;
 }
 
-/** Why a server is not opened so; undefined if it may be. */
+/** Returns an error message if the options expose the port without a password. */
 export function openDoor({
   redisHost: host = '127.0.0.1',
   password,

@@ -1,4 +1,4 @@
-/** Tests of the clerk, over a real client, session table and store, and a network that loses. */
+/** Tests the clerk with a real client, session table and store, over a lossy network. */
 import { describe, expect, it } from 'vitest';
 import { Sessions } from '../../actors/applying/sessions.js';
 import { PromisingClient } from '../../actors/client/promisingClient.js';
@@ -9,7 +9,7 @@ import { errorReply } from './redis/reply.js';
 import { encodeCommand, operation } from './store/kvCommand.js';
 import { bytesCodec, kvStateMachine } from './store/kvStore.js';
 
-/** A store, and a clerk whose answers are lost as `isLost` says, by the number of the call. */
+/** A store and a clerk. `isLost` decides, by call number, which responses are lost. */
 function store(isLost: (call: number) => boolean = () => false) {
   const clock = new ManualClock();
   const machine = kvStateMachine();
@@ -53,13 +53,13 @@ describe('a clerk', () => {
     expect(await clerk.get('a')).toBeUndefined();
   });
 
-  it('tells an empty value from none', async () => {
+  it('distinguishes an empty value from a missing key', async () => {
     const { clerk } = store();
     await clerk.put('key', '');
     expect(await clerk.get('key')).toBe('');
   });
 
-  it('appends exactly once, though every other answer is lost', async () => {
+  it('appends exactly once, even if every other response is lost', async () => {
     const { clerk, clock, calls } = store((call) => call % 2 === 1);
     const appended = Promise.all(['1', '2', '3', '4'].map((each) => clerk.append('key', each)));
     clock.advance(1_000);
@@ -70,7 +70,7 @@ describe('a clerk', () => {
     expect((await value)!.split('').sort()).toEqual(['1', '2', '3', '4']);
   });
 
-  it('says what the store refuses, as an error of its own', async () => {
+  it('rejects with a KvError for an error reply', async () => {
     const refusing = () => Promise.resolve(errorReply('ERR string exceeds maximum allowed size'));
     const clerk = new Clerk({ execute: refusing, query: refusing });
     for (const asked of [clerk.get('k'), clerk.put('k', 'v'), clerk.append('k', 'v')]) {
@@ -84,16 +84,16 @@ describe('a clerk', () => {
     }
   });
 
-  it('hands on what the connection rejects with', async () => {
+  it('propagates errors of the connection', async () => {
     const { clerk, client } = store();
     await client.stop();
     await expect(clerk.put('key', 'value')).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
-  it('does not pretend that a value is text', async () => {
+  it('rejects a value that is not UTF-8', async () => {
     const { clerk, client } = store();
     const pieces = [new TextEncoder().encode('key'), Uint8Array.of(0xff)];
     await client.execute(encodeCommand(operation.set, 0, ...pieces));
-    await expect(clerk.get('key')).rejects.toThrow('the value of "key" is no text in UTF-8');
+    await expect(clerk.get('key')).rejects.toThrow('the value of "key" is not valid UTF-8');
   });
 });

@@ -1,20 +1,20 @@
 /**
- * The clerk of the lab: Get, Put and Append on a replicated key-value store. Over a client with a
- * session each of them happens exactly once, whatever is lost on the way.
+ * A minimal key-value client with Get, Put and Append, like the clerk of the MIT 6.824 labs. Over a
+ * client with a session, each operation takes effect exactly once, even if messages are lost.
  */
 
 import { type Reply, replyType } from './redis/reply.js';
 import { encodeCommand, operation } from './store/kvCommand.js';
 
-/** What a clerk talks to: a client with a session, or a server. Commands and replies are bytes. */
+/** A clerk's connection: a client with a session, or a server. Commands and replies are bytes. */
 export interface ClerkConnection {
   execute(command: Uint8Array): Promise<Reply>;
   query(query: Uint8Array): Promise<Reply>;
 }
 
-/** The store's answer was an error, which says that nothing was done. */
+/** An error reply from the store. The command had no effect. */
 export class KvError extends Error {
-  /** The first word of the answer, such as `ERR`. */
+  /** The first word of the reply, such as `ERR`. */
   readonly code: string;
   constructor(message: string) {
     super(message);
@@ -24,12 +24,12 @@ export class KvError extends Error {
 }
 
 const encoder = new TextEncoder();
-/** Every character is kept: the platform's default drops a leading U+FEFF. */
+/** Decoder options that reject invalid UTF-8 and keep a leading U+FEFF. */
 const strict = { fatal: true, ignoreBOM: true };
 
 /**
- * Keys and values are text, in UTF-8. Every method rejects with what the connection rejects with,
- * and with a {@link KvError} for what the store refuses.
+ * A key-value client for UTF-8 text. Every method rejects with the connection's error, or with a
+ * {@link KvError} if the store replies with an error.
  */
 export class Clerk {
   readonly #connection: ClerkConnection;
@@ -38,7 +38,7 @@ export class Clerk {
     this.#connection = connection;
   }
 
-  /** The value of `key`, at a linearizable point; undefined if there is none. */
+  /** Reads the value of `key` linearizably. Returns undefined if the key does not exist. */
   async get(key: string): Promise<string | undefined> {
     const query = encodeCommand(operation.get, 0, encoder.encode(key));
     const reply = accepted(await this.#connection.query(query));
@@ -51,7 +51,7 @@ export class Clerk {
     accepted(await this.#connection.execute(encodeCommand(operation.set, 0, ...pieces)));
   }
 
-  /** Appends to the value of `key`, which is empty if there is none. */
+  /** Appends to the value of `key`. A missing key counts as empty. */
   async append(key: string, value: string): Promise<void> {
     const pieces = [encoder.encode(key), encoder.encode(value)];
     accepted(await this.#connection.execute(encodeCommand(operation.append, 0, ...pieces)));
@@ -67,7 +67,7 @@ function textOf(key: string, bytes: Uint8Array): string {
   try {
     return new TextDecoder('utf-8', strict).decode(bytes);
   } catch (cause) {
-    const what = `the value of ${JSON.stringify(key)} is no text in UTF-8`;
-    throw new TypeError(`${what}: read it through the Redis front`, { cause });
+    const what = `the value of ${JSON.stringify(key)} is not valid UTF-8`;
+    throw new TypeError(`${what}: read it with a Redis client`, { cause });
   }
 }

@@ -21,7 +21,7 @@ const leads = (leaderId: string | undefined): RaftEvent => ({
   type: 'changed',
   status: { leaderId } as Status,
 });
-/** A change that leads from s1 and s2 to s1 alone. */
+/** A membership event with members s1 and s2, and the given target members. */
 const changes = (...membersWanted: string[]): RaftEvent => ({
   type: 'membersChanged',
   status: { members: [{ id: 's1' }, { id: 's2' }], membersIndex: 9, membersWanted } as any,
@@ -33,7 +33,7 @@ const stands = (term: number): RaftEvent => ({
 });
 const stalled: RaftEvent = { type: 'stalled', ms: 1_200 };
 
-describe('what befalls a server', () => {
+describe('a server event', () => {
   it.each<[RaftEvent, string]>([
     [stalled, 'stood still for about 1200 ms'],
     [{ type: 'diskChanged', disk: 'full' }, 'no room'],
@@ -52,14 +52,14 @@ describe('what befalls a server', () => {
     [{ type: 'entriesForgotten', by: 's2', index: 7 }, 's2 has lost entries up to 7'],
     [{ type: 'transferStarted', to: 's2' }, 'hands leadership over to s2'],
     [{ type: 'transferAborted', to: 's2' }, 's2 did not take over'],
-    [{ type: 'leadershipLost', term: 3, reason: 'noQuorum' }, 'leads no more in term 3'],
-  ])('is a line where somebody may want to act: %j', (event, words) => {
+    [{ type: 'leadershipLost', term: 3, reason: 'noQuorum' }, 'lost leadership in term 3'],
+  ])('is logged if an operator may need to act: %j', (event, words) => {
     const lines = listener().hear(event);
     expect(lines).toHaveLength(1);
     expect(lines[0]).toContain(words);
   });
 
-  it('is none where all goes its way', () => {
+  it('is not logged during normal operation', () => {
     const quiet: RaftEvent[] = [
       leads('s1'),
       changes('s1'),
@@ -73,7 +73,7 @@ describe('what befalls a server', () => {
 });
 
 describe('an election', () => {
-  it('is lost when somebody else leads, or another one begins', () => {
+  it('is lost when another server leads or another election starts', () => {
     const { clock, hear } = listener();
     expect(hear(stands(4), leads(undefined), leads('s2'))).toEqual(['was not elected in term 4']);
     clock.nowMs += noticePauseMs;
@@ -87,7 +87,7 @@ describe('an election', () => {
 });
 
 describe('lines of one kind', () => {
-  it('come once in a while, and say how many were left out', () => {
+  it('are rate-limited, and report how many were suppressed', () => {
     const { clock, hear } = listener();
     expect(hear(stalled, stalled, stalled)).toHaveLength(1);
     clock.nowMs = noticePauseMs - 1;
@@ -98,7 +98,7 @@ describe('lines of one kind', () => {
     expect(hear(stalled)[0]).not.toContain('more of this kind');
   });
 
-  it('do not keep back those of another kind, such as that the disk serves again', () => {
+  it('do not suppress other kinds, such as the recovery of the disk', () => {
     const { hear } = listener();
     const disk = (condition: 'ok' | 'full'): RaftEvent => ({
       type: 'diskChanged',

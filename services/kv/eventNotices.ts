@@ -1,25 +1,25 @@
 /**
- * What befalls a server, as lines for people: only what somebody may want to do something about,
- * and no more often than a person can read.
+ * Turns a server's events into rate-limited log lines. Only events that an operator may need to act
+ * on are logged.
  */
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
 
-/** After a line, no other of its kind is said for so long, ms. */
+/** Minimum interval between two lines of the same kind, in ms. */
 export const noticePauseMs = 10_000;
 
-/** What has been said of one kind of event, and what has not. */
+/** Rate-limiting state of one kind of line. */
 interface Kind {
   saidMs: number;
-  /** How many lines were left out since then. */
+  /** Number of lines suppressed since then. */
   unsaid: number;
 }
 
-/** Hears the events of one server, and says what is worth a line. */
+/** Logs the noteworthy events of one server. */
 export class EventNotices {
   readonly #monotonicMs: () => number;
   readonly #say: (line: string) => void;
   readonly #kinds = new Map<string, Kind>();
-  /** The term in which this server stands for election and was not elected yet. */
+  /** The term of this server's undecided candidacy, if any. */
   #standsIn: number | undefined;
 
   constructor(monotonicMs: () => number, say: (line: string) => void) {
@@ -33,7 +33,7 @@ export class EventNotices {
     if (line !== undefined) this.#add(kindOf(event), line);
   }
 
-  /** An election is lost when another begins, or somebody else leads. */
+  /** An election is lost when another one starts or a leader becomes known. */
   #hearElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#standsIn = undefined;
     const isOver =
@@ -60,8 +60,8 @@ export class EventNotices {
 }
 
 /**
- * That the disk serves again is worth a line though it was just said that it does not; so is each
- * change of members.
+ * The rate-limiting key. Each disk condition and each membership has its own, so that a recovery or
+ * a further change is never suppressed.
  */
 function kindOf(event: RaftEvent): string {
   if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;
@@ -84,17 +84,17 @@ function lineOf(event: RaftEvent): string | undefined {
     case 'diskChanged':
       return diskLines[event.disk];
     case 'stalled':
-      return `the process stood still for about ${event.ms} ms; give it more of the machine`;
+      return `the process stood still for about ${event.ms} ms; give it more CPU or memory`;
     case 'clockJumped': {
       const jump = `the wall clock jumped by ${Math.round(event.ms)} ms`;
-      return `${jump}; expiries go on as before: check the clock`;
+      return `${jump}; expiries are not affected: check the clock`;
     }
     case 'clockApart':
       return clockLine(event.ms);
     case 'snapshotFailed':
-      return `${event.during} a snapshot failed: ${event.error.message}; it is tried again`;
+      return `${event.during} a snapshot failed: ${event.error.message}; retrying`;
     case 'snapshotInstalled':
-      return `was too far behind for the log, and took a snapshot up to index ${event.index}`;
+      return `was too far behind for the log, and installed a snapshot up to index ${event.index}`;
     case 'membersChanged': {
       const { members, membersWanted } = event.status;
       const isDone = membersWanted.length === 0;
@@ -110,10 +110,10 @@ function lineOf(event: RaftEvent): string | undefined {
     case 'transferStarted':
       return `hands leadership over to ${event.to}`;
     case 'transferAborted':
-      return `${event.to} did not take over in time; leads on`;
+      return `${event.to} did not take over in time; remains leader`;
     case 'leadershipLost':
       return event.reason === 'noQuorum'
-        ? `leads no more in term ${event.term}: too few of the others answered`
+        ? `lost leadership in term ${event.term}: too few of the others answered`
         : undefined;
     default:
       return undefined;

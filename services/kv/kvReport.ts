@@ -1,22 +1,25 @@
-/** What a server of the key-value service says of itself to whoever operates it. */
+/** The status report of a key-value server. */
 import type { Status } from '../../actors/observing/status.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { MemoryLimit } from './memoryLimit.js';
 
-/** What RAFTCHART STATUS answers: `Status`, and what only this service knows. */
+/** The reply of RAFTCHART STATUS: the Raft `Status` plus the service's own fields. */
 export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
   readonly leaderId: ServerId | null;
   readonly transferTo: ServerId | null;
-  /** Why the latest snapshot could not be had. */
+  /** Why the latest snapshot failed, or null. */
   readonly snapshotError: string | null;
-  /** Bytes of memory that the data takes, and may take; 0: no limit. */
+  /** Memory used by the data and its limit, in bytes. A limit of 0 means none. */
   readonly dataBytes: number;
   readonly dataBytesMax: number;
-  /** Where it takes more: then what would add to it is refused. */
+  /** The servers over their memory limit. While there are any, growing writes are rejected. */
   readonly fullServers: readonly ServerId[];
   readonly keys: number;
   readonly expires: number;
-  /** Of a process that has servers of several groups: each, by its name; the rest is the first. */
+  /**
+   * For a process with several groups, each group's report by name. The other fields describe the
+   * first.
+   */
   readonly groups?: Readonly<Record<string, KvReport>>;
 }
 

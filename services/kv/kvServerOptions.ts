@@ -1,58 +1,59 @@
-/** What a server of the key-value service is made of, and who may talk to it. */
+/** The options of a key-value server. */
 import type { TlsSource } from '../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Settings } from '../../machines/settings.js';
 
-/** One server of one group: a cluster of its own, which has some of the keys, or all of them. */
+/** The server of one group. A group is a Raft cluster that holds some or all of the keys. */
 export interface KvGroupOptions {
   /** Name of the cluster; `main/2` is the second group of the sharded cluster `main`. */
   readonly cluster: string;
-  /**
-   * Addresses (`host:port`) on which the servers hear each other, by server id, the own one among
-   * them.
-   */
+  /** The Raft addresses (`host:port`) of all servers, including this one, by server id. */
   readonly servers: Readonly<Record<ServerId, string>>;
-  /** Where to hear them (`host:port`), if not at the own one of these addresses. */
+  /**
+   * The address to listen on (`host:port`), if it differs from this server's entry in `servers`.
+   */
   readonly listen?: string;
   /** The folder that holds this server's log. */
   readonly folder: string;
 }
 
 export interface KvServerOptions extends KvGroupOptions {
-  /** Its id, in each of its groups. */
+  /** This server's id, the same in each of its groups. */
   readonly id: ServerId;
-  /** Further groups of which this process has a server, behind the same Redis port (none). */
+  /** Further groups that this process hosts behind the same Redis port. Default: none. */
   readonly groups?: readonly KvGroupOptions[] | undefined;
-  /** Where Redis clients connect: the host (127.0.0.1) and the port. */
+  /** The host (default 127.0.0.1) and port for Redis clients. */
   readonly redisHost?: string;
   readonly redisPort: number;
   /**
-   * What Redis clients must give with AUTH (nothing), and native clients on other machines as their
-   * token, where there is neither `tls` nor `clientToken`.
+   * The password that Redis clients must send with AUTH. Without `tls` and `clientToken`, it is
+   * also the token for native clients on other machines. Default: none.
    */
   readonly password?: string;
   /**
-   * Whether all Redis clients know slots, so that they are treated as in Redis Cluster: sent to
-   * whoever leads a slot, and answered for what this process leads (no: any client is served).
+   * Treats every Redis client as cluster-aware, as Redis Cluster does: clients are redirected to a
+   * slot's leader, and keyspace commands cover only the slots that this process leads. Default
+   * false.
    */
   readonly isForClusters?: boolean | undefined;
-  /** Whether to take Redis clients from other machines without a `password` (no). */
+  /** Accepts Redis clients from other machines without a `password`. Default false. */
   readonly noPasswordBeyondLoopback?: boolean | undefined;
   /**
-   * Certificates for what servers and native clients say to each other (none: then in plain text,
-   * and on this machine only).
+   * TLS certificates for traffic between servers and native clients. Default: none, which allows
+   * only plain text on this machine.
    */
   readonly tls?: TlsSource | undefined;
-  /** What native clients without a certificate must know (nothing). */
+  /** The token that native clients without a certificate must present. Default: none. */
   readonly clientToken?: string | undefined;
-  /** Whether to talk to other machines without `tls` (no). */
+  /** Allows connections to other machines without `tls`. Default false. */
   readonly plainTextBeyondLoopback?: boolean | undefined;
   /**
-   * `maxmemory`: bytes that the data may take in memory; beyond that, what would add to it is
-   * refused. 0: no limit (a third of what this container or machine has beyond 256 MiB).
+   * `maxmemory`: the memory limit for the data, in bytes. Above it, writes that may grow the data
+   * are rejected. 0 means no limit. Default: a third of the container's or machine's memory beyond
+   * 256 MiB.
    */
   readonly dataBytesMax?: number | undefined;
-  /** How long `stop` waits for Redis clients to take what is answered, ms (5,000). */
+  /** How long `stop` waits for Redis clients to read their replies, in ms. Default 5,000. */
   readonly drainMs?: number | undefined;
   readonly settings?: Partial<Settings> | undefined;
 }

@@ -4,7 +4,7 @@ import { MemoryLimit } from './memoryLimit.js';
 import { errorReply, type Reply } from './redis/reply.js';
 import { kvStateMachine } from './store/kvStore.js';
 
-/** Servers that ask the first one, which leads. */
+/** Servers with the given limits. The first one is the leader. */
 function cluster(...limits: readonly number[]) {
   const clock = new ManualClock();
   const lines: string[] = [];
@@ -26,8 +26,8 @@ function cluster(...limits: readonly number[]) {
   return { clock, lines, leader, servers, full: () => servers.map(({ limit }) => limit.isFull) };
 }
 
-describe('the limit of memory', () => {
-  it('holds on all servers while one is beyond its own', () => {
+describe('the memory limit', () => {
+  it('applies to all servers while one exceeds its own', () => {
     const { clock, servers, full } = cluster(0, 100, 50);
     for (const { used } of servers) used.bytes = 60;
     expect(full()).toEqual([false, false, true]);
@@ -39,7 +39,7 @@ describe('the limit of memory', () => {
     expect(full()).toEqual([false, false, false]);
   });
 
-  it('is lifted when the one that was beyond it is gone', () => {
+  it('is lifted when the full server is down', () => {
     const { clock, servers, full } = cluster(0, 0, 50);
     servers[2]!.used.bytes = 60;
     clock.advance(2_000);
@@ -50,11 +50,11 @@ describe('the limit of memory', () => {
     expect(full()).toEqual([false, false, true]);
   });
 
-  it('is that of each server alone under a leader that does not know it, or without one', () => {
+  it('applies only locally with an older leader or without a leader', () => {
     const { clock, leader, servers, full } = cluster(0, 50);
     servers[1]!.used.bytes = 60;
     clock.advance(2_000);
-    leader.answer = () => errorReply('ERR this release knows no operation 160');
+    leader.answer = () => errorReply('ERR this release has no operation 160');
     clock.advance(2_000);
     expect(full()).toEqual([false, true]);
     leader.answer = () => undefined;
@@ -62,7 +62,7 @@ describe('the limit of memory', () => {
     expect(full()).toEqual([false, true]);
   });
 
-  it('is reported once, and again only after there was room', () => {
+  it('is logged once, and again only after memory was freed', () => {
     const { clock, lines, servers } = cluster(100);
     const { used } = servers[0]!;
     for (const bytes of [101, 99, 102, 80, 103]) {

@@ -1,16 +1,18 @@
 /**
- * `maxmemory`: how much memory the data may take, and who refuses what would add to it.
+ * Enforces `maxmemory`, the memory limit for the data.
  *
- * The fronts refuse, before anything is proposed. So a refusal is definite, and no format knows of
- * it. In the state machine the limit would have to be the same on every server, for ever.
+ * Front ends reject writes before proposing them, so a rejection is definite and no stored format
+ * depends on the limit. In the state machine, the limit would have to be the same on every server
+ * forever.
  *
- * Every server holds all of the data, and the smallest would die of what the others let in. So each
- * server tells the leader once a second whether it is beyond its limit, and is told who is; while
- * anybody is, every front refuses. This is a query that the leader's process answers itself, and
- * not from the state; a leader of an earlier release answers with an error, which says of nobody.
+ * Every server holds all the data, so the smallest limit must apply to all. Once a second, each
+ * server reports to the leader whether it is full and receives the list of full servers. While that
+ * list is not empty, every front end rejects growing writes. The leader's process answers this
+ * query itself. A leader of an earlier release replies with an error, which counts as an empty
+ * list.
  *
- * So the data can grow beyond a limit by what is let in during about two seconds, by commands of
- * native clients and of fronts of earlier releases, and while the full server is away.
+ * The limit is soft. It can be exceeded by about two seconds of writes, by native clients and front
+ * ends of earlier releases, and while the full server is down.
  */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
@@ -20,30 +22,33 @@ import { bulkText, type Reply, replyType } from './redis/reply.js';
 import { CommandReader, encodeCommand, fullServersOpcode } from './store/kvCommand.js';
 
 const askMs = 1_000;
-/** Who has not said so again by then is full no more, or down, ms. */
+/** How long the leader remembers a report of being full, in ms. */
 const fullMs = 5_000;
-/** It is told again that this server is full only after there was so much room, as a part. */
+/** Fraction of the limit that must be freed before being full is logged again. */
 const roomAgain = 0.1;
 
 export interface MemoryLimitOptions {
   readonly id: ServerId;
-  /** 0: none. */
+  /** 0 means no limit. */
   readonly maxBytes: number;
-  /** What the data takes. */
+  /** Returns the memory used by the data. */
   readonly usedBytes: () => number;
   readonly clock: Clock;
-  /** Has the leader answer a query; without an answer it gives undefined. */
+  /** Sends a query to the leader. `done` receives undefined if there is no reply. */
   readonly ask: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
-  /** Told in a line what a person should know of. */
+  /** Logs a one-line notice for the operator. */
   readonly report: (line: string) => void;
 }
 
 export class MemoryLimit implements DataMemory {
   readonly maxBytes: number;
   readonly #options: MemoryLimitOptions;
-  /** Of the leader: who has said that it is full, and until when that counts, monotonic ms. */
+  /**
+   * On the leader: the servers that reported being full, and when each report expires (monotonic
+   * ms).
+   */
   readonly #told = new Map<ServerId, number>();
-  /** The other servers that are full, as the leader has said last. */
+  /** The other full servers, according to the leader's latest reply. */
   #others: readonly ServerId[] = [];
   #isReported = false;
   #isStopped = false;
@@ -62,12 +67,12 @@ export class MemoryLimit implements DataMemory {
     return this.#others.length > 0 || this.#isFullHere;
   }
 
-  /** The servers that are known to be beyond their limits. */
+  /** The servers known to exceed their limits. */
   get fullServers(): readonly ServerId[] {
     return this.#isFullHere ? [this.#options.id, ...this.#others] : this.#others;
   }
 
-  /** Begins to ask, until `stop`. */
+  /** Polls the leader until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
     this.#reportOnce();
@@ -84,7 +89,7 @@ export class MemoryLimit implements DataMemory {
     this.#cancel?.();
   }
 
-  /** The state machine, beside which this answers what the other servers ask the leader. */
+  /** Wraps a state machine so that this object answers the query for full servers. */
   beside<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
     stateMachine: M,
   ): M {
@@ -114,7 +119,7 @@ export class MemoryLimit implements DataMemory {
     const { maxBytes, usedBytes } = this;
     if (this.#isFullHere && !this.#isReported) {
       const why = `the data takes ${usedBytes} bytes of memory, and maxmemory is ${maxBytes}`;
-      this.#options.report(`${why}: what would add to it is refused; delete keys, or raise it`);
+      this.#options.report(`${why}: writes that add data are refused; delete keys, or raise it`);
       this.#isReported = true;
     } else if (usedBytes < maxBytes * (1 - roomAgain)) {
       this.#isReported = false;
@@ -125,12 +130,12 @@ export class MemoryLimit implements DataMemory {
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
 
-/** The query for the servers of a group that are full; `id` says of itself whether it is one. */
+/** Encodes the query for a group's full servers. It also reports whether server `id` is full. */
 export function askWhoIsFull(id: ServerId, isFull: boolean): Uint8Array {
   return encodeCommand(fullServersOpcode, Number(isFull), utf8.encode(id));
 }
 
-/** What it answers. */
+/** Decodes the reply to that query. */
 export function serversIn(reply: Reply): readonly ServerId[] {
   if (reply[0] !== replyType.bulk || reply.length === 1) return [];
   return text.decode(reply.subarray(1)).split(',');

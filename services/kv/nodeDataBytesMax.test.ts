@@ -11,14 +11,14 @@ const mebibyte = 1024 * 1024;
 const cgroup = 'sys/fs/cgroup';
 
 it.each<[string, Readonly<Record<string, string>>, number]>([
-  ['the machine’s without control groups', {}, totalmem()],
+  ["the machine's without cgroups", {}, totalmem()],
   [
-    'that of the container, in version 2',
+    "the container's with cgroup v2",
     { 'proc/self/cgroup': '0::/\n', [`${cgroup}/memory.max`]: '1048576\n' },
     mebibyte,
   ],
   [
-    'that of the group that it is in, where its own has no limit',
+    "the parent cgroup's if its own has no limit",
     {
       'proc/self/cgroup': '0::/pod/a\n',
       [`${cgroup}/pod/memory.max`]: '2097152\n',
@@ -27,7 +27,7 @@ it.each<[string, Readonly<Record<string, string>>, number]>([
     2 * mebibyte,
   ],
   [
-    'that of the container, in version 1',
+    "the container's with cgroup v1",
     {
       'proc/self/cgroup': '4:memory:/docker/a\n3:cpu,cpuacct:/docker/a\n0::/\n',
       [`${cgroup}/memory/memory.limit_in_bytes`]: '1048576\n',
@@ -35,14 +35,14 @@ it.each<[string, Readonly<Record<string, string>>, number]>([
     mebibyte,
   ],
   [
-    'the machine’s where version 1 has no limit',
+    "the machine's if cgroup v1 has no limit",
     {
       'proc/self/cgroup': '4:memory:/\n',
       [`${cgroup}/memory/memory.limit_in_bytes`]: '9223372036854771712\n',
     },
     totalmem(),
   ],
-])('the memory that there is: %s', (_, files, bytes) => {
+])('finds the available memory: %s', (_, files, bytes) => {
   for (const [name, text] of Object.entries(files)) {
     const file = path.join(root, name);
     mkdirSync(path.dirname(file), { recursive: true });
@@ -51,7 +51,7 @@ it.each<[string, Readonly<Record<string, string>>, number]>([
   expect(memoryBytes(root)).toBe(bytes);
 });
 
-it('leaves room beside the data, and is divided among the servers', () => {
+it('leaves headroom, and divides the memory among the servers', () => {
   expect(dataBytesMax(1, 1024 * mebibyte)).toBe(256 * mebibyte);
   expect(dataBytesMax(3, 3 * 1024 * mebibyte)).toBe(256 * mebibyte);
   expect(dataBytesMax(1, 256 * mebibyte)).toBe(32 * mebibyte);

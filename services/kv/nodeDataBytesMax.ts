@@ -1,28 +1,29 @@
-/** How much memory the data of a server may take where nobody has said so. */
+/** The default memory limit for a server's data. */
 import { totalmem } from 'node:os';
 import { type GroupFile, leastLimit } from '../nodeControlGroups.js';
 
-/** Node itself, its young generation, and what is on its way to and from clients. */
+/** Memory reserved for Node itself, its young generation and client buffers. */
 const processBytes = 256 * 1024 * 1024;
 
 /**
- * Bytes for the data of each of so many servers that share this machine or container.
+ * Returns the data limit in bytes for each of `servers` servers that share this machine or
+ * container.
  *
- * A third of what a server has beyond `processBytes`: the log since the last snapshot may grow as
- * long as the state, and a server that is sent a snapshot holds the state twice for a while. In
- * little memory, an eighth of all.
+ * It is a third of a server's memory beyond `processBytes`, because the log since the last snapshot
+ * may grow as large as the state, and installing a snapshot briefly holds the state twice. It is
+ * never less than an eighth of the server's memory.
  */
 export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
   const each = bytes / servers;
   return Math.floor(Math.max((each - processBytes) / 3, each / 8));
 }
 
-/** What the container has, or the machine. `root` is where the file system begins. */
+/** The memory of the container or machine. `root` is the root of the file system. */
 export function memoryBytes(root?: string): number {
   return Math.min(totalmem(), leastLimit('memory', bytesIn, root) ?? Number.POSITIVE_INFINITY);
 }
 
-/** Of one group, in the file of either version. Without a limit, one says "max", the other 2^63. */
+/** Reads a cgroup's limit, in v2 or v1. Without a limit, v2 says "max" and v1 about 2^63. */
 function bytesIn(file: GroupFile): number | undefined {
   const text = file('memory.max') || file('memory.limit_in_bytes');
   return /^\d+\s*$/u.test(text) ? Number(text) : undefined;

@@ -1,4 +1,4 @@
-/** The folder of a server of the key-value service: what is in it, and how it is founded. */
+/** Inspects and bootstraps the data folder of a key-value server. */
 import { readdir } from 'node:fs';
 import { join } from 'node:path';
 import { found } from '../../actors/founding.js';
@@ -9,20 +9,20 @@ import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
 import { groupsMax } from './hosting/groupName.js';
 
-/** What a folder holds: nothing yet, or the part of a cluster. */
+/** What a folder holds: nothing, or a bootstrapped server (`founded`). */
 export type FolderContent =
   | { readonly type: 'empty' }
   | {
       readonly type: 'founded';
       readonly cluster: string;
       readonly id: ServerId;
-      /** The members of the cluster are others than those of its founding. */
+      /** Whether the membership has changed since bootstrap. */
       readonly membersChanged?: boolean;
     };
 
 /**
- * Looks into a folder, and changes nothing: so it may be asked of a server that runs. A founding
- * that did not come to its end is none.
+ * Reads what a folder holds without changing it, so it is safe while the server runs. An
+ * interrupted bootstrap counts as empty.
  */
 export function inspectFolder(
   folder: string,
@@ -52,26 +52,26 @@ function contentOf(file: string, bytes: Uint8Array): FolderContent | Error {
   }
 }
 
-/** A server of a further group, in the folder of the first one that its process has. */
+/** The server of an additional group, stored inside the folder of the process's first group. */
 export interface GroupFolder {
-  /** As in its name: 2 for `main/2`. */
+  /** The number in the group's name: 2 for `main/2`. */
   readonly number: number;
   readonly folder: string;
   readonly content: FolderContent & { readonly type: 'founded' };
 }
 
-/** Where a process keeps its server of a group, if the one of the first group is in `folder`. */
+/** Returns the folder of a group's server, given the folder of the first group. */
 export function groupFolder(folder: string, number: number): string {
   return number === 1 ? folder : join(folder, 'groups', String(number));
 }
 
-/** The further groups of which a folder holds a server, by their numbers. Changes nothing. */
+/** Lists the additional groups that have a server in a folder, ordered by number. Read-only. */
 export function inspectGroups(
   folder: string,
   done: (error: Error | undefined, groups: readonly GroupFolder[]) => void,
 ): void {
   readdir(join(folder, 'groups'), (unlisted, names) => {
-    // Whoever looks for the first group says what is wrong with the folder itself.
+    // Errors about the folder itself are reported when the first group is inspected.
     if (['ENOENT', 'ENOTDIR'].includes(unlisted?.code ?? '')) return done(undefined, []);
     if (unlisted !== null) return done(unlisted, []);
     const numbers = names.map(Number).filter((number) => number >= 2 && number <= groupsMax);
@@ -90,17 +90,17 @@ export function inspectGroups(
   });
 }
 
-/** Who is to be founded, and where. */
+/** Bootstrap options: the server, its cluster and its folder. */
 export interface KvFounding {
   readonly id: ServerId;
   /** Name of the cluster. */
   readonly cluster: string;
-  /** Addresses (`host:port`) by server id: all the servers of the new cluster. */
+  /** The addresses (`host:port`) of all initial servers, by server id. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly folder: string;
 }
 
-/** Founds one server's part of a cluster in an empty folder: once, and on purpose. */
+/** Bootstraps a server of a new cluster in an empty folder. Fails if the folder is in use. */
 export function foundKvServer(options: KvFounding, done: (error: Error | undefined) => void): void {
   const { id, cluster, servers, folder } = options;
   const store = walStore({ disk: nodeDisk(folder) });

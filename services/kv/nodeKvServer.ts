@@ -1,6 +1,23 @@
 /**
- * One process of the key-value service: a Redis front, and behind it a Raft server over files and
- * TCP, or several, each of another group.
+ * One process of the key-value service: a Redis front end, and one Raft server for each group that
+ * the process hosts.
+ *
+ * The folders, each of which imports only from those before it:
+ * - `protocol/`: byte encodings, replies and requests.
+ * - `store/`: the state machine.
+ * - `redis/`: the Redis front end.
+ * - `groups/`: routes each command to the group that owns its keys.
+ * - `server/`: options, status, admin commands and memory limit of a server.
+ * - `hosting/`: runs the groups of a process, and connects to the others.
+ *
+ * In `hosting/`, `nodeGroupServer.ts` assembles one group's Raft server with its own log and TCP
+ * port, `remoteGroup.ts` is the client for a group hosted elsewhere, and `processPort.ts` combines
+ * both for the front end. `groupReconciler.ts` joins new groups to the plan and publishes
+ * addresses, `leaderBalancer.ts` spreads leaders over processes, and `shardsAdmin.ts` serves
+ * RAFTCHART SHARDS and PLAN.
+ *
+ * The groups start before the front end listens, and stop after it has drained. All groups of a
+ * process share one thread and one memory limit.
  */
 
 import type { Status } from '../../actors/observing/status.js';
@@ -29,44 +46,41 @@ const drainMsDefault = 5_000;
 type Done = (error: Error | undefined) => void;
 
 /**
- * A server that was made and not yet started: before `start` there is no file, socket or timer.
- * Where it has several groups, `status` is that of the first, and orders are for all of them.
+ * A key-value server. It opens no file, socket or timer before `start`. With several groups,
+ * `status` describes the first, and `transfer` and `snapshot` apply to all.
  */
 export interface KvServer {
   start(done: Done): void;
-  /** Idempotent: answers what was asked already, and leaves nothing behind. */
+  /** Finishes requests in flight and releases all resources. Idempotent. */
   stop(done: () => void): void;
   /**
-   * Hands leadership over, to the server that is named or to the one whose log is furthest; answers
-   * once another server leads, or with why none does, within two election timeouts.
+   * Transfers leadership to the given server, or to the most up-to-date follower. Calls `done` once
+   * another server leads, or with an error, within two election timeouts.
    */
   transfer(to: ServerId | undefined, done: OrderDone): void;
-  /** Takes a snapshot of the state here; answers once it is in place, or with why it is not. */
+  /** Takes a snapshot. Calls `done` once it is stored, or with an error. */
   snapshot(done: OrderDone): void;
   status(): Status;
-  /** The same of each group, by its name. */
+  /** The status of each group, by name. */
   statuses(): Readonly<Record<string, Status>>;
   /** Called after each change of role, term or leader, in any of its groups. */
   onChange(listener: (status: Status, group: string) => void): void;
-  /** Called if the server stops by itself: its disk failed, or a law did not hold. */
+  /** Called if the server stops on its own, after a disk failure or an invariant violation. */
   onFailure(listener: (error: Error) => void): void;
-  /** Called when the server was removed from its cluster: it has stopped, for good. */
+  /** Called when the server has been removed from all its groups and has stopped permanently. */
   onRemoval(listener: () => void): void;
-  /**
-   * Called with what a person should know of, such as whom this server cannot reach, or refuses;
-   * each once.
-   */
+  /** Called with notices for the operator, such as an unreachable or rejected peer. */
   onNotice(listener: (notice: Notice) => void): void;
 }
 
-/** One line for people. */
+/** A one-line notice for the operator. */
 export interface Notice {
-  /** A server's id, or the address of whoever is none. */
+  /** The subject: a server's id, or the address of a peer that is not a server. */
   readonly about: string;
   readonly line: string;
 }
 
-/** Makes a server of the options; `start` starts it. */
+/** Creates a key-value server. Call `start` to run it. */
 export function kvServer(options: KvServerOptions): KvServer {
   return new NodeKvServer(options);
 }
@@ -75,7 +89,7 @@ class NodeKvServer implements KvServer {
   readonly #options: KvServerOptions;
   readonly #clock: Clock = systemClock();
   readonly #groups: readonly GroupServer[];
-  /** The same without those from which this server was removed. */
+  /** `#groups` without those from which this server has been removed. */
   readonly #serving: GroupServer[];
   readonly #ways: GroupWays;
   readonly #front: RedisServer;
@@ -214,7 +228,7 @@ class NodeKvServer implements KvServer {
     });
   }
 
-  /** A group that goes on without this server is asked elsewhere, as those that never had one. */
+  /** After this server is removed from a group, the group is treated as remote. */
   #leaveRemoved(hosted: Map<string, GroupServer>): void {
     for (const group of this.#groups) {
       group.events$.subscribe(({ type }) => {
@@ -242,11 +256,11 @@ class NodeKvServer implements KvServer {
     });
   }
 
-  /** Where the system allows fewer files than clients may come, a person can change that. */
+  /** Warns if the limit on open files restricts the number of clients. */
   #tellFewFiles(filesMax = openFilesMax()): void {
     const clientsMax = clientsWithin(filesMax, defaultRedisLimits.clientsMax);
     if (clientsMax === defaultRedisLimits.clientsMax) return;
-    const why = `at most ${clientsMax} are taken, since this process may open ${filesMax} files`;
+    const why = `at most ${clientsMax} are accepted, since this process may open ${filesMax} files`;
     this.#tell('Redis clients', `${why}; allow more with "ulimit -n", or LimitNOFILE of systemd`);
   }
 
@@ -269,12 +283,12 @@ class NodeKvServer implements KvServer {
   }
 }
 
-/** The newest of the plans that several groups know. */
+/** Returns the newest of several plans. */
 function newest(plans: readonly ShardConfiguration[]): ShardConfiguration {
   return plans.reduce((best, plan) => (replaces(plan, best) ? plan : best));
 }
 
-/** Where Redis clients find a server: where it listens, or where others find it. */
+/** The Redis address to announce. For a wildcard host, it uses the host of the Raft address. */
 function frontOf({ id, servers, redisHost = '127.0.0.1', redisPort }: KvServerOptions): string {
   const isAnywhere = redisHost === '0.0.0.0' || redisHost === '::';
   const own = isAnywhere ? parseAddress(servers[id] ?? '') : undefined;
@@ -282,7 +296,7 @@ function frontOf({ id, servers, redisHost = '127.0.0.1', redisPort }: KvServerOp
   return `${host.includes(':') ? `[${host}]` : host}:${redisPort}`;
 }
 
-/** Does something with each of them at a time; answers once all are done, with the first error. */
+/** Runs an action on all items concurrently. Calls `done` after the last, with the first error. */
 function ofEach<T>(
   all: readonly T[],
   run: (one: T, done: (error?: Error) => void) => void,

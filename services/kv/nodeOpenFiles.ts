@@ -1,10 +1,10 @@
-/** How many files and connections this process may have open, and how many clients that leaves. */
+/** Reads the process's limit on open files, and derives the limit on Redis clients from it. */
 import { readFileSync } from 'node:fs';
 
-/** For the log, the other servers and native clients, where there are enough. */
+/** File descriptors reserved for the log, peers and native clients; at most half of the limit. */
 const reservedMax = 1_200;
 
-/** Undefined where the system does not say, or sets no limit. */
+/** Returns undefined if the limit is unknown or there is none. */
 export function openFilesMax(): number | undefined {
   try {
     const [, max = ''] =
@@ -16,8 +16,8 @@ export function openFilesMax(): number | undefined {
 }
 
 /**
- * Of `wanted` Redis clients, as many as there is room for. Beyond its limit the system closes what
- * connects without a word to either side.
+ * Caps `wanted` Redis clients to the available descriptors. At its limit, the process would drop
+ * new connections without any error.
  */
 export function clientsWithin(filesMax: number | undefined, wanted: number): number {
   if (filesMax === undefined) return wanted;

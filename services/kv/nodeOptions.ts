@@ -1,21 +1,17 @@
-/** What Node is started with for a server, by `start` and by the benchmarks alike. */
+/** The Node flags for a server process, used by `start` and by the benchmarks. */
 import { availableParallelism } from 'node:os';
 
-/**
- * V8 compiles and collects in four threads, however few processors there are: one of those is left
- * to the server itself.
- */
+/** V8 uses four helper threads regardless of the CPU count. This leaves one CPU to the server. */
 const helpers = Math.max(1, Math.min(4, availableParallelism() - 1));
 
 /**
- * Most of what a server allocates lives no longer than a command takes. With what V8 usually has
- * for the young, much of that is taken for old under load, and costs far more to collect; with 32
- * MiB the protocol was measured to run about twice as fast.
+ * Most allocations live only as long as a command. With V8's default young generation, many are
+ * promoted under load and cost far more to collect; with 32 MiB the protocol runs about twice as
+ * fast.
  *
- * V8 collects the old, too, as soon as they have grown by a part of what they are, and counts bytes
- * that arrive as growth. In a server whose keys are elsewhere in memory they are few: while shards
- * moved, it marked all of them for every 10 MB. With room from the start, moving takes two thirds
- * of the processor time.
+ * V8 also starts a full collection whenever the old generation has grown by a fraction, and counts
+ * incoming buffers as growth. The heap is small because keys are off-heap, so a shard migration
+ * would trigger one for every 10 MB. A larger initial size saves a third of a migration's CPU time.
  */
 export const nodeOptions: readonly string[] = [
   '--max-semi-space-size=32',

@@ -1,6 +1,6 @@
 /**
- * What clients that others have written find in a sharded cluster, as a suite: some know slots,
- * some do not, and none is changed. Whoever starts the cluster lets its slots move meanwhile.
+ * A test suite that runs unmodified third-party Redis clients, cluster-aware or not, against a
+ * sharded cluster. The caller keeps slots migrating meanwhile.
  */
 import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
@@ -11,8 +11,8 @@ import { areToolsMissing, runTool } from '../redis/redisTools.fixture.js';
 type Call = (...words: readonly [string, string, ...string[]]) => Promise<unknown>;
 
 /**
- * `start` answers with the ports of three processes; all that is stored there is removed. Where
- * leaders may change, `isExact` is false: clients then send again what has lost its answer.
+ * `start` returns the ports of three processes, whose data is then erased. Pass false for `isExact`
+ * if leaders may change, because clients then resend commands whose replies were lost.
  */
 export function clusterClientsContract(
   name: string,
@@ -32,7 +32,7 @@ export function clusterClientsContract(
   };
 
   describe(name, () => {
-    it('is a cluster to ioredis', async () => {
+    it('works with the cluster client of ioredis', async () => {
       const { root } = await begin();
       const cluster = new Cluster([root], { slotsRefreshTimeout: patienceMs });
       closing.push(() => cluster.disconnect());
@@ -45,7 +45,7 @@ export function clusterClientsContract(
       ]);
     });
 
-    it('is a cluster to node-redis', async () => {
+    it('works with the cluster client of node-redis', async () => {
       const { root } = await begin();
       const cluster = createCluster({
         rootNodes: [{ socket: root }],
@@ -59,14 +59,14 @@ export function clusterClientsContract(
       expect(await transaction.exec()).toEqual(['OK', 2, 'xy']);
     });
 
-    it('is one server, at any process, to whoever knows nothing of clusters', async () => {
+    it('looks like one server, through any process, to clients without cluster support', async () => {
       const { clients } = await begin();
       let turn = 0;
       const call: Call = (command, ...words) => clients[turn++ % 3]!.call(command, ...words);
       await checkCounts(call, isExact);
       const counts = await Promise.all(clients.map((client) => client.dbsize()));
       expect(counts).toEqual([102, 102, 102]);
-      // A pipeline on one key has its order, wherever the key is.
+      // Pipelined commands on one key stay in order, even while it migrates.
       const many = Array.from({ length: 2_000 }, () => clients[0]!.append('long', 'x'));
       const lengths = (await Promise.all(many)) as readonly number[];
       expect(lengths).toEqual(
@@ -74,26 +74,29 @@ export function clusterClientsContract(
       );
     });
 
-    it.skipIf(areToolsMissing)('is a cluster to the tools of Redis', async () => {
-      const { root } = await begin();
-      const port = String(root.port);
-      const ask = async (...words: string[]) =>
-        (await runTool('redis-cli', ['-c', '-p', port, ...words])).stdout.trim();
-      expect([await ask('SET', 'a', 'x'), await ask('GET', 'a')]).toEqual(['OK', 'x']);
-      const check = await runTool('redis-cli', ['--cluster', 'check', `127.0.0.1:${port}`]);
-      // It asks one process after another: what moves meanwhile is nowhere, or twice.
-      expect(check.stdout).toMatch(/\[OK\] \d keys in \d masters/u);
-      expect(check.stdout).toContain('Performing Cluster Check');
-      const load = ['-n', '500', '-c', '10', '-r', '500', '-t', 'set,get,incr', '-q'];
-      const bench = await runTool('redis-benchmark', ['--cluster', '-p', port, ...load]);
-      expect(bench.error).toBeNull();
-      expect(bench.stdout).toMatch(/^Cluster has \d master nodes/u);
-      expect(bench.stdout.match(/requests per second/gu)?.length).toBe(3);
-    });
+    it.skipIf(areToolsMissing)(
+      'works with redis-cli and redis-benchmark in cluster mode',
+      async () => {
+        const { root } = await begin();
+        const port = String(root.port);
+        const ask = async (...words: string[]) =>
+          (await runTool('redis-cli', ['-c', '-p', port, ...words])).stdout.trim();
+        expect([await ask('SET', 'a', 'x'), await ask('GET', 'a')]).toEqual(['OK', 'x']);
+        const check = await runTool('redis-cli', ['--cluster', 'check', `127.0.0.1:${port}`]);
+        // The check polls the processes in turn, so it may miss or double-count migrating slots.
+        expect(check.stdout).toMatch(/\[OK\] \d keys in \d masters/u);
+        expect(check.stdout).toContain('Performing Cluster Check');
+        const load = ['-n', '500', '-c', '10', '-r', '500', '-t', 'set,get,incr', '-q'];
+        const bench = await runTool('redis-benchmark', ['--cluster', '-p', port, ...load]);
+        expect(bench.error).toBeNull();
+        expect(bench.stdout).toMatch(/^Cluster has \d master nodes/u);
+        expect(bench.stdout.match(/requests per second/gu)?.length).toBe(3);
+      },
+    );
   });
 }
 
-/** Counts in a hundred keys, many at a time, and loses none. */
+/** Increments 100 keys concurrently and asserts that no increment is lost. */
 async function checkCounts(call: Call, isExact: boolean): Promise<void> {
   const keys = Array.from({ length: 100 }, (_, n) => `count ${n}`);
   for (let round = 1; round <= 20; round++) {

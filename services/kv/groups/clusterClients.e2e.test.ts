@@ -1,4 +1,4 @@
-/** Real clients on real sockets, before three groups in memory whose slots move all the time. */
+/** Real Redis clients over TCP, against three in-memory groups whose slots migrate constantly. */
 import { createCluster } from 'redis';
 import { afterEach, expect, it } from 'vitest';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
@@ -15,9 +15,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close();
 });
 
-/**
- * Starts a process for each list of groups that one hosts; the first leads the first, and so on.
- */
+/** Starts one process per list of hosted groups. Process n leads group n. */
 async function start(
   hosted: readonly (readonly string[])[],
   isForClusters = false,
@@ -44,7 +42,7 @@ async function start(
   return ports;
 }
 
-/** A hundred slots after another go to the next group. */
+/** Keeps moving ranges of 100 slots to the next group. */
 function keepMoving(groups: MovingGroups<Clock>): void {
   let first = 0;
   const timer = setInterval(() => {
@@ -65,7 +63,7 @@ clusterClientsContract('three processes that serve a group each', () =>
   start(names.map((name) => [name])),
 );
 
-it('lets clients that know slots add up what each process answers, as Redis does', async () => {
+it('lets cluster-aware clients merge the results of all processes, as with Redis', async () => {
   const [port = 0] = await start([names, names, names], true);
   const cluster = createCluster({
     rootNodes: [{ url: `redis://127.0.0.1:${port}` }],

@@ -1,7 +1,7 @@
 /**
- * Commands about all keys: each group answers for the slots that it has. A slot is answered for
- * once, by whoever has it then, also while slots move: a group refuses as a whole what is not all
- * its own, and is then asked for less at a time.
+ * Scatter-gather for commands on the whole keyspace. Each slot is covered exactly once, even during
+ * migrations: a group rejects a request unless it owns all of its slots, and the request is then
+ * split in half and retried.
  */
 import type { Shards } from '../../shards/shardRanges.js';
 import type { PortOutcome } from '../redis/commandPort.js';
@@ -23,11 +23,11 @@ type Slots = readonly number[];
 interface Gathered {
   readonly kind: SlotRequest['kind'];
   readonly slots: Slots;
-  /** The command for some of them alone. */
+  /** Encodes the command for a subset of the slots. */
   readonly make: (ranges: readonly Shards[]) => Uint8Array;
-  /** Called with the reply for each part that was done, */
+  /** Receives the reply of each successful part. */
   readonly take: (reply: Reply) => void;
-  /** and what is made of these in the end. */
+  /** Builds the final reply. */
   readonly whole: () => Reply;
 }
 
@@ -40,9 +40,7 @@ const ofSlots = new Set<number>([
   operation.randomKey,
 ]);
 
-const tooManyKeys = errorReply(
-  `ERR the keys take more than ${replyBytesMax} bytes; ask for them with SCAN`,
-);
+const tooManyKeys = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 export class EverySlot {
   readonly #asker: GroupAsker;
@@ -53,12 +51,12 @@ export class EverySlot {
     this.#whereabouts = whereabouts;
   }
 
-  /** Whether a command is one of these. */
+  /** Whether `run` supports the command. */
   static takes(command: Uint8Array): boolean {
     return ofSlots.has(command[0]!);
   }
 
-  /** Carries it out for all slots, or for those that it names. */
+  /** Runs the command on the slots that it names, or on all slots. */
   run(command: Uint8Array, done: Done): void {
     const named = slotsOf(command);
     const slots = named === 'all' || named.length === 0 ? everySlot : named;
@@ -76,7 +74,7 @@ export class EverySlot {
     }
   }
 
-  /** FLUSHALL: each slot is emptied at a moment of its own. */
+  /** FLUSHALL. It is not atomic across groups. */
   #clear(slots: Slots, done: Done): void {
     const make = (ranges: readonly Shards[]) =>
       encodeCommand(operation.clearSlots, 0, ...rangeArguments(ranges));
@@ -94,7 +92,7 @@ export class EverySlot {
     this.#gather({ kind: 'query', slots, make, take, whole: () => integer(count) }, done);
   }
 
-  /** KEYS: all that match a pattern. */
+  /** KEYS. */
   #keys(pattern: Uint8Array, slots: Slots, done: Done): void {
     const found: Reply[] = [];
     let bytes = 0;
@@ -108,7 +106,7 @@ export class EverySlot {
     this.#gather({ kind: 'query', slots, make, take, whole }, done);
   }
 
-  /** RANDOMKEY: one of each group, and of these the one at a part of the way, in 2^32nds. */
+  /** RANDOMKEY: gets one key from each group, and picks one of those by `position / 2^32`. */
   #randomKey(part: Uint8Array, slots: Slots, done: Done): void {
     const found: Reply[] = [];
     const make = (ranges: readonly Shards[]) =>
@@ -120,7 +118,7 @@ export class EverySlot {
     this.#gather({ kind: 'query', slots, make, take, whole }, done);
   }
 
-  /** Asks for the slots, and answers once each is answered for, or cannot be. */
+  /** Sends the parts, and calls `done` once every slot has a result or an error. */
   #gather({ kind, slots: all, make, take, whole }: Gathered, done: Done): void {
     let open = 1;
     let hasBegun = false;
@@ -170,13 +168,13 @@ export class EverySlot {
 
 const everySlot = Array.from({ length: slotCount }, (_, slot) => slot);
 
-/** No error may be answered then, since errors say that nothing was done. */
+/** A partial write must not get an error reply, which would promise that it had no effect. */
 const doneInPart: PortOutcome = {
   type: 'unknown',
   reason: 'some slots were reached, and others were not',
 };
 
-/** Slots in order, those that follow one another as one range. */
+/** Merges consecutive slots of a sorted list into ranges. */
 function rangesOf(slots: readonly number[]): readonly Shards[] {
   const ranges: { first: number; last: number }[] = [];
   for (const slot of slots) {

@@ -1,7 +1,7 @@
 /**
- * Slots move at random, moves fail, messages are late and processes know old things: every command
- * happens once all the same, those on a key in the order in which they were given, and every read
- * sees what was acknowledged before it.
+ * Property test with random migrations, failed migrations, message delays and stale routing tables.
+ * Every command must run exactly once, commands on one key must keep their order, and every read
+ * must see all writes acknowledged before it.
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -34,7 +34,7 @@ type Wish = typeof wish extends fc.Arbitrary<infer T> ? T : never;
 class Run {
   readonly #groups: MovingGroups;
   readonly #processes;
-  /** By key, how long it was when it was acknowledged last. */
+  /** The length of each key's value at its latest acknowledged write. */
   readonly #lengths = new Map<string, number>();
   readonly #reads: { key: string; least: number; value: string }[] = [];
   #given = 0;
@@ -53,7 +53,9 @@ class Run {
     for (let left = one.appends; left > 0; left--) this.#append(one.process, one.key);
   }
 
-  /** All is answered, and what the keys hold is what was asked for. */
+  /**
+   * Asserts that all requests completed and that the values contain exactly the appended tokens.
+   */
   check(): void {
     this.#groups.clock.advance(2_000);
     for (const one of keys) this.#read(0, one);
@@ -109,7 +111,7 @@ class Run {
   }
 }
 
-it('keeps order, and does everything once, while slots move', () => {
+it('runs commands exactly once and in order while slots migrate', () => {
   const delays = fc.array(fc.nat(5), { minLength: 1, maxLength: 20 });
   fc.assert(
     fc.property(fc.array(wish, { minLength: 5, maxLength: 60 }), delays, (wishes, late) => {

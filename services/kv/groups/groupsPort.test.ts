@@ -21,7 +21,7 @@ commandPortContract('the port of several groups', async () => {
   };
 });
 
-/** Lets time pass in virtual time whenever somebody waits for an answer. */
+/** Wraps a port so that the manual clock runs its due timers after every call. */
 function pumped(port: CommandPort, { clock }: MovingGroups): CommandPort {
   const soon = () => void Promise.resolve().then(() => clock.advance(0));
   return {
@@ -41,7 +41,7 @@ function pumped(port: CommandPort, { clock }: MovingGroups): CommandPort {
 const command = (code: number, ...words: readonly string[]) =>
   encodeCommand(code, 0, ...words.map((word) => latin1Bytes(word)));
 
-/** Asks, lets time pass, and answers what has come by then. */
+/** Submits a request and advances the clock until it completes, for up to 20 s. */
 function asked(groups: MovingGroups, ask: (done: (outcome: PortOutcome) => void) => void): string {
   let answer = 'nothing';
   ask((outcome) => {
@@ -68,7 +68,7 @@ describe('the port of a sharded cluster', () => {
   });
 });
 
-/** Three groups with about a third of the slots each, and a hundred keys. */
+/** Three groups with about a third of the slots each, and 100 keys. */
 function filled() {
   const groups = new MovingGroups(names, () => 1);
   const port = groups.process();
@@ -84,8 +84,8 @@ function filled() {
   return { groups, port, keys, query };
 }
 
-describe('commands about all keys', () => {
-  it('are about those of all groups', () => {
+describe('commands on the whole keyspace', () => {
+  it('cover the keys of all groups', () => {
     const { groups, port, keys, query } = filled();
     expect(groups.groups.map((group) => group.keys > 10)).toEqual([true, true, true]);
     expect(query(operation.count)).toBe(':100');
@@ -107,7 +107,7 @@ describe('commands about all keys', () => {
     expect(query(operation.count)).toBe(':0');
   });
 
-  it('find each key that stays once, wherever its slot moves during the scan', () => {
+  it('scan each key exactly once while slots migrate', () => {
     const { groups, keys, query } = filled();
     const found: string[] = [];
     let cursor = '0';
@@ -116,7 +116,7 @@ describe('commands about all keys', () => {
       const reply = query(operation.scan, cursor, '7', '*');
       cursor = latin1(new FieldReader(latin1Bytes(reply), 1).field(), 1);
       found.push(...(reply.match(/key \d+/gu) ?? []));
-      // The next slots are on their way while they are asked for.
+      // Start migrating the slots that the next call will scan.
       const first = Math.min(Math.floor(Number(cursor) / 2 ** 16), 16_000);
       const from = groups.ownerOf(first)!;
       const to = names.filter((name) => name !== from)[moves % 2]!;
@@ -127,8 +127,8 @@ describe('commands about all keys', () => {
   });
 });
 
-describe('commands about keys of several groups', () => {
-  it('are carried out as one, wherever their slots move', () => {
+describe('commands on keys of several groups', () => {
+  it('run atomically while their slots migrate', () => {
     const { groups, port, keys, query } = filled();
     expect(query(operation.getAll, ...keys).match(/\$key/gu)).toHaveLength(100);
     const words = keys.flatMap((key) => [key, 'new']);
@@ -140,7 +140,7 @@ describe('commands about keys of several groups', () => {
     expect(query(operation.exists, ...keys)).toBe(':100');
   });
 
-  it('keep their places among those of one key', () => {
+  it('keep their order relative to single-key commands', () => {
     const { groups, port, query } = filled();
     const answers: string[] = [];
     const run = (code: number, ...words: readonly string[]) =>
@@ -158,7 +158,7 @@ describe('commands about keys of several groups', () => {
 });
 
 describe('a group that is down', () => {
-  it('holds up nothing of what others have, though somebody wants both', () => {
+  it('does not block other groups, even after a transaction that involves both', () => {
     const { groups, port, keys, query } = filled();
     const [here, there] = ['main', 'main/2'].map((group) =>
       keys.find((key) => groups.ownerOf(keySlot(latin1Bytes(key))) === group),
@@ -174,10 +174,10 @@ describe('a group that is down', () => {
   });
 });
 
-describe('a sharded cluster that cannot do it', () => {
+describe('errors of a sharded cluster', () => {
   const other = 'key 7';
 
-  it('says so of what needs all groups as one', () => {
+  it('rejects an EXEC that covers the whole keyspace', () => {
     const { groups, port } = filled();
     const refused = "-CROSSSLOT Keys in request don't hash to the same slot";
     const transaction = new TransactionEncoder();
@@ -187,7 +187,7 @@ describe('a sharded cluster that cannot do it', () => {
     expect(asked(groups, (done) => port.execute(exec, done))).toBe(refused);
   });
 
-  it('answers for slots that never arrive, and meanwhile serves all others', () => {
+  it('times out for a slot whose migration is stuck, and serves the others meanwhile', () => {
     const { groups, port, query } = filled();
     const slot = keySlot(latin1Bytes(other));
     const from = groups.ownerOf(slot)!;
@@ -203,20 +203,20 @@ describe('a sharded cluster that cannot do it', () => {
     expect(late).toBe(`-TRYAGAIN slot ${slot} is on its way; nothing was done, try again`);
   });
 
-  it('says of a group that is down that nothing was done, and does what is for others', () => {
+  it('reports no effect for a group that is down, and serves the other groups', () => {
     const { groups, port, keys, query } = filled();
     groups.group('main/2').isUp = false;
     const answers = keys.map((key) => query(operation.get, key));
     expect(answers.filter((answer) => answer === 'notDone').length).toBeGreaterThan(10);
     expect(answers.filter((answer) => answer.startsWith('$')).length).toBeGreaterThan(40);
     expect(query(operation.count)).toBe('notDone');
-    // Some slots were emptied: whoever asked must not believe that nothing was.
+    // Some slots were cleared, so the outcome must not claim that nothing happened.
     expect(asked(groups, (done) => port.execute(command(operation.clear), done))).toBe('unknown');
   });
 });
 
 describe('a cluster of one group', () => {
-  it('goes on in order when it is given a second one', () => {
+  it('keeps commands in order when a second group is added', () => {
     const groups = new MovingGroups(names, () => 3);
     const { plan } = groups;
     groups.plan = { ...plan, number: 0, groups: {} };

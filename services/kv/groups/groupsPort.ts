@@ -1,9 +1,25 @@
 /**
- * The command port of a process in a sharded cluster: each command is carried out by the group that
- * has its slots, whether this process hosts a server of that group or not.
+ * Request routing: the `CommandPort` of a process in a sharded cluster. Each command runs in the
+ * Raft group that owns its slots, whether or not this process hosts a server of that group.
  *
- * Commands that share a slot take effect in the order in which they are given, wherever that slot
- * moves meanwhile. As long as the cluster is one group, the port hands everything on as it is.
+ * - `shardRouter.ts` sends a request to the owner according to `routingTable.ts`, a cache that may
+ *   be stale. A group redirects a request for slots that it does not serve, without any effect,
+ *   and the router retries with backoff until `timeoutMs`.
+ * - `slotSequencer.ts` allows one write entry in flight per slot, so that a retry cannot reorder
+ *   commands, and batches the commands that wait.
+ * - For keys of several groups, `splitCommand.ts` splits the command. Writes then use two-phase
+ *   commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
+ *   (`crossGroupReads.ts`).
+ * - `scatterGather.ts` and `slotScan.ts` implement the commands on the whole keyspace.
+ * - `groupsSlotMap.ts` describes the topology to cluster-aware clients.
+ *
+ * While the cluster has one group, commands bypass all of this (`SingleGroupPath`). `../hosting/`
+ * supplies the local and remote groups.
+ *
+ * Invariant: commands that share a slot take effect in submission order, wherever the slot moves.
+ *
+ * Limits: FLUSHALL, DBSIZE and KEYS are not atomic across groups. RENAME and COPY across groups,
+ * and EXEC with a command on the whole keyspace, fail with CROSSSLOT.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
@@ -24,16 +40,16 @@ type Done = (outcome: PortOutcome) => void;
 
 export interface GroupsPortOptions {
   /**
-   * The groups that this process hosts, at least one, the first of the cluster first if it is
-   * among them. Others may be added to the list while it serves.
+   * The groups that this process hosts: at least one, starting with the cluster's first group if it
+   * is hosted here. The list may change while the port is in use.
    */
   readonly hosted: readonly HostedGroup[];
-  /** The way to a group that it does not host; the same one whenever it is asked for. */
+  /** Returns the connection to a group that is not hosted here, always the same one. */
   readonly remote: (name: string) => GroupAccess;
-  /** What a command port has besides: it is about this process. */
+  /** The members of `CommandPort` that describe this process and need no routing. */
   readonly rest: Omit<CommandPort, 'execute' | 'query' | 'slots'>;
   readonly clock: Clock;
-  /** How long a command waits for slots that nobody serves just now, ms. Default 5,000. */
+  /** How long a command waits for slots that no group currently serves, in ms. Default 5,000. */
   readonly timeoutMs?: number;
 }
 
@@ -115,18 +131,18 @@ export class GroupsPort implements CommandPort {
     else this.#asker.ask({ kind: 'query', bytes: query, slots, done, whenRoom });
   }
 
-  /** What carries out a command that is about all keys; undefined for every other one. */
+  /** Returns the handler of a command on the whole keyspace, or undefined for other commands. */
   #ofAllKeys(command: Uint8Array): ((done: Done) => void) | undefined {
     if (EverySlot.takes(command)) return (done) => this.#every.run(command, done);
     const code = command[0];
     const mayBe = code === operation.scan || code === operation.transaction;
     if (!mayBe || !coversAllKeys(command)) return undefined;
     if (code === operation.scan) return (done) => this.#scan.begin(command, done);
-    // EXEC with such a command in it: no group can do that, and several not as one.
+    // An EXEC that contains such a command cannot run atomically across groups.
     return (done) => done({ type: 'done', index: 0, value: crossSlot });
   }
 
-  /** What names no key, such as a command that is none, any group can answer. */
+  /** Any group can run a command without keys, such as a malformed one. */
   #anywhere(kind: 'execute' | 'query', command: Uint8Array, done: Done): void {
     this.#options.hosted[0]!.port[kind](command, done);
   }

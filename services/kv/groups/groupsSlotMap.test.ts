@@ -6,7 +6,7 @@ import { MovingGroups } from './movingGroups.fixture.js';
 
 const fronts = { s1: '10.0.0.1:7001', s2: '10.0.0.2:7001' };
 
-/** Two groups, whose servers are in two processes or in four. */
+/** Two groups. `secondFronts` has the Redis addresses of the second group's servers. */
 function cluster(elsewhere: Readonly<Record<string, string>>) {
   const groups = new MovingGroups(['main', 'main/2'], () => 1);
   Object.assign(groups.group('main'), { fronts, leader: 's1' });
@@ -28,7 +28,7 @@ function cluster(elsewhere: Readonly<Record<string, string>>) {
   return { groups, known };
 }
 
-it('tells who serves which slots, and each process by one name', () => {
+it('gives the same map and the same process ids on every process', () => {
   const { groups, known } = cluster(fronts);
   const [all, first, second] = [['main', 'main/2'], ['main'], ['main/2']].map(
     (hosted) => groups.process(hosted, 's2').slots,
@@ -45,7 +45,7 @@ it('tells who serves which slots, and each process by one name', () => {
   expect(all!.id).toMatch(/^[0-9a-f]{40}$/u);
 });
 
-it('has this process serve what nobody else is known to serve', () => {
+it('names this process for a group with no known address', () => {
   const { groups, known } = cluster({});
   const { slots } = groups.process(['main']);
   groups.group('main/2').isUp = false;
@@ -55,7 +55,7 @@ it('has this process serve what nobody else is known to serve', () => {
   expect(other!.processes).toEqual([{ id: slots.id, address: undefined }]);
 });
 
-it('sends clients to the leader of a group that has no server here', () => {
+it('redirects clients to the leader of a remote group', () => {
   const { groups } = cluster({ s1: '10.0.0.3:7001', s2: '10.0.0.4:7001' });
   const { slots } = groups.process(['main']);
   const get = (key: string) => encodeCommand(operation.get, 0, latin1Bytes(key));
@@ -64,7 +64,7 @@ it('sends clients to the leader of a group that has no server here', () => {
     return reply && latin1(reply);
   };
   groups.clock.advance(10);
-  // This process sees to it until it has heard where that leader is.
+  // This process forwards the command until it knows the leader's address.
   expect(redirection('b')).toBeUndefined();
   groups.clock.advance(10);
   expect(redirection('b')).toBe('-MOVED 3300 10.0.0.4:7001');

@@ -1,4 +1,4 @@
-/** Who serves which slots, put together of what the groups say of themselves. */
+/** Builds the slot map for cluster-aware clients from the statuses of the groups. */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { joined, type Shards } from '../../shards/shardRanges.js';
@@ -11,9 +11,9 @@ import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 import { processId } from './processId.js';
 import type { SlotWhereabouts } from './routingTable.js';
 
-/** So long a group elsewhere is waited for, ms, */
+/** Timeout for a status query to a remote group, in ms. */
 const patienceMs = 1_000;
-/** and what it has said counts for this time. */
+/** How long a remote group's status is cached, in ms. */
 const freshMs = 1_000;
 const never = Number.NEGATIVE_INFINITY;
 
@@ -24,11 +24,11 @@ export interface GroupsSlotMapOptions {
   readonly clock: Clock;
 }
 
-/** A group that this process does not host, as it was last heard. */
+/** The cached status of a group that this process does not host. */
 interface Heard {
   status: ShardStatus | undefined;
   heardMs: number;
-  /** Those who wait for its answer. */
+  /** Callbacks that wait for the status query in flight. */
   readonly waiting: (() => void)[];
 }
 
@@ -75,11 +75,11 @@ export class GroupsSlotMap implements SlotMap {
     const group = whereabouts.groupOf(slot);
     if (slots.some((other) => whereabouts.groupOf(other) !== group)) return undefined;
     const own = hosted.find(({ name }) => name === group);
-    // This process sees to it, until it knows where to send clients.
+    // Until the remote leader's address is known, this process forwards the command itself.
     if (own === undefined) this.#hear(group, () => {});
     const status = own?.shardStatus() ?? this.#elsewhere.get(group)?.status;
     const { fronts = {}, leader } = status ?? {};
-    // A leader that has said so in the log is one, or was until just now; rumours could go round.
+    // Only trust a leader that announced itself in the log. Other hints could cause redirect loops.
     const isSure = own === undefined || (own.leaderId() === leader && leader !== own.serverId);
     const address = isSure && leader !== undefined ? fronts[leader] : undefined;
     return address === undefined ? undefined : errorReply(`MOVED ${slot} ${address}`);
@@ -92,7 +92,7 @@ export class GroupsSlotMap implements SlotMap {
     return [...Object.keys(groups), ...Object.keys(leaving)].filter(isElsewhere);
   }
 
-  /** Asks a group what it has, unless it has said so just now. */
+  /** Queries a remote group's status, unless the cached one is fresh. */
   #hear(name: string, done: () => void): void {
     const { access, clock, whereabouts } = this.#options;
     const heard = this.#elsewhere.get(name) ?? { status: undefined, heardMs: never, waiting: [] };
@@ -116,8 +116,8 @@ export class GroupsSlotMap implements SlotMap {
   }
 
   /**
-   * Every slot has somebody who serves it: this process, where nobody else is known that could,
-   * since it sees to any command.
+   * Builds the map from the known statuses. This process stands in for a group with no known
+   * address, since it can forward any command.
    */
   #known(): readonly SlotGroup[] {
     const { hosted, whereabouts } = this.#options;
@@ -131,7 +131,7 @@ export class GroupsSlotMap implements SlotMap {
       const own = hosted.find((group) => group.name === name);
       const { fronts = {}, leader } = statuses.get(name) ?? {};
       const isServed = own === undefined ? this.#hasAnswered(name) : own.leaderId() !== undefined;
-      // Until there is another leader, whoever is asked is at least there, and waits for it.
+      // Without a known leader, name this process: it is up, and waits for the election.
       const first = own === undefined ? leader : (own.leaderId() ?? own.serverId);
       const processes = processesOf(fronts, first, ids);
       const self = { id: this.id, address: undefined };
@@ -145,12 +145,12 @@ export class GroupsSlotMap implements SlotMap {
   }
 }
 
-/** As groups are founded: `main`, `main/2`, `main/10`. */
+/** Sorts by group name in creation order: `main`, `main/2`, `main/10`. */
 function inOrder<T>(byName: readonly (readonly [name: string, T])[]) {
   return byName.toSorted(([a], [b]) => a.length - b.length || (a < b ? -1 : 1));
 }
 
-/** Several groups may have servers in one process: it is named after the first of them. */
+/** Maps front-end addresses to process ids. A process's id derives from its first group. */
 function idsOf(statuses: ReadonlyMap<string, ShardStatus>): ReadonlyMap<string, string> {
   const ids = new Map<string, string>();
   for (const [group, { fronts }] of inOrder([...statuses])) {
@@ -161,7 +161,7 @@ function idsOf(statuses: ReadonlyMap<string, ShardStatus>): ReadonlyMap<string, 
   return ids;
 }
 
-/** The leader's first. */
+/** A group's processes, with the leader first. */
 function processesOf(
   fronts: ShardStatus['fronts'],
   leader: ServerId | undefined,

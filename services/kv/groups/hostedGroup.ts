@@ -1,24 +1,26 @@
-/** The groups of a sharded cluster as one process sees them: some of them it hosts. */
+/** The interfaces through which routing reaches local and remote groups. */
 import type { ServerId } from '../../../machines/entry.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { CommandPort, PortResult } from '../redis/commandPort.js';
 
-/** One group's log and state: commands take effect in the order in which they are given. */
+/** Access to one group's log and state. Commands take effect in submission order. */
 export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
-  /** Answers at once, from the state here as it is, which may be an old one. */
+  /** Reads the local state synchronously. The result may be stale. */
   peek?(query: Uint8Array): PortResult;
-  /** Nothing more is given in this turn: what was need not wait for it. */
+  /** Submits the commands batched so far, without waiting for the end of the event-loop tick. */
   flush?(): void;
 }
 
-/** A group of which this process hosts a server. */
+/** A group that has a server in this process. */
 export interface HostedGroup {
   readonly name: string;
-  /** This process's server in it. */
+  /** The id of that server. */
   readonly serverId: ServerId;
   readonly port: GroupAccess;
-  /** What this server has applied: the same reference as long as nothing has changed. */
+  /**
+   * The shard status that this server has applied. The same object is returned until it changes.
+   */
   shardStatus(): ShardStatus;
-  /** The server that leads it, as far as this one knows. */
+  /** The group's leader, as far as this server knows. */
   leaderId(): ServerId | undefined;
 }

@@ -1,4 +1,4 @@
-/** Reads of keys in several groups: from what is at hand, and without an entry in a log. */
+/** Cross-group reads, which use local replicas and write no log entries. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
 import { sharded } from '../../shards/sharded.js';
@@ -12,13 +12,13 @@ import { TransactionEncoder } from '../store/transactionBytes.js';
 import { KeyReads } from './keyReads.js';
 import { shownReply } from './shownReply.fixture.js';
 
-/** All slots from here on are in the second group: `a` is there, `b` and `c` are in the first. */
+/** The second group's first slot. Key `a` is in the second group, `b` and `c` in the first. */
 const border = 8_192;
 const bytes = (text: string) => new TextEncoder().encode(text);
 const command = (code: number, ...words: readonly string[]) =>
   encodeCommand(code, 0, ...words.map(bytes));
 
-/** A group of one server, and another server of it that is behind when a test says so. */
+/** A leader and a follower, which lags while `isBehind` is set. */
 class Group {
   readonly #leader;
   readonly #follower;
@@ -29,7 +29,7 @@ class Group {
   queries = 0;
 
   constructor(name: string, number: number) {
-    const neighbours = { execute: () => Promise.reject(new Error('Nobody leads here.')) };
+    const neighbours = { execute: () => Promise.reject(new Error('This group has no leader.')) };
     const options = { group: name, isFirst: number === 1, neighbours, codec: slotCodec };
     this.#leader = sharded(shardableKvStateMachine(number), options);
     this.#follower = sharded(shardableKvStateMachine(number), options);
@@ -46,7 +46,7 @@ class Group {
     this.execute(slotCodec.order(order));
   }
 
-  /** Time passes in the log. */
+  /** Advances the leader's log time. */
   tick(at: number): void {
     this.#leader.tick!(at, ++this.#index);
   }
@@ -104,7 +104,7 @@ function twoGroups() {
 describe('reads of keys in two groups', () => {
   const { getAll, exists, set, get, remove } = operation;
 
-  it('answer in the order of the keys', () => {
+  it('return results in key order', () => {
     const { first, second, read } = twoGroups();
     second.execute(command(set, 'a', '1'));
     first.execute(command(set, 'b', '2'));
@@ -115,14 +115,14 @@ describe('reads of keys in two groups', () => {
     expect(read(exec.encode([]).command)()).toBe('[$2 [$1 $2]]');
   });
 
-  it('ask each group once, however many there are at a time', () => {
+  it('share one validation query per group', () => {
     const { first, second, read } = twoGroups();
     const all = Array.from({ length: 10 }, () => read(command(getAll, 'a', 'b')));
     expect(all.map((answer) => answer())).toEqual(all.map(() => '[_ _]'));
     expect([first.queries, second.queries]).toEqual([1, 1]);
   });
 
-  it('see what was acknowledged before, though the server here is behind', () => {
+  it('see acknowledged writes even if the local replica lags', () => {
     const { first, second, read } = twoGroups();
     second.isBehind = true;
     second.execute(command(set, 'a', '1'));
@@ -131,7 +131,7 @@ describe('reads of keys in two groups', () => {
     expect([first.queries, second.queries]).toEqual([3, 3]);
   });
 
-  it('notice what changes before all have answered', () => {
+  it('detect changes made before all groups have responded', () => {
     const { first, second, read } = twoGroups();
     const expiring = encodeCommand(set, setFlag.expiresAt, ...['b', 'old', '500'].map(bytes));
     first.execute(expiring);
@@ -146,7 +146,7 @@ describe('reads of keys in two groups', () => {
     expect(expired()).toBe('[$1 _]');
   });
 
-  it('go through the logs where slots are on their way, or held, each time', () => {
+  it('fall back to a transaction if slots stay unavailable', () => {
     const { first, read, transacted } = twoGroups();
     first.order({ order: 'begin', first: 0, last: border - 1, to: 'main/2' });
     const asked = command(getAll, 'a', 'b');
@@ -154,7 +154,7 @@ describe('reads of keys in two groups', () => {
     expect(transacted).toEqual([asked]);
   });
 
-  it('are not done where a group does not answer', () => {
+  it('fail if a group does not respond', () => {
     const { second, read } = twoGroups();
     second.isUp = false;
     expect(read(command(getAll, 'a', 'b'))()).toBe('group main/2 does not answer');

@@ -1,6 +1,6 @@
 /**
- * Commands that only read keys of several groups: at one moment, and without an entry in a log. The
- * first look is at the servers of this process, where it has some of these groups.
+ * Read-only commands on keys of several groups. They read a consistent snapshot without a log
+ * entry: first optimistically from local replicas where possible, then validated with each group.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { TurnSlices } from '../../../actors/turnSlices.js';
@@ -24,12 +24,12 @@ type Done = (outcome: PortOutcome) => void;
 
 export interface KeyReadsOptions {
   readonly access: (group: string) => GroupAccess;
-  /** The group that has a slot, as far as is known now. */
+  /** Returns the group that is believed to own a slot. */
   readonly groupOf: GroupOf;
-  /** A slot is in another group than was thought. */
+  /** Called when a group redirects a request. */
   readonly moved: (objection: ShardObjection) => void;
   readonly clock: Clock;
-  /** Carries out by the logs what cannot be read without them. */
+  /** Runs the read through the logs as a transaction, if the optimistic read fails. */
   readonly transact: (command: Uint8Array, done: Done) => void;
 }
 
@@ -51,7 +51,7 @@ export class KeyReads {
     }, options.clock);
   }
 
-  /** Carries out a command that changes nothing. */
+  /** Runs a read-only command. */
   run(command: Uint8Array, done: Done): void {
     const split = splitCommand(command, this.#options.groupOf);
     if (split === undefined) return this.#options.transact(command, done);
@@ -68,20 +68,20 @@ export class KeyReads {
       return done({ type: 'notDone', reason: `group ${outcome.group} does not answer` });
     }
     const { whole: value, isRepeated } = outcome;
-    // Reads behind it may have been answered from an older state.
+    // This read was retried, so later reads may have seen an older state.
     const late = isRepeated && { log: `read ${++this.#repeated}`, hasMoved: true };
     done({ type: 'done', index: 0, value, ...late });
   }
 }
 
-/** One of them under way. */
+/** One read in progress. */
 class KeyRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
-  /** What was read so far. */
+  /** Size of the results so far, in bytes. */
   bytes = 0;
   readonly #command: Uint8Array;
   readonly #options: KeyReadsOptions;
   readonly #readings: SharedReadings;
-  /** Forgotten once it has served: many reads wait at a time. */
+  /** Released after use to save memory, because many reads can be pending. */
   #split: SplitCommand | undefined;
 
   constructor(

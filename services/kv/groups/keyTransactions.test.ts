@@ -1,4 +1,4 @@
-/** Commands of Redis over two groups: what they answer is what one store would answer. */
+/** Commands across two groups must reply as a single store would. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import { systemClock } from '../../../actors/time/clock.js';
@@ -18,7 +18,7 @@ const groups = new Map<string, Group>();
 const neighbours = {
   execute: (group: string, command: Uint8Array) => groups.get(group)!.execute(command),
 };
-/** All slots from here on are in the second group. */
+/** The second group's first slot. */
 const border = 8_192;
 const transactions = new KeyTransactions({
   access: (group) => ({
@@ -62,7 +62,7 @@ function run(command: Uint8Array): Promise<string> {
 const command = (code: number, ...words: readonly string[]) =>
   encodeCommand(code, 0, ...words.map(bytes));
 
-/** EXEC with these commands, if the keys have these versions. */
+/** Encodes an EXEC of `commands` that watches the given key versions. */
 function exec(watched: Record<string, number>, ...commands: readonly Uint8Array[]): Uint8Array {
   const all = new TransactionEncoder();
   for (const one of commands) all.add(one);
@@ -71,11 +71,11 @@ function exec(watched: Record<string, number>, ...commands: readonly Uint8Array[
 }
 
 describe('commands over two groups', () => {
-  it('have keys in both', () => {
+  it('use test keys from both groups', () => {
     expect(['a', 'b', 'c'].map((key) => keySlot(bytes(key)) < border)).toEqual([false, true, true]);
   });
 
-  it('set, read, count and remove all keys at once', async () => {
+  it('set, read, count and remove keys atomically', async () => {
     const { setAll, getAll, exists, remove } = operation;
     expect(await run(command(setAll, 'a', '1', 'b', '2', 'c', '3'))).toBe('+OK');
     expect(await run(command(getAll, 'c', 'none', 'a', 'b', 'a'))).toBe('[$3 _ $1 $2 $1]');
@@ -93,7 +93,7 @@ describe('commands over two groups', () => {
     expect(await run(command(getAll, 'a', 'b', 'c'))).toBe('[$1 $2 _]');
   });
 
-  it('run in EXEC one after another, unless a watched key has changed', async () => {
+  it('run sequentially in EXEC, unless a watched key has changed', async () => {
     const { increment, setAll, getAll, versions, setAllIfAbsent } = operation;
     await run(command(setAll, 'a', '1', 'b', '2'));
     const [versionOfA, versionOfB] = (await run(command(versions, 'a', 'b')))
@@ -114,7 +114,7 @@ describe('commands over two groups', () => {
     );
   });
 
-  it('are refused that need both groups in one place', async () => {
+  it('are rejected if they cannot be split', async () => {
     expect(await run(command(operation.rename, 'a', 'b'))).toMatch(/^-CROSSSLOT/u);
     const inside = exec({}, command(operation.get, 'a'), command(operation.copy, 'a', 'b'));
     expect(await run(inside)).toMatch(/^-CROSSSLOT/u);

@@ -1,6 +1,6 @@
 /**
- * Commands whose keys are in several groups, as transactions. What cannot be one is refused, as
- * Redis Cluster refuses all of them.
+ * Runs commands on keys of several groups as distributed transactions. A command that cannot be
+ * split fails with CROSSSLOT, as every such command does in Redis Cluster.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shards/shardable.js';
@@ -21,19 +21,19 @@ import { type GroupOf, type SplitCommand, splitCommand } from './splitCommand.js
 
 export interface KeyTransactionsOptions {
   readonly access: (group: string) => GroupAccess;
-  /** The group that has a slot, as far as is known now. */
+  /** Returns the group that is believed to own a slot. */
   readonly groupOf: GroupOf;
-  /** A slot is in another group than was thought. */
+  /** Called when a group redirects a request. */
   readonly moved: (objection: ShardObjection) => void;
   readonly clock: Clock;
-  /** How long to try, ms. */
+  /** Timeout for a transaction, including retries, in ms. */
   readonly timeoutMs: number;
 }
 
-/** The first entry of a transaction has all of it, and a little besides. */
+/** The first entry of a transaction holds the whole command; 64 KiB is left for overhead. */
 const bytesMax = defaultRedisLimits.commandBytesMax - 64 * 1024;
 const tooLong = errorReply(
-  `ERR a command over several groups takes at most ${bytesMax} bytes; this was not done`,
+  `ERR a command over several groups takes at most ${bytesMax} bytes; it was not run`,
 );
 
 const { transactions } = slotCodec;
@@ -56,7 +56,7 @@ export class KeyTransactions {
     this.#signs = new SignsOfLife(ask, options.clock);
   }
 
-  /** Carries out a command or a query whose keys are in several groups, or refuses it. */
+  /** Runs a command or query whose keys are in several groups, or rejects it. */
   run(command: Uint8Array, done: (outcome: PortOutcome) => void): void {
     const { groupOf, moved, clock, timeoutMs } = this.#options;
     const first = splitCommand(command, groupOf);
@@ -79,7 +79,7 @@ export class KeyTransactions {
       size: command.length,
       ...(first.isAnswered && { merge: (all) => [mergeCommands(all)] }),
     };
-    // No log has an index for it; reads behind it may have been answered from an older state.
+    // No single log index applies, and later reads may have seen an older state.
     const own = { log: `transaction ${++this.#count}`, hasMoved: true };
     const answer = (outcome: Transacted<Reply>) => done({ ...outcomeOf(outcome, split), ...own });
     if (mayJoin(command)) this.#joint.transact(options, answer);
@@ -87,7 +87,7 @@ export class KeyTransactions {
   }
 }
 
-/** Whether a command does what it does whatever the keys hold, and its answer is short. */
+/** Whether a command may be batched with others: it is unconditional and has a short reply. */
 function mayJoin(command: Uint8Array): boolean {
   const [code] = command;
   if (code !== operation.transaction) return code === operation.setAll || code === operation.remove;
@@ -114,5 +114,5 @@ function outcomeOf(outcome: Transacted<Reply>, split: SplitCommand): PortOutcome
   return answered(split.join(new Map(replies)));
 }
 
-/** Of a command that was not done. */
+/** Wraps a reply that no single log entry produced. */
 const answered = (value: Reply): PortOutcome => ({ type: 'done', index: 0, value });

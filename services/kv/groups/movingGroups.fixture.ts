@@ -1,7 +1,6 @@
 /**
- * Groups for tests of whoever sends commands to them: each is a store with some of the slots, and
- * gives them away as real ones do, but at the word of the test. What they are asked arrives in
- * order and late, what they answer is late, and so is what a process knows of them.
+ * Fake groups for routing tests. Each is a store with some of the slots, and migrates them when the
+ * test says so. Requests arrive in order but delayed; responses and status updates are delayed too.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -32,7 +31,7 @@ export class MovingGroups<C extends Clock = ManualClock> {
   readonly groups: readonly MovingGroup[];
   plan: ShardConfiguration;
 
-  /** The first group has all slots. `delayMs`: how long the next message is on its way. */
+  /** The first group starts with all slots. `delayMs` returns the delay of the next message. */
   constructor(
     names: readonly string[],
     delayMs: () => number = () => 0,
@@ -50,20 +49,20 @@ export class MovingGroups<C extends Clock = ManualClock> {
     return this.groups.find((group) => group.name === name)!;
   }
 
-  /** The group that serves a slot; undefined while it is on its way. */
+  /** The group that serves a slot; undefined while the slot migrates. */
   ownerOf(slot: number): string | undefined {
     return this.groups.find((group) => group.serves(slot))?.name;
   }
 
-  /** The group that serves all of these slots, if one does. */
+  /** The group that serves all of these slots, if there is one. */
   soleOwnerOf({ first, last }: Shards): string | undefined {
     const slots = Array.from({ length: last - first + 1 }, (_, at) => first + at);
     return this.groups.find((group) => slots.every((slot) => group.serves(slot)))?.name;
   }
 
   /**
-   * Gives slots to another group, at once or after so many ms; or takes them back in the end, as
-   * when that group still has them itself.
+   * Migrates slots in `takesMs`, or immediately. The migration is aborted if `shouldSucceed` is
+   * false or the destination still owns some of the slots.
    */
   move(from: string, to: string, slots: Shards, takesMs = 0, isWanted = true): void {
     const [giver, taker] = [this.group(from), this.group(to)];
@@ -77,9 +76,7 @@ export class MovingGroups<C extends Clock = ManualClock> {
     else this.clock.schedule(takesMs, () => this.clock.schedule(this.delayMs(), decide()));
   }
 
-  /**
-   * The port of a process that has servers of these groups, called `id`, and reaches the others.
-   */
+  /** Creates the port of a process that hosts server `id` of the given groups. */
   process(hosted = this.groups.map(({ name }) => name) as readonly string[], id = 's1') {
     const ways = new Map(this.groups.map((group) => [group.name, group.way()]));
     return new GroupsPort({
@@ -101,10 +98,10 @@ class MovingGroup {
   #gone: readonly ShardRange[] = [];
   #index = 0;
   #status: ShardStatus | undefined;
-  /** Whether it answers; if not, it is as good as down. */
+  /** If false, every request fails after a second. */
   isUp = true;
   leader = 's1';
-  /** Where Redis clients find its servers. */
+  /** The Redis address of each server. */
   fronts: Readonly<Record<ServerId, string>> = {};
 
   constructor(name: string, all: MovingGroups<Clock>, hasAll: boolean) {
@@ -115,7 +112,7 @@ class MovingGroup {
       group: name,
       machine: this.#store,
       codec: slotCodec.transactions,
-      neighbours: { execute: () => Promise.reject(new Error('Nobody leads here.')) },
+      neighbours: { execute: () => Promise.reject(new Error('This group has no leader.')) },
       objectionTo: (slot) => this.#objectionTo(slot),
       life: () => undefined,
     });
@@ -159,7 +156,7 @@ class MovingGroup {
     return (this.#status ??= { owned, open, plan, fronts, leader });
   }
 
-  /** What comes over one way arrives in order. */
+  /** Opens a connection, on which requests arrive in order. */
   way(): GroupAccess {
     const { clock, delayMs } = this.#all;
     let lastMs = 0;

@@ -1,13 +1,13 @@
-/** The id by which clients of a cluster know a process: 40 hexadecimal digits, as in Redis. */
+/** Redis node ids. */
 import type { ServerId } from '../../../machines/entry.js';
 
-/** That of the process in which this server of this group is. */
+/** Returns the Redis node id, 40 hexadecimal digits, of the process that hosts a group's server. */
 export function processId(group: string, server: ServerId): string {
   const words = [0, 1, 2, 3, 4].map((part) => hash(`${part}/${group}/${server}`));
   return words.map((word) => word.toString(16).padStart(8, '0')).join('');
 }
 
-/** FNV-1a, and what spreads its bits. */
+/** FNV-1a, followed by MurmurHash3's finalizer. */
 function hash(text: string): number {
   let value = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) {

@@ -3,7 +3,7 @@ import { unplanned } from '../../shards/shardConfiguration.js';
 import type { HostedGroup } from './hostedGroup.js';
 import { SlotWhereabouts } from './routingTable.js';
 
-/** A group whose server here, s1, believes that it has slot 7. */
+/** A group whose local server, s1, believes that it owns slot 7. */
 function owner(name: string, leader: string, givesTo?: string): HostedGroup {
   const slots = { first: 7, last: 7 };
   const open = givesTo === undefined ? [] : [{ ...slots, to: givesTo, move: 1, at: 0 }];
@@ -14,11 +14,11 @@ function owner(name: string, leader: string, givesTo?: string): HostedGroup {
 
 const groupOf = (...hosted: HostedGroup[]) => new SlotWhereabouts(hosted).groupOf(7);
 
-it('asks the giver of a slot until the taker is known to have it', () => {
+it('routes to the source group until the destination is known to own the slot', () => {
   expect(groupOf(owner('west', 's1', 'east'))).toBe('west');
   expect(groupOf(owner('west', 's1', 'east'), owner('east', 's2'))).toBe('east');
 });
 
-it('believes a leader before a follower, which may not have heard of a move', () => {
+it('trusts a leader over a follower, which may not have seen a migration', () => {
   expect(groupOf(owner('west', 's2'), owner('east', 's1'))).toBe('east');
 });

@@ -1,7 +1,7 @@
 /**
- * Which group has a slot, as far as this process knows: from the groups that it hosts, from what
- * others have answered, and from the plan. It may be wrong: the group that is asked says so, and
- * names another.
+ * A cache of which group owns each slot. Its sources, by priority: the groups hosted here,
+ * responses of remote groups, and the plan. An entry may be stale, in which case the group that
+ * receives a request redirects it.
  */
 import {
   isMember,
@@ -16,21 +16,21 @@ import type { HostedGroup } from './hostedGroup.js';
 
 export class SlotWhereabouts {
   readonly #hosted: readonly HostedGroup[];
-  /** What the hosted groups said when this was last looked at. */
+  /** The statuses of the hosted groups at the last refresh. */
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
-  /** By slot, the group; it counts if it was found out in this generation. */
+  /** Cached owner by slot. An entry is valid only if its generation is the current one. */
   readonly #groups = Array.from<string>({ length: slotCount }).fill('');
   readonly #generations = new Uint32Array(slotCount);
   #generation = 0;
-  /** What groups elsewhere have said, by slot. */
+  /** Owners learned from remote groups, by slot. */
   readonly #told = new Map<number, string>();
 
   constructor(hosted: readonly HostedGroup[]) {
     this.#hosted = hosted;
   }
 
-  /** The newest plan that is known here. */
+  /** The newest plan known to this process. */
   get plan(): ShardConfiguration {
     this.#look();
     return this.#plan;
@@ -46,12 +46,12 @@ export class SlotWhereabouts {
     return this.#groups[slot]!;
   }
 
-  /** Whether a slot is known to be on its way from a group that this process hosts. */
+  /** Whether a slot is known to be migrating away from a hosted group. */
   isMoving(slot: number): boolean {
     return this.moveOf(slot) !== undefined;
   }
 
-  /** The move that takes it along then. */
+  /** Returns that migration, if any. */
   moveOf(slot: number): OpenMove | undefined {
     this.#look();
     for (const { open } of this.#statuses) {
@@ -61,13 +61,13 @@ export class SlotWhereabouts {
     return undefined;
   }
 
-  /** A group has said that another has this slot. */
+  /** Records a redirect: `group` owns `slot`. */
   learn(slot: number, group: string): void {
     this.#told.set(slot, group);
     this.#keep(slot, group);
   }
 
-  /** A group elsewhere has said what it has. */
+  /** Records the slots that a remote group reports as its own. */
   hear(group: string, { owned, open }: ShardStatus): void {
     const staying = open.reduce((left, move) => without(left, move), owned);
     for (const { first, last } of staying) {
@@ -76,7 +76,7 @@ export class SlotWhereabouts {
     this.#generation++;
   }
 
-  /** Every slot, by the group that has it. */
+  /** Returns the slot ranges of every group. */
   all(): ReadonlyMap<string, readonly Shards[]> {
     this.#look();
     const byGroup = new Map<string, Shards[]>();
@@ -90,7 +90,7 @@ export class SlotWhereabouts {
     return byGroup;
   }
 
-  /** Looks whether anything has changed: a few comparisons where nothing has. */
+  /** Invalidates the cache if a hosted group's status has changed. Cheap if none has. */
   #look(): void {
     const hosted = this.#hosted;
     let isSame = this.#statuses.length === hosted.length;
@@ -114,8 +114,8 @@ export class SlotWhereabouts {
   }
 
   /**
-   * Two have a slot where one has taken what the other has not heard of yet. A leader knows best;
-   * and a group that gives it away has it only if no other does.
+   * During a migration, two hosted groups may both claim a slot. A group led by this process wins,
+   * and a group that is migrating the slot away ranks last.
    */
   #ownerHere(slot: number): string | undefined {
     let keeper: string | undefined;

@@ -8,7 +8,7 @@ const slots = { first: 0, last: 16_383 };
 const append = encodeCommand(operation.append, 0, latin1Bytes('key'), latin1Bytes('x'));
 const get = encodeCommand(operation.get, 0, latin1Bytes('key'));
 
-/** A key that holds `x`, and has just set out from one group to another. */
+/** A key with the value `x`, whose slot has just started migrating. */
 function settingOut() {
   const groups = new MovingGroups(['giver', 'taker'], () => 1);
   const [giver, taker, { clock }] = [groups.group('giver'), groups.group('taker'), groups];
@@ -22,8 +22,8 @@ function settingOut() {
   return { giver, taker, clock, port, answers, note, arrive: () => taker.take(slots, give()) };
 }
 
-describe('a request for a slot that is on its way', () => {
-  it('is answered by the taker, before the giver has ended the move', () => {
+describe('a request for a migrating slot', () => {
+  it('is served by the destination before the source has finished the move', () => {
     const { clock, port, answers, note, arrive } = settingOut();
     arrive();
     port.execute(append, note);
@@ -34,7 +34,7 @@ describe('a request for a slot that is on its way', () => {
     expect(answers).toEqual([':2', '$xx']);
   });
 
-  it('is done once if it is there before its slot', () => {
+  it('runs exactly once if it reaches the destination before the slot does', () => {
     const { clock, port, answers, note, arrive } = settingOut();
     port.execute(append, note);
     clock.advance(10);
@@ -44,7 +44,7 @@ describe('a request for a slot that is on its way', () => {
     expect(answers).toEqual([':2']);
   });
 
-  it('comes back with its slot', () => {
+  it('returns to the source if the migration is aborted', () => {
     const { giver, taker, clock, port, answers, note } = settingOut();
     port.execute(append, note);
     clock.advance(10);
@@ -53,7 +53,7 @@ describe('a request for a slot that is on its way', () => {
     expect([answers, giver.keys, taker.keys]).toEqual([[':2'], 1, 0]);
   });
 
-  it('is not sent to a taker that has been silent for a while', () => {
+  it('is not sent to the destination once the move has taken too long', () => {
     const { taker, clock, port, answers, note } = settingOut();
     taker.isUp = false;
     clock.advance(100);

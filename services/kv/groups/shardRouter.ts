@@ -1,10 +1,10 @@
 /**
- * Asks the group that has the slots of a command, and again where that group refuses: a refusal
- * says that nothing was done. Slots that are on their way are there within moments; those of a
- * group that is down are waited for no longer than `timeoutMs`.
+ * Sends a request to the group that owns its slots, and retries after a redirect, which guarantees
+ * that the request had no effect. It waits at most `timeoutMs` for slots that no group serves.
  *
- * What is for slots that have just set out follows them to the taker. It mostly comes to stand
- * behind the entry that brings them, and so does not wait for the giver to end the move.
+ * A request for slots that have just started migrating goes to the destination group. It usually
+ * lands after the entry that delivers the slots, so it need not wait for the source to finish the
+ * move.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shards/shardable.js';
@@ -17,25 +17,25 @@ import { KeyReads } from './keyReads.js';
 import { KeyTransactions } from './keyTransactions.js';
 import type { SlotWhereabouts } from './routingTable.js';
 
-/** So often it looks whether what waits can be asked for again, ms. */
+/** Poll interval for requests that wait to be retried, in ms. */
 const lookMs = 2;
 
-/** The longest pause before a request is tried again, ms. */
+/** Maximum backoff before a retry, in ms. */
 const pauseMaxMs = 50;
 
 /**
- * A slot that is known to be on its way is asked for all the same after this time, ms: the server
- * here may be behind its leader.
+ * A request for a migrating slot is retried after this time even if the local status still shows
+ * the migration, because the local server may lag behind its leader. In ms.
  */
 const trustMs = 20;
 
 /**
- * For so long after a move has begun, requests follow it, ms. Later the taker may be down, and of a
- * command that it is sent nobody could say that nothing was done.
+ * Requests go to the destination only this long after a move began, in ms. A slower move suggests
+ * that the destination is down, and a command sent there would have an unknown outcome.
  */
 const followMs = 100;
 
-/** After so many groups have sent it to another, a request pauses before it goes on. */
+/** A request backs off after every this many redirects. */
 const hopsMax = 4;
 
 export interface GroupAskerOptions {
@@ -45,24 +45,27 @@ export interface GroupAskerOptions {
   readonly timeoutMs: number;
 }
 
-/** A command or a query, with the slots that it is about: at least one. */
+/** A command or query with its slots, of which there is at least one. */
 export interface SlotRequest {
   readonly kind: 'execute' | 'query';
   readonly bytes: Uint8Array;
   readonly slots: readonly number[];
   readonly done: (outcome: PortOutcome) => void;
   readonly whenRoom?: Parameters<CommandPort['query']>[2];
-  /** Called instead of asking again, and then `done` is not: whoever asks asks for less. */
+  /**
+   * If set, it is called instead of retrying and instead of `done`, so the caller can split the
+   * request.
+   */
   readonly refused?: (() => void) | undefined;
 }
 
 interface Asked {
   readonly request: SlotRequest;
-  /** When it was first refused, or sent after its slots; undefined: it never was. */
+  /** Time of the first redirect, or of the first send to a migration's destination, if any. */
   sinceMs: number | undefined;
-  /** How often it was sent to another group. */
+  /** Number of redirects to another group. */
   hops: number;
-  /** When it was refused last, and when it can be tried again. */
+  /** Time of the latest rejection, and earliest time of the next retry. */
   refusedMs: number;
   againMs: number;
 }
@@ -107,7 +110,9 @@ export class GroupAsker {
     this.#send(asked.request, group, (outcome) => this.#answered(asked, group, outcome));
   }
 
-  /** Asks the group to which the slots have just set out; answers whether there is one. */
+  /**
+   * Sends the request to the destination of a migration that just began. Returns whether it did.
+   */
   #follow(asked: Asked): boolean {
     const taker = this.#takerOf(asked.request);
     if (taker === undefined) return false;
@@ -123,7 +128,7 @@ export class GroupAsker {
   #takerOf({ slots, refused }: SlotRequest): string | undefined {
     const { whereabouts, clock } = this.#options;
     const move = refused === undefined ? whereabouts.moveOf(slots[0]!) : undefined;
-    // The time of a move is by the clock of its leader, which may be ahead.
+    // `move.at` comes from the leader's clock, which may be ahead.
     if (move === undefined || Math.abs(clock.wallMs() - move.at) >= followMs) return undefined;
     return slots.every((slot) => move.first <= slot && slot <= move.last) ? move.to : undefined;
   }
@@ -134,7 +139,7 @@ export class GroupAsker {
     else access(group).query(bytes, done, whenRoom);
   }
 
-  /** No group can do it alone. */
+  /** Handles a request whose slots belong to several groups. */
   #inSeveralGroups({ bytes, done, refused, whenRoom = atOnce }: SlotRequest): void {
     if (refused !== undefined) refused();
     else if (onlyReads(bytes)) whenRoom(() => this.#reads.run(bytes, done));

@@ -1,8 +1,8 @@
-/** For tests: replies as people read them. */
+/** Formats replies for assertions. */
 import type { Reply } from '../redis/reply.js';
 import { FieldReader } from '../store/pieces.js';
 
-/** A reply as it is; of an array its elements. */
+/** Returns a reply as text, with the elements of an array in brackets. */
 export function shownReply(reply: Reply): string {
   if (reply[0] !== 0x2a) return new TextDecoder().decode(reply);
   const reader = new FieldReader(reply, 1);

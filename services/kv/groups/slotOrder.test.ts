@@ -13,7 +13,7 @@ function keysOf(command: Uint8Array): string[] {
   return keys;
 }
 
-/** A key is a letter and its slot. Slots from 5,000 on are another group's, and slot 0 moves. */
+/** A key is a letter plus its slot. Slots from 5,000 on are in a second group; slot 0 migrates. */
 function stage() {
   const deferred: (() => void)[] = [];
   const asked: SlotRequest[] = [];
@@ -33,7 +33,7 @@ function stage() {
       );
     }
   };
-  /** Ends the turn, and answers the keys of each new entry. */
+  /** Ends the event-loop tick, and returns the keys of each new entry. */
   const sent = () => {
     for (const run of deferred.splice(0)) run();
     const news = asked.slice(seen);
@@ -45,19 +45,19 @@ function stage() {
   return { give, sent, asked, answerRow, answered };
 }
 
-it('sends what is about one slot together, and nothing more until that is answered', () => {
+it('batches the commands of a slot, and sends no more until the batch completes', () => {
   const { give, sent, asked, answered } = stage();
   give('a1 b5000 c1');
   expect(asked).toEqual([]);
   expect(sent()).toEqual(['a1 c1', 'b5000']);
   give('d1');
   expect(sent()).toEqual([]);
-  asked[0]!.done({ type: 'notDone', reason: 'nobody leads' });
+  asked[0]!.done({ type: 'notDone', reason: 'no leader' });
   expect(answered).toEqual(['a1 notDone', 'c1 notDone']);
   expect(sent()).toEqual(['d1']);
 });
 
-it('makes one entry of the short writes for a group, and gives each its answer', () => {
+it('batches short writes to one group, and returns each its own reply', () => {
   const { give, sent, asked, answerRow, answered } = stage();
   give('a1 b5000 c2 d1 e5001');
   expect(sent()).toEqual(['a1 d1 c2', 'b5000 e5001']);
@@ -70,9 +70,9 @@ it('makes one entry of the short writes for a group, and gives each its answer',
 
 it.each([
   ['a read', operation.get, 1],
-  ['a write that answers a value', operation.getAndRemove, 1],
+  ['a write that returns a value', operation.getAndRemove, 1],
   ['a long write', operation.set, 5_000],
-])('sends %s by itself, in its place', (_, code, bytes) => {
+])('sends %s separately and in order', (_, code, bytes) => {
   const { give, sent } = stage();
   give('a1 b2');
   give('c3', code, bytes);
@@ -80,7 +80,7 @@ it.each([
   expect(sent()).toEqual(['a1 b2', 'c3', 'd4 e5']);
 });
 
-it('keeps a slot that moves from holding up others', () => {
+it('does not let a migrating slot block others', () => {
   const { give, sent, asked, answered } = stage();
   give('a1 b0 c2 d1');
   expect(sent()).toEqual(['b0', 'a1 d1 c2']);
@@ -91,7 +91,7 @@ it('keeps a slot that moves from holding up others', () => {
   expect(answered).toEqual([]);
 });
 
-it('sends again what a row has not come to', () => {
+it('resends the commands that a batch did not reach', () => {
   const { give, sent, answerRow, answered } = stage();
   give('a1 b1 c2');
   sent();
@@ -104,7 +104,7 @@ it('sends again what a row has not come to', () => {
 it.each([
   [1_001, 1, [1_000, 1]],
   [70, 4_000, [65, 5]],
-])('divides %i writes of %i bytes into rows of %j', (length, bytes, lengths) => {
+])('splits %i writes of %i bytes into batches of %j', (length, bytes, lengths) => {
   const { give, sent } = stage();
   give(Array.from({ length }, (_, at) => `a${at + 1}`).join(' '), operation.set, bytes);
   expect(sent().map((keys) => keys.split(' ').length)).toEqual(lengths);

@@ -1,15 +1,14 @@
 /**
- * Keeps commands on the same slot in order, though a group may refuse one and, a moment later,
- * accept the next.
+ * Keeps commands on the same slot in order, although a group may redirect one command and accept
+ * the next a moment later.
  *
- * A slot has one entry on its way at a time. What is given in one turn goes out at its end, and
- * what is given meanwhile waits; either way commands on one slot become one entry, a row. So
- * whatever is refused can be given again with nothing having overtaken it, and a thousand commands
- * on one key take one round trip.
+ * Each slot has at most one log entry in flight, so a redirected entry can be retried without being
+ * overtaken. Commands submitted in one event-loop tick, or while an entry is in flight, are batched
+ * into one entry: a thousand commands on one key take one round trip.
  *
- * Short writes that go to one group at one moment share a row, whatever their slots: an entry costs
- * each server more than such a write does. A group refuses a row as a whole, and each slot goes by
- * itself then, so commands on different slots do not wait for each other.
+ * Short writes to the same group share a batch even across slots, because an entry costs more than
+ * such a write. If the group redirects the batch, each slot is retried separately, so that slots do
+ * not block each other.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
@@ -20,20 +19,20 @@ import { encodeCommand, firstQueryOpcode, operation } from '../store/kvCommand.j
 import { FieldReader } from '../store/pieces.js';
 import type { SlotRequest } from './shardRouter.js';
 
-/** Bounds of a row: servers apply it at a stretch. */
+/** Limits of a batch, which servers apply without interruption. */
 const rowBytesMax = 256 * 1024;
 const rowLengthMax = 1000;
-/** A longer write is not worth copying into a row with other slots, bytes. */
+/** Longer writes are not worth copying into a batch with other slots. */
 const sharedBytesMax = 4 * 1024;
 
 type Done = Parameters<CommandPort['execute']>[1];
 
 export interface SlotOrderOptions {
-  /** Has a command carried out, wherever its slots are. */
+  /** Sends a request to the group that owns its slots. */
   readonly ask: (request: SlotRequest) => void;
-  /** All that was given in a turn has been asked for. */
+  /** Called after all commands of an event-loop tick have been routed. */
   readonly flush: () => void;
-  /** The group that is expected to serve a slot just now; undefined while it moves. */
+  /** Returns the group that is expected to serve a slot, or undefined while the slot migrates. */
   readonly groupOf: (slot: number) => string | undefined;
   readonly clock: Pick<Clock, 'defer'>;
 }
@@ -42,12 +41,12 @@ interface Ordered {
   readonly command: Uint8Array;
   readonly slots: readonly number[];
   readonly done: Done;
-  /** How many of its slots have something before it. */
+  /** Number of its slots in which another command is ahead of it. */
   behind: number;
   isAnswered: boolean;
 }
 
-/** What is to be one entry: the first commands of some slots, slot after slot. */
+/** A future log entry: the commands at the head of some slots' queues, grouped by slot. */
 interface Row {
   readonly commands: Ordered[];
   readonly slots: number[];
@@ -56,16 +55,16 @@ interface Row {
 
 export class SlotOrder {
   readonly #options: SlotOrderOptions;
-  /** By slot, what is on its way and what waits behind it. */
+  /** For each slot, the commands in flight followed by those that wait. */
   readonly #queues = Array.from<Ordered[] | undefined>({ length: slotCount });
-  /** Given in this turn, with nothing before them. */
+  /** Commands submitted in this event-loop tick that are not blocked. */
   #fresh: Ordered[] = [];
 
   constructor(options: SlotOrderOptions) {
     this.#options = options;
   }
 
-  /** `slots`: each once, and one at least. */
+  /** `slots` must be non-empty and free of duplicates. */
   give(command: Uint8Array, slots: readonly number[], done: Done): void {
     const ordered: Ordered = { command, slots, done, behind: 0, isAnswered: false };
     for (const slot of slots) {
@@ -87,7 +86,7 @@ export class SlotOrder {
     this.#options.flush();
   };
 
-  /** Sends these, each of which is first in all of its slots, and what can go with them. */
+  /** Sends commands that head all of their queues, batched with those behind them. */
   #begin(firsts: readonly Ordered[]): void {
     const rows = new Map<string | undefined, Row>();
     for (const first of firsts) {
@@ -96,7 +95,7 @@ export class SlotOrder {
       const mayShare = group !== undefined && commands.every(isShortWrite);
       const open = rows.get(group);
       if (mayShare && open !== undefined && addTo(open, commands)) continue;
-      // What was given earlier leaves earlier.
+      // Send the open batch first, to preserve submission order.
       if (open !== undefined) this.#sendRow(open);
       rows.delete(group);
       if (mayShare)
@@ -132,8 +131,8 @@ export class SlotOrder {
   }
 
   /**
-   * An entry about these slots is over, and these of its commands are answered; what was given from
-   * within the answers has come behind all that waits.
+   * Dequeues the completed commands of an entry and sends the next ones. Commands that their
+   * callbacks submitted are already at the back of the queues.
    */
   #end(answered: readonly Ordered[], slots: readonly number[]): void {
     for (const one of answered) one.isAnswered = true;
@@ -144,7 +143,7 @@ export class SlotOrder {
       if (count < 0) this.#queues[slot] = undefined;
       else {
         queue.splice(0, count);
-        // A row may have ended before it came to this slot.
+        // A batch may have been cut short before it reached this slot.
         if (count === 0 || --queue[0]!.behind === 0) next.push(queue[0]!);
       }
     }
@@ -154,7 +153,7 @@ export class SlotOrder {
 
 const isOpen = ({ isAnswered }: Ordered) => !isAnswered;
 
-/** What reads may answer megabytes, which a row would copy on every server. */
+/** Excludes reads: their replies can be megabytes, which a batch would copy on every server. */
 function isShortWrite({ command, slots }: Ordered): boolean {
   const isWrite = command[0]! < firstQueryOpcode && !mayHaveLongReply(command);
   return isWrite && slots.length === 1 && command.length <= sharedBytesMax;
@@ -166,7 +165,7 @@ function bytesOf(commands: readonly Ordered[]): number {
   return bytes;
 }
 
-/** Adds the commands of one more slot to a row; answers whether it had room for them. */
+/** Adds the commands of one more slot to a batch. Returns false if they do not fit. */
 function addTo(row: Row, commands: readonly Ordered[]): boolean {
   const bytes = row.bytes + bytesOf(commands);
   if (bytes > rowBytesMax || row.commands.length + commands.length > rowLengthMax) return false;
@@ -176,7 +175,7 @@ function addTo(row: Row, commands: readonly Ordered[]): boolean {
   return true;
 }
 
-/** Those from the first on that are about this slot alone, and whose answers are short. */
+/** Returns the head of a queue, extended while commands have one slot and short replies. */
 function joining(queue: readonly Ordered[]): Ordered[] {
   let length = 0;
   let bytes = 0;
@@ -189,7 +188,7 @@ function joining(queue: readonly Ordered[]): Ordered[] {
   return queue.slice(0, Math.max(1, length));
 }
 
-/** One for each command of a row that was done; of one that was not, the same for each. */
+/** Splits a batch's outcome into one per executed command. A failure applies to all commands. */
 function outcomesOf(outcome: PortOutcome, length: number): readonly PortOutcome[] {
   if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {
     return Array.from({ length }, () => outcome);

@@ -1,7 +1,7 @@
 /**
- * SCAN over all groups. Keys are in the order of their slots, and a cursor is a place in it: so a
- * scan goes from slot to slot, to whichever group has them by then, and a key that stays is found
- * once, wherever its slot moves meanwhile.
+ * SCAN across groups. A cursor is a key hash, and hashes are ordered by slot, so a scan walks the
+ * slots and queries the current owner of each. A key that exists throughout is returned exactly
+ * once, even if its slot migrates.
  */
 import type { Shards } from '../../shards/shardRanges.js';
 import type { PortOutcome } from '../redis/commandPort.js';
@@ -18,9 +18,9 @@ type Done = (outcome: PortOutcome) => void;
 
 interface Scan {
   readonly pattern: Uint8Array;
-  /** How many keys it is to look at. */
+  /** SCAN's COUNT: how many keys to examine. */
   readonly count: number;
-  /** Where it looks. */
+  /** The slots to scan. */
   readonly ranges: readonly Shards[];
   readonly found: Reply[];
   readonly done: Done;
@@ -29,7 +29,7 @@ interface Scan {
 export class SlotScan {
   readonly #asker: GroupAsker;
   readonly #whereabouts: SlotWhereabouts;
-  /** How many slots are looked at in one go: about as many as have the keys that are wanted. */
+  /** Number of slots per query, adapted so that they hold about COUNT keys. */
   #span = 64;
 
   constructor(asker: GroupAsker, whereabouts: SlotWhereabouts) {
@@ -37,7 +37,7 @@ export class SlotScan {
     this.#whereabouts = whereabouts;
   }
 
-  /** Answers the command SCAN as the store does. */
+  /** Runs a SCAN query, with the same reply format as a single store. */
   begin(command: Uint8Array, done: Done): void {
     const reader = new CommandReader(command);
     const place = Number(reader.integer());
@@ -47,7 +47,7 @@ export class SlotScan {
     this.#goOn({ pattern, count, ranges, found: [], done }, place, this.#span);
   }
 
-  /** Looks at keys from a place on, in at most so many slots, and of one group. */
+  /** Continues a scan at hash `from`, over at most `span` slots of one group. */
   #goOn(scan: Scan, from: number, span: number): void {
     const range = scan.ranges.find(({ last }) => last >= slotOfHash(from));
     if (range === undefined) return end(scan, 0);
@@ -88,7 +88,7 @@ export class SlotScan {
     else end(scan, last + 1 < slotCount ? behind : 0);
   }
 
-  /** Slots from this one on that the same group has: at most so many. */
+  /** Returns up to `span` consecutive slots from `first` on that have the same owner. */
   #neighbours(first: number, span: number): readonly number[] {
     const group = this.#whereabouts.groupOf(first);
     const slots = [first];

@@ -1,8 +1,4 @@
-/**
- * The way of commands as long as the cluster is one group: they are handed on as they are. It ends
- * when the group is told of others. What it refuses by then because slots have left it is given
- * back, before everything that was asked for later.
- */
+/** The fast path for a cluster of one group. */
 import type { PortOutcome } from '../redis/commandPort.js';
 import { decodeRedirect } from '../store/slots.js';
 import type { HostedGroup } from './hostedGroup.js';
@@ -10,6 +6,11 @@ import type { HostedGroup } from './hostedGroup.js';
 type Done = (outcome: PortOutcome) => void;
 type Given = readonly [command: Uint8Array, done: Done];
 
+/**
+ * Passes commands straight to the group while the cluster has only one. Once there are more, it
+ * waits for the commands in flight, and then hands the redirected ones to `fallback`, ahead of all
+ * later ones.
+ */
 export class SoleGroup {
   readonly #hosted: readonly HostedGroup[];
   readonly #goOn: (command: Uint8Array, done: Done) => void;
@@ -18,13 +19,13 @@ export class SoleGroup {
   #refused: Given[] = [];
   #behind: Given[] = [];
 
-  /** `goOn` is given the commands that are no longer for this one group alone. */
+  /** `fallback` receives commands once the cluster has several groups. */
   constructor(hosted: readonly HostedGroup[], goOn: (command: Uint8Array, done: Done) => void) {
     this.#hosted = hosted;
     this.#goOn = goOn;
   }
 
-  /** Whether there is one group, as far as is known here. */
+  /** Whether the cluster has one group, as far as this process knows. */
   get isAlone(): boolean {
     if (this.#hasOthers) return false;
     const [group] = this.#hosted;
@@ -55,7 +56,7 @@ export class SoleGroup {
   }
 }
 
-/** Whether a group has not done it, since slots are elsewhere, or on their way. */
+/** Whether a group rejected a request because its slots have moved or are migrating. */
 export function isRefused(outcome: PortOutcome): boolean {
   return outcome.type === 'done' && decodeRedirect(outcome.value) !== undefined;
 }

@@ -1,4 +1,4 @@
-/** What the manual says of commands about keys of several groups is what becomes of them. */
+/** The manual's table of cross-group commands must match `splitCommand`. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { redisCommands } from '../redis/commands/commandTable.js';
@@ -8,7 +8,7 @@ import { splitCommand } from './splitCommand.js';
 
 const manual = readFileSync(new URL('../../../docs/transactions.md', import.meta.url), 'utf8');
 
-/** A request with these words. */
+/** Builds a request from its arguments. */
 function requestOf(...words: readonly string[]): Request {
   const starts: number[] = [];
   const ends: number[] = [];
@@ -20,7 +20,7 @@ function requestOf(...words: readonly string[]): Request {
   return { bytes, count: words.length, starts, ends } as unknown as Request;
 }
 
-it('the manual lists those that are transactions, and those that are refused', () => {
+it('lists in the manual which commands become transactions and which are rejected', () => {
   const groupOf = (slot: number) => (slot < 8_192 ? 'main' : 'main/2');
   const found: Record<string, string[]> = { 'one transaction': [], '`-CROSSSLOT`': [] };
   for (const { name, keys, run } of redisCommands) {

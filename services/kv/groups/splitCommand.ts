@@ -1,6 +1,6 @@
 /**
- * A command of the key-value store whose keys are in several groups, as one command for each of
- * them; and their replies as the one that the client waits for. Together they are a transaction.
+ * Splits a store command with keys in several groups into one part per group, and merges their
+ * replies. The parts run as one transaction.
  */
 import { array, integer, ok, type Reply, replyType } from '../redis/reply.js';
 import { keySlot } from '../store/keySlot.js';
@@ -10,25 +10,25 @@ import { FieldReader } from '../store/pieces.js';
 import { slotsOf } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionBytes.js';
 
-/** The group that has a slot. */
+/** Returns the group that owns a slot. */
 export type GroupOf = (slot: number) => string;
 
 export interface SplitCommand {
-  /** By group its part, as commands that are run one after another. */
+  /** For each group, the commands that it runs in sequence. */
   readonly parts: ReadonlyMap<string, readonly Uint8Array[]>;
-  /** Whether the reply is the same whatever the groups answer. */
+  /** Whether the reply is known in advance, independent of the groups' replies. */
   readonly isAnswered: boolean;
-  /** The reply of all, from those of each group to its commands. */
+  /** Merges the groups' replies into the client's reply. */
   readonly join: (replies: ReadonlyMap<string, readonly Reply[]>) => Reply;
 }
 
-/** One command for each group, and its replies as one. */
+/** A single command split into one command per group. */
 interface Shares {
   readonly commands: ReadonlyMap<string, Uint8Array>;
   join(replies: ReadonlyMap<string, Reply>): Reply;
 }
 
-/** Undefined where this cannot be done in several groups at once. */
+/** Returns undefined if the command cannot be split. */
 export function splitCommand(command: Uint8Array, groupOf: GroupOf): SplitCommand | undefined {
   if (command[0] === operation.transaction) return splitTransaction(command, groupOf);
   const shares = sharesOf(command, groupOf);
@@ -41,7 +41,7 @@ export function splitCommand(command: Uint8Array, groupOf: GroupOf): SplitComman
   };
 }
 
-/** How many arguments belong to each key. */
+/** Number of arguments per key, for the opcodes that can be split. */
 const argumentsByKey: Readonly<Record<number, number>> = {
   [operation.remove]: 1,
   [operation.exists]: 1,
@@ -51,7 +51,7 @@ const argumentsByKey: Readonly<Record<number, number>> = {
   [operation.setAllIfAbsent]: 2,
 };
 
-/** A command that is not EXEC; undefined where its keys cannot be told apart. */
+/** Splits a command other than EXEC. Returns undefined if it cannot be split. */
 function sharesOf(command: Uint8Array, groupOf: GroupOf): Shares | undefined {
   const slots = slotsOf(command);
   if (slots === 'all' || slots.length === 0) return undefined;
@@ -65,7 +65,7 @@ function sharesOf(command: Uint8Array, groupOf: GroupOf): Shares | undefined {
   const step = argumentsByKey[code];
   if (step === undefined) return undefined;
   const pieces = new Map<string, Uint8Array[]>();
-  /** Of each key the group, in their order. */
+  /** The group of each key, in argument order. */
   const order: string[] = [];
   while (reader.hasMore) {
     const key = reader.field();
@@ -78,7 +78,7 @@ function sharesOf(command: Uint8Array, groupOf: GroupOf): Shares | undefined {
   }
   const commands = new Map<string, Uint8Array>();
   for (const [group, own] of pieces) {
-    // The value by itself, which need not be copied into an array first.
+    // A single value is fetched with GET, which avoids copying it into an array.
     const ownCode = code === operation.getAll && own.length === 1 ? operation.get : code;
     commands.set(group, encodeCommand(ownCode, flags, ...own));
   }
@@ -111,12 +111,12 @@ function joined(
 
 const numberOf = (reply: Reply) => Number(latin1(reply, 1, reply.length));
 
-/** What one group has of an EXEC. */
+/** One group's part of an EXEC. */
 class Share {
   readonly watched: WatchedKey[] = [];
   readonly commands = new TransactionEncoder();
 
-  /** Watched keys by themselves: they are compared before anybody runs anything. */
+  /** Watched keys get their own command, so that they are checked before anything runs. */
   encode(): readonly Uint8Array[] {
     const checks = new TransactionEncoder().encode(this.watched).command;
     const runs = this.commands.encode([]).command;
@@ -140,7 +140,7 @@ function splitTransaction(command: Uint8Array, groupOf: GroupOf): SplitCommand |
   while (reader.hasMore) {
     const one = reader.field();
     const shares = sharesOf(one, groupOf);
-    // Inside EXEC it may do nothing while the others do something: its groups would have to agree.
+    // MSETNX may fail while the rest of the EXEC succeeds, so its groups would need their own vote.
     const isAlone =
       one[0] === operation.setAllIfAbsent && shares !== undefined && shares.commands.size > 1;
     if (shares === undefined || isAlone) return undefined;
@@ -154,7 +154,7 @@ function splitTransaction(command: Uint8Array, groupOf: GroupOf): SplitCommand |
   };
 }
 
-/** The replies of EXEC: of each command that of its groups. */
+/** Builds the reply to EXEC by merging, for each command, the replies of its groups. */
 function joinedTransaction(
   all: readonly Shares[],
   replies: ReadonlyMap<string, readonly Reply[]>,
@@ -162,7 +162,7 @@ function joinedTransaction(
   const readers = new Map<string, FieldReader>();
   for (const [group, own] of replies) {
     const reply = own.at(-1)!;
-    // What EXEC answers as a whole where it does nothing.
+    // A reply other than an array means that the EXEC did not run.
     if (reply[0] !== replyType.array) return reply;
     readers.set(group, new FieldReader(reply, 1));
   }

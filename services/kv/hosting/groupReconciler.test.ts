@@ -10,7 +10,7 @@ import { GroupUpkeep, type KeptGroup } from './groupReconciler.js';
 
 const front = '127.0.0.1:7001';
 
-/** The process s1, which leads all of its groups that have a leader. */
+/** The process s1. It leads each of its groups that is not leaderless. */
 function host(...names: readonly string[]) {
   const clock = new ManualClock();
   const state = {
@@ -18,10 +18,10 @@ function host(...names: readonly string[]) {
     leaderless: new Set<string>(),
     addresses: ['a:1', 'b:1'],
     refusal: undefined as string | undefined,
-    /** Another server that has announced that it leads. */
+    /** Another server that has announced itself as leader. */
     rival: undefined as string | undefined,
   };
-  /** What servers have announced, by group. */
+  /** The announced Redis addresses, by group. */
   const frontsOf = Object.fromEntries(names.map((name) => [name, {} as Record<string, string>]));
   const changes: ShardsEvent[] = [];
   const announced: string[] = [];
@@ -86,7 +86,7 @@ const planned = (...names: readonly string[]): ShardConfiguration => ({
 });
 
 describe('a process with servers of several groups', () => {
-  it('has them join together, once each has a leader', () => {
+  it('joins the groups together, once each has a leader', () => {
     const { clock, state, changes, upkeep } = host('main', 'main/2');
     state.leaderless.add('main/2');
     upkeep.start();
@@ -98,7 +98,7 @@ describe('a process with servers of several groups', () => {
     expect(changes[0]).toEqual({ type: 'join', groups });
   });
 
-  it('does not wait for ever for one without a majority', () => {
+  it('does not wait forever for a group without a majority', () => {
     const { clock, state, changes, upkeep } = host('main', 'main/2', 'main/3');
     state.leaderless.add('main/3');
     upkeep.start();
@@ -106,7 +106,7 @@ describe('a process with servers of several groups', () => {
     expect(Object.keys((changes[0] as { groups: object }).groups)).toEqual(['main', 'main/2']);
   });
 
-  it('does not join where there is no other group to join', () => {
+  it('requests no join without a second group, or without the first', () => {
     const { clock, state, changes, upkeep } = host('main', 'main/2');
     state.leaderless.add('main/2');
     upkeep.start();
@@ -116,18 +116,18 @@ describe('a process with servers of several groups', () => {
     expect([changes, elsewhere.changes]).toEqual([[], []]);
   });
 
-  it('says once why they cannot join, and tries again', () => {
+  it('logs a failing join once, and keeps retrying', () => {
     const { clock, state, changes, lines, upkeep } = host('main', 'main/2');
     state.refusal = 'server s2 runs an earlier release';
     upkeep.start();
     clock.advance(10_000);
     expect(changes.length).toBeGreaterThan(2);
     expect(lines).toEqual([
-      'new groups cannot join yet: server s2 runs an earlier release; it is tried again',
+      'new groups cannot join yet: server s2 runs an earlier release; retrying',
     ]);
   });
 
-  it('announces where its Redis clients are, once there is a plan', () => {
+  it('announces its Redis address once there is a plan', () => {
     const { clock, state, announced, changes, upkeep } = host('main', 'main/2');
     state.plan = planned('main', 'main/2');
     upkeep.start();
@@ -136,7 +136,7 @@ describe('a process with servers of several groups', () => {
     expect(changes).toEqual([]);
   });
 
-  it('announces that it leads, once another has led', () => {
+  it('announces its leadership again after another server has led', () => {
     const { clock, state, announced, upkeep } = host('main');
     state.plan = planned('main', 'main/2');
     upkeep.start();
@@ -146,7 +146,7 @@ describe('a process with servers of several groups', () => {
     expect(announced).toEqual(['main', 'main']);
   });
 
-  it('sends no Redis clients to a server that was removed', () => {
+  it('deletes the Redis address of a removed server', () => {
     const { clock, state, upkeep, frontsOf } = host('main', 'main/2');
     state.plan = planned('main', 'main/2');
     Object.assign(frontsOf['main/2']!, { s1: front, s2: 'b:7001', s9: 'gone:7001' });
@@ -155,7 +155,7 @@ describe('a process with servers of several groups', () => {
     expect(frontsOf['main/2']).toEqual({ s1: front, s2: 'b:7001' });
   });
 
-  it('tells the plan where the servers of a group are, once they have changed', () => {
+  it('updates the plan when the addresses of a group change', () => {
     const { clock, state, changes, upkeep } = host('main/2');
     state.plan = planned('main', 'main/2');
     upkeep.start();
@@ -165,7 +165,7 @@ describe('a process with servers of several groups', () => {
   });
 });
 
-it('leaves a cluster of one group as it is, and nothing behind', () => {
+it('does nothing in a cluster of one group, and leaves no timer behind', () => {
   const { clock, changes, announced, upkeep } = host('main');
   upkeep.start();
   clock.advance(5_000);

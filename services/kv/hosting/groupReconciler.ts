@@ -1,6 +1,6 @@
 /**
- * What a process does by itself for the groups of which it has servers, so that nobody has to: new
- * groups join the plan, it learns where servers are, and leaders are spread over the processes.
+ * A reconciliation loop for the groups of a process. It adds new groups to the plan, keeps the
+ * recorded addresses of servers up to date, and balances leaders across processes.
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -11,44 +11,47 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import { groupNumber } from './groupName.js';
 import { LeaderSpread, type SpreadGroup } from './leaderSpread.js';
 
-/** One of the groups, as far as this goes. */
+/** What the reconciler needs from a hosted group. */
 export interface KeptGroup extends SpreadGroup {
   shardStatus(): ShardStatus;
-  /** Answers why it was not carried out, if so. */
+  /** Submits a shard control command. `done` receives an error if it failed. */
   order(order: ShardOrder, done: (refusal: string | undefined) => void): void;
 }
 
 export interface GroupUpkeepOptions {
-  /** The own server's id, in each group. */
+  /** This process's server id, which is the same in each group. */
   readonly id: ServerId;
-  /** Where Redis clients find this process, `host:port`. */
+  /** The `host:port` at which Redis clients reach this process. */
   readonly front: string;
   readonly groups: readonly KeptGroup[];
   readonly clock: Clock;
-  /** The newest plan that is known here. */
+  /** The newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
-  /** Has the plan changed. */
+  /** Requests a change of the plan. */
   readonly change: (event: ShardsEvent, done: (refusal: string | undefined) => void) => void;
   readonly tell: (line: string) => void;
 }
 
-/** So often it looks whether there is something to do, ms. */
+/** Interval between reconciliation passes, in ms. */
 const lookMs = 250;
 
-/** For a group without a leader the other new ones wait so long, ms: one join moves less. */
+/** How long new groups wait for a leaderless one, in ms. Joining together moves fewer slots. */
 const togetherMs = 10_000;
 
-/** What was refused is tried again in so long, ms, */
+/** Delay before a failed action is retried, in ms. */
 const againMs = 2_000;
-/** and told after so many times. */
+/** Number of consecutive failures after which an action is logged. */
 const refusalsMax = 3;
 
 export class GroupUpkeep {
   readonly #options: GroupUpkeepOptions;
   readonly #spread: LeaderSpread;
-  /** What is under way, or was refused just now, and when it may be begun again, monotonic ms. */
+  /**
+   * For each action, the earliest time of its next attempt, in monotonic ms; infinite while it
+   * runs.
+   */
   readonly #busy = new Map<string, number>();
-  /** How often in a row something was refused: elections and the like pass. */
+  /** Consecutive failures of each action. A few are normal, for example during an election. */
   readonly #refusals = new Map<string, number>();
   #newSinceMs: number | undefined;
   #cancel: Cancel | undefined;
@@ -59,7 +62,7 @@ export class GroupUpkeep {
     this.#spread = new LeaderSpread(options);
   }
 
-  /** Begins to look, until `stop`. */
+  /** Runs passes until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
     this.#look();
@@ -87,7 +90,7 @@ export class GroupUpkeep {
     }
   }
 
-  /** Whoever leads the first of the groups has those join that were never in a plan. */
+  /** The leader of the first hosted group adds the groups that were never in a plan. */
   #joinNew(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;
@@ -102,7 +105,7 @@ export class GroupUpkeep {
     this.#newSinceMs ??= clock.monotonicMs();
     const ready = newcomers.filter((group) => group.leaderId() !== undefined);
     const isLate = clock.monotonicMs() >= this.#newSinceMs + togetherMs;
-    // The first group is a member with the first one that joins it.
+    // The first group only enters the plan together with a second one.
     if (ready.every((group) => group === first)) return;
     if (ready.length < newcomers.length && !isLate) return;
     const joining = ready.map((group) => [group.name, votersOf(group)]);
@@ -111,43 +114,45 @@ export class GroupUpkeep {
     );
   }
 
-  /** Where this process is; and that it leads, which processes without a server cannot see. */
+  /**
+   * Records this process's Redis address and leadership in the group's log, for other processes.
+   */
   #announce(group: KeptGroup): void {
     const { id: server, front } = this.#options;
     const { isLeader } = group;
     const { fronts, leader, plan } = group.shardStatus();
     const isKnown = fronts[server] === front && (!isLeader || leader === server);
-    // A group that was not told of the plan yet takes no announcement.
+    // A group accepts no announcement before it has received a plan.
     if (group.leaderId() === undefined || isKnown || plan.number === 0) return;
-    this.#once(`${group.name} cannot be told where Redis clients are`, (done) =>
+    this.#once(`cannot record the Redis address in ${group.name}`, (done) =>
       group.order({ order: 'announce', server, front, isLeader }, done),
     );
   }
 
-  /** Redis clients are not sent to a server that was removed. */
+  /** Deletes the Redis address of a removed server, so that clients are not redirected to it. */
   #forget(group: KeptGroup): void {
     const { members, membersWanted } = group.status();
     const isMember = (server: ServerId) => members.some(({ id }) => id === server);
     const gone = Object.keys(group.shardStatus().fronts).find((server) => !isMember(server));
     if (gone === undefined || membersWanted.length > 0) return;
-    this.#once(`${group.name} cannot be told that ${gone} is gone`, (done) =>
+    this.#once(`cannot delete the Redis address of ${gone} in ${group.name}`, (done) =>
       group.order({ order: 'announce', server: gone, front: '' }, done),
     );
   }
 
-  /** Once members have changed, others would look for it in vain. */
+  /** Updates the group's addresses in the plan after a membership change. */
   #locate(group: KeptGroup, plan: ShardConfiguration): void {
     const { name } = group;
     const [voters, known] = [votersOf(group), addressesOf(plan, name)];
     const isKnown = voters.length === known.length && voters.every((one) => known.includes(one));
     if (isKnown || voters.length === 0 || !isMember(plan, name)) return;
     const groups = { [name]: voters };
-    this.#once(`other groups cannot be told where ${name} is`, (done) =>
+    this.#once(`cannot update the addresses of ${name} in the plan`, (done) =>
       this.#options.change({ type: 'locate', groups }, done),
     );
   }
 
-  /** `otherwise` says what a refusal means; it is told once. */
+  /** Runs an action unless it is running or backing off. `failureText` identifies it in the log. */
   #once(otherwise: string, run: (done: (refusal: string | undefined) => void) => void): void {
     const { clock, tell } = this.#options;
     if ((this.#busy.get(otherwise) ?? 0) > clock.monotonicMs()) return;
@@ -156,7 +161,7 @@ export class GroupUpkeep {
       this.#busy.set(otherwise, refusal === undefined ? 0 : clock.monotonicMs() + againMs);
       const times = refusal === undefined ? 0 : (this.#refusals.get(otherwise) ?? 0) + 1;
       this.#refusals.set(otherwise, times);
-      if (times === refusalsMax) tell(`${otherwise}: ${refusal}; it is tried again`);
+      if (times === refusalsMax) tell(`${otherwise}: ${refusal}; retrying`);
     });
   }
 }

@@ -1,15 +1,16 @@
-/** The memory that the data of all groups of a process takes, against one limit. */
+/** Memory accounting across groups. */
 import type { ServerId } from '../../../machines/entry.js';
 import type { MemoryLimit } from '../memoryLimit.js';
 import type { DataMemory } from '../redis/commandPort.js';
 
+/** The memory state of a process: one limit for the data of all its groups. */
 export class GroupsMemory implements DataMemory {
   readonly #groups: readonly { readonly memory: MemoryLimit }[];
   readonly #elsewhere: () => readonly ServerId[];
 
   /**
-   * Each group has a limit, and they all count the same bytes. `elsewhere` names the full servers
-   * of groups that other processes serve.
+   * All groups count the same bytes against the same limit. `remoteFullServers` returns the full
+   * servers of groups that other processes host.
    */
   constructor(
     groups: readonly { readonly memory: MemoryLimit }[],
@@ -27,7 +28,7 @@ export class GroupsMemory implements DataMemory {
     return this.#groups[0]!.memory.maxBytes;
   }
 
-  /** A client may write anywhere, so one full server of any group is enough. */
+  /** A client may write to any group, so one full server anywhere is enough. */
   get isFull(): boolean {
     return this.#groups.some(({ memory }) => memory.isFull) || this.#elsewhere().length > 0;
   }

@@ -1,4 +1,4 @@
-/** One process with the only servers of two groups: it is all there is of a sharded cluster. */
+/** A sharded cluster in one process, which hosts the only server of each of two groups. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -57,13 +57,13 @@ const plan = async () => JSON.parse(String(await client.call('RAFTCHART', 'SHARD
 const half = { slots: 8_192, slotsPlanned: 8_192, leaderId: 's1' };
 
 describe('a process with servers of two groups', () => {
-  it('divides the keys among them by itself', async () => {
+  it('distributes the keys over the groups automatically', async () => {
     await eventually(async () => expect(await plan()).toMatchObject({ groups: [half, half] }));
     for (let i = 0; i < 50; i++) expect(await client.set(`key:${i}`, i)).toBe('OK');
     expect(await client.dbsize()).toBe(50);
   });
 
-  it('tells of each', async () => {
+  it('reports the status of each group', async () => {
     expect(Object.keys(server.statuses())).toEqual(names);
     const info = await client.info();
     expect(info).toMatch(/^group_main\/2:role=leader,term=\d+,leader=s1,.*keys=\d+\r$/mu);
@@ -73,7 +73,7 @@ describe('a process with servers of two groups', () => {
     expect(keys[0]! + keys[1]!).toBe(50);
   });
 
-  it('takes snapshots of all, and comes back from them', async () => {
+  it('takes snapshots of all groups, and restarts from them', async () => {
     await promisify((done: (error?: Error) => void) => server.snapshot(done))();
     for (const number of [1, 2]) {
       const files = readdirSync(groupFolder(folder, number));
@@ -85,7 +85,7 @@ describe('a process with servers of two groups', () => {
     await eventually(async () => expect(await plan()).toMatchObject({ groups: [half, half] }));
   });
 
-  it('counts the memory of all against one limit', async () => {
+  it('counts the memory of all groups against one limit', async () => {
     const value = 'x'.repeat(100_000);
     const writes = Array.from({ length: 15 }, (_, i) => client.set(`large:${i}`, value));
     await Promise.allSettled(writes);

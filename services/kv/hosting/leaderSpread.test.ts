@@ -9,7 +9,7 @@ import { LeaderSpread, type SpreadGroup } from './leaderSpread.js';
 function cluster(leaders: string[]) {
   const clock = new ManualClock();
   const ids = ['s1', 's2', 's3'];
-  /** Who is down, and since when, ms. */
+  /** For each server that is down, the time of its failure in ms. */
   const down = new Map<string, number>();
   const silentMs = (id: string) => clock.monotonicMs() - (down.get(id) ?? clock.monotonicMs());
   const events = leaders.map(() => new Subject<RaftEvent>());
@@ -35,7 +35,7 @@ function cluster(leaders: string[]) {
     }
     return [...leaders];
   };
-  /** All of them are elected by chance, or one after a transfer. */
+  /** Emits a won election for every group on s1, with the given reason. */
   const elect = (reason: 'leaderSilent' | 'transfer') => {
     for (const one of events) {
       one.next({ type: 'electionStarted', term: 2, reason });
@@ -58,19 +58,19 @@ function statusOf(ids: readonly string[], silentMs: (id: string) => number): Sta
 }
 
 describe('leaders of several groups', () => {
-  it('are spread over the processes once they were elected', () => {
+  it('are balanced across the processes after elections', () => {
     const { look, elect } = cluster(['s1', 's1', 's1']);
     elect('leaderSilent');
     expect(look().toSorted()).toEqual(['s1', 's2', 's3']);
   });
 
-  it('stay where a person has put them', () => {
+  it('stay where an operator has transferred them', () => {
     const { look, elect } = cluster(['s1', 's1', 's1']);
     elect('transfer');
     expect(look()).toEqual(['s1', 's1', 's1']);
   });
 
-  it('are spread again when a server is back', () => {
+  it('are rebalanced when a server returns', () => {
     const { look, down } = cluster(['s1', 's2', 's1']);
     down.set('s3', -5_000);
     expect(look()).toEqual(['s1', 's2', 's1']);
@@ -78,7 +78,7 @@ describe('leaders of several groups', () => {
     expect(look().toSorted()).toEqual(['s1', 's2', 's3']);
   });
 
-  it('are not handed to a server whose end has caused the election', () => {
+  it('are not transferred to a server whose failure caused the election', () => {
     const { look, elect, down, clock } = cluster(['s1', 's1', 's1']);
     for (const id of ['s2', 's3']) down.set(id, clock.monotonicMs());
     elect('leaderSilent');

@@ -1,9 +1,9 @@
 /**
- * Spreads the leaders of several groups over the processes that serve all of them: each has one
- * core for what it leads.
+ * Balances the leaders of several groups across the processes that host them, since each process
+ * has only one core for the groups that it leads.
  *
- * It acts where leadership came about by chance: after an election, and when a server is back. What
- * a person has moved stays where it is.
+ * It acts only after a spontaneous election or the return of a server, so it does not undo an
+ * operator's transfer.
  */
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
@@ -11,14 +11,14 @@ import type { Observable } from '../../../actors/observing/subject.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 
-/** One of the groups, as far as this goes. */
+/** What the balancer needs from a hosted group. */
 export interface SpreadGroup {
   readonly name: string;
   readonly isLeader: boolean;
   leaderId(): ServerId | undefined;
   status(): Status;
   readonly events$: Observable<RaftEvent>;
-  /** Begins to hand leadership over. */
+  /** Starts a leadership transfer. */
   transfer(to: ServerId): void;
 }
 
@@ -28,18 +28,20 @@ interface SpreadOptions {
   readonly clock: Clock;
 }
 
-/** Who has not answered for so long is not there, ms. */
+/** A follower that has been silent for this long counts as down, in ms. */
 const silentMs = 1_000;
-/** Who lacks more entries would keep clients waiting for the transfer. */
+/** A follower that lags by this many entries would stall clients during a transfer. */
 const lagEntriesMax = 1_000;
-/** After an election it takes longer than that until it is clear who is there, ms. */
+/** Delay after an election, in ms, so that followers that are down can be recognized. */
 const restMs = 1_500;
 
 export class LeaderSpread {
   readonly #options: SpreadOptions;
-  /** Since when chance has decided who leads, and this has not looked at it, monotonic ms. */
+  /**
+   * When the latest trigger for balancing occurred, in monotonic ms; undefined if none is pending.
+   */
   #unsettledMs: number | undefined;
-  /** Who answered when it last looked, if it led anything then. */
+  /** The available followers at the last pass, if this process led a group then. */
   #present: ReadonlySet<ServerId> | undefined;
 
   constructor(options: SpreadOptions) {
@@ -53,7 +55,7 @@ export class LeaderSpread {
     }
   }
 
-  /** Hands one leadership over, if another server leads two groups less than this one. */
+  /** Transfers one leadership if another server leads at least two groups fewer than this one. */
   look(): void {
     const { id, groups, clock } = this.#options;
     const led = groups.filter(({ isLeader }) => isLeader);
@@ -64,13 +66,13 @@ export class LeaderSpread {
     const isSettled = clock.monotonicMs() < (this.#unsettledMs ?? Infinity) + restMs;
     if (isSettled || led.length < 2) return;
     const leaders = groups.map((group) => group.leaderId());
-    // While one has no leader, it is not known who will have most.
+    // The counts are not final while a group has no leader.
     if (leaders.includes(undefined)) return;
     const countOf = (server: ServerId) => leaders.filter((leader) => leader === server).length;
     const [least] = [...present].sort((a, b) => countOf(a) - countOf(b) || (a < b ? -1 : 1));
     this.#unsettledMs = undefined;
     if (least === undefined || countOf(id) - countOf(least) < 2) return;
-    // There may be more to hand over, once it is known what came of this.
+    // Check again after the transfer, since more may be needed.
     this.#unsettle();
     led.findLast((group) => group.status().followers[least] !== undefined)?.transfer(least);
   }
@@ -80,7 +82,7 @@ export class LeaderSpread {
   }
 }
 
-/** Who could take over any of these groups to which it belongs, and at once. */
+/** The servers that are up and caught up in every led group of which they are voters. */
 function presentFor(led: readonly SpreadGroup[]): ReadonlySet<ServerId> {
   const [present, absent] = [new Set<ServerId>(), new Set<ServerId>()];
   for (const group of led) {
@@ -88,7 +90,7 @@ function presentFor(led: readonly SpreadGroup[]): ReadonlySet<ServerId> {
     for (const { id, role } of members) {
       const follower = followers[id];
       if (role !== 'voter' || follower === undefined) continue;
-      // Who has never answered is not silent for long yet.
+      // `silentMs` alone is not enough: it starts at 0 for a follower that has never responded.
       const isThere = follower.state === 'replicating' && follower.silentMs < silentMs;
       if (isThere && follower.lagEntries < lagEntriesMax) present.add(id);
       else absent.add(id);

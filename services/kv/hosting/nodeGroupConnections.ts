@@ -1,6 +1,6 @@
 /**
- * The ways of a process to all groups: straight to those that it serves itself, and as a native
- * client, by the addresses in the plan, to the others.
+ * A process's connections to all groups. Hosted groups are called directly; the others are reached
+ * as a native client, at their addresses in the plan.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
@@ -10,21 +10,21 @@ import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
 import type { GroupWay } from './shardsOperator.js';
 
 export interface GroupWaysOptions {
-  /** What this process shows to servers and demands of them: it is the same for all groups. */
+  /** TLS and authentication settings, which are the same for all groups. */
   readonly protection: Pick<
     KvServerOptions,
     'tls' | 'clientToken' | 'password' | 'plainTextBeyondLoopback'
   >;
   readonly clock: Clock;
-  /** The groups that this process serves. */
+  /** The groups that this process hosts. */
   readonly hosted: ReadonlyMap<string, GroupWay>;
-  /** Where the servers of a group are; none: nobody knows. */
+  /** Returns the addresses of a group's servers; empty if they are unknown. */
   readonly addressesOf: (group: string) => readonly string[];
-  /** Told why a server of another group cannot be reached. */
+  /** Logs why a server of another group cannot be reached. */
   readonly tell: (about: string, line: string) => void;
 }
 
-/** As many clients as a front has may ask something at a time. */
+/** Limit on concurrent requests per group. It is high because all Redis clients share it. */
 const requestsMax = 100_000;
 
 export class GroupWays implements ShardNeighbours<Uint8Array> {
@@ -36,7 +36,7 @@ export class GroupWays implements ShardNeighbours<Uint8Array> {
     this.#options = options;
   }
 
-  /** The way to a group, wherever it is. */
+  /** Returns the shared connection to a hosted or remote group. */
   to(group: string): GroupWay {
     const { hosted, addressesOf } = this.#options;
     const known = hosted.get(group) ?? this.#remote.get(group);
@@ -47,7 +47,7 @@ export class GroupWays implements ShardNeighbours<Uint8Array> {
     return remote;
   }
 
-  /** A way of its own to a group at these addresses, which is to be closed. */
+  /** Opens a separate connection to a group at the given addresses. The caller must close it. */
   at(group: string, servers: () => readonly string[]): RemoteGroup {
     const { clock } = this.#options;
     return new RemoteGroup({ connect: () => this.#connect(group, servers()), clock });
@@ -73,7 +73,7 @@ export class GroupWays implements ShardNeighbours<Uint8Array> {
     const { protection, tell } = this.#options;
     if (servers.length === 0) return undefined;
     const { tls, clientToken, password, plainTextBeyondLoopback = false } = protection;
-    // As the servers demand it: see `transportOf`.
+    // Must match the token that servers require; see `transportOf`.
     const token = clientToken ?? (tls === undefined ? password : undefined);
     try {
       const shown = { ...(tls && { tls }), ...(token !== undefined && { token }) };

@@ -1,6 +1,6 @@
 /**
- * One server of one group: a Raft server over files and TCP that holds the group's part of the
- * keys. A process has one or several, and one front before them.
+ * The server of one group: a Raft server with a write-ahead log and a TCP transport, holding the
+ * group's share of the keys. A process hosts one or more, behind one Redis front end.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
@@ -38,30 +38,30 @@ import type { GroupWay } from './shardsOperator.js';
 
 type Done = (error: Error | undefined) => void;
 
-/** What is the same for all groups of a process. */
+/** The options that all groups of a process share. */
 export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>;
 
-/** What a group's server has of the process that it is in. */
+/** What a process provides to each of its group servers. */
 export interface GroupHost {
   readonly clock: Clock;
-  /** Whether it has several groups: their batches are small, and they share a processor. */
+  /** Whether the process hosts several groups, which then have smaller batches and share a CPU. */
   readonly isShared: boolean;
-  /** What the data of all its groups may take in memory, and takes. */
+  /** The memory limit for the data of all hosted groups, and their current use. */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
   readonly neighbours: ShardNeighbours<Uint8Array>;
-  /** Whether it tells what befalls the process: one group of it is enough. */
+  /** Whether this is the process's first group, which alone logs process-wide events. */
   readonly isFirst: boolean;
-  /** Told in a line what a person should know of, and whom it is about. */
+  /** Logs a one-line notice for the operator; `about` names its subject. */
   readonly tell: (about: string, line: string) => void;
 }
 
-/** Before `start` there is no file, socket or timer. */
+/** Opens no file, socket or timer before `start`. */
 export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
-  /** That of its cluster. */
+  /** The group's name, which is also its Raft cluster id. */
   readonly name: string;
   readonly serverId: ServerId;
-  /** The way into it. */
+  /** The server is its own `GroupAccess`. */
   readonly port = this;
   readonly #sharded: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;
@@ -102,7 +102,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
     const ofProcess = new Set<RaftEvent['type']>(['stalled', 'clockJumped', 'clockApart']);
     actor.events$.subscribe((event) => {
       if (host.isFirst || !ofProcess.has(event.type)) notices.hear(event);
-      // Nobody is left to do what still waits: its clients are told so at once.
+      // The server has stopped, so fail the pending requests immediately.
       if (event.type === 'failed' || event.type === 'removed') this.#router.stop();
     });
     transport.notices$.subscribe((notice) => {
@@ -153,12 +153,12 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
     });
   }
 
-  /** Bytes of memory that its keys take. */
+  /** Memory used by this group's data, in bytes. */
   get heldBytes(): number {
     return this.#store.heldBytes();
   }
 
-  /** As `CommandPort` has them. */
+  /** See `CommandPort.execute`. */
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
     this.#ask(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
   }
@@ -179,19 +179,19 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
     done(this.actor.members());
   }
 
-  /** How many keys there are, and how many of them expire. */
+  /** The number of keys, and the number of keys with an expiry. */
   counts() {
     return this.#store.counts();
   }
 
-  /** For INFO. */
+  /** This server's fields for INFO. */
   statusLines(): Record<string, string | number> {
     const { snapshotError: snapshot_error = '' } = this.orders;
     const full_servers = this.memory.fullServers.join(',');
     return { ...statusLines(this.status()), snapshot_error, full_servers, ...this.#store.counts() };
   }
 
-  /** What whoever operates the cluster may ask of this server alone. */
+  /** The RAFTCHART commands for this server. */
   readonly operator: ServerAdmin = {
     transfer: (to) => this.orders.beginTransfer(to),
     snapshot: () => this.orders.beginSnapshot(),
@@ -209,7 +209,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
       if (answer.type === 'done') return done(undefined, answer.index);
       if (answer.type === 'threw') return done(answer.message);
       const isOpen = answer.type === 'unknown';
-      done(isOpen ? `it may have begun, and may not: ${answer.reason}` : answer.reason);
+      done(isOpen ? `the change may or may not have started: ${answer.reason}` : answer.reason);
     });
   };
 
@@ -222,7 +222,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
       clock,
       ask: (query, done) =>
         this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),
-      // All groups count the same bytes against the same limit.
+      // All groups count the same bytes against the same limit, so one notice is enough.
       report: (line) => isFirst && tell(id, line),
     });
   }
@@ -247,7 +247,7 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
   }
 }
 
-/** The store with the shards that this group has: the first one has all until some move. */
+/** Wraps the store with shard ownership. The first group starts with all slots. */
 function shardedStore(
   store: ReturnType<typeof shardableKvStateMachine>,
   group: string,
@@ -264,7 +264,7 @@ function transportOf({
   password,
   plainTextBeyondLoopback,
 }: HostOptions & KvGroupOptions) {
-  // Who has set a password does not expect another door beside the one that it closes.
+  // A Redis password also protects the Raft port, which would otherwise bypass it.
   const remoteClientToken = password;
   return tcpTransport({ listen, tls, clientToken, remoteClientToken, plainTextBeyondLoopback });
 }

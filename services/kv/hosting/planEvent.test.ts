@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { decodeEvent } from './planEvent.js';
 
-it('takes what a person may change', () => {
+it('accepts the events that operators may send', () => {
   for (const event of [
     { type: 'join', groups: { 'main/2': ['10.0.0.4:7101', '10.0.0.5:7101'] } },
     { type: 'join', groups: { main: ['10.0.0.4:7101'] } },
@@ -20,12 +20,12 @@ it.each([
   ['{"type":"emptied","groups":["main"]}', /^type: give join/u],
   [
     '{"type":"join","groups":{"north/2":["h:1"]}}',
-    /^north\/2 is no name of a group here, as main/u,
+    /^north\/2 is not a group name of this cluster/u,
   ],
   ['{"type":"join","groups":{"main/2":["nowhere"]}}', /^main\/2: name its servers/u],
   ['{"type":"join","groups":{"main/2":[]}}', /^main\/2: name its servers/u],
   ['{"type":"join"}', /^join: groups/u],
   ['{"type":"move","first":"0","last":1,"group":"main"}', /^move: first/u],
-])('says in one line what is wrong with %s', (text, reason) => {
+])('reports a one-line error for %s', (text, reason) => {
   expect(decodeEvent(text, 'main')).toMatch(reason);
 });

@@ -1,4 +1,4 @@
-/** What a person may change of the plan, as the JSON of RAFTCHART PLAN. */
+/** Parses and validates the JSON argument of RAFTCHART PLAN. */
 import { parseAddress } from '../../../actors/transport/address.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import { flawOf } from '../../shards/planning/flawOf.js';
@@ -6,10 +6,10 @@ import { firstGroup, groupName } from './groupName.js';
 
 const example = '{"type":"join","groups":{"main/2":["10.0.0.4:7101"]}}';
 
-/** Those that are not for people are the cluster's own. */
+/** The event types that operators may send. The others are internal. */
 const forPeople = new Set<unknown>(['join', 'leave', 'move', 'lose']);
 
-/** The event for the groups of a cluster, or in one line what is wrong with it. */
+/** Returns the event, or a one-line validation error. */
 export function decodeEvent(text: string, cluster: string): ShardsEvent | string {
   const event = parsed(text);
   if (event === undefined) return `a change of the plan is JSON, such as ${example}`;
@@ -25,7 +25,8 @@ function flawOfNewcomers(
 ): string | undefined {
   for (const [name, servers] of Object.entries(groups)) {
     const isOfCluster = firstGroup(name) === cluster;
-    if (!isOfCluster) return `${name} is no name of a group here, as ${groupName(cluster, 2)} is`;
+    if (!isOfCluster)
+      return `${name} is not a group name of this cluster, such as ${groupName(cluster, 2)}`;
     const isPlaces = servers.every((one) => parseAddress(one) !== undefined);
     if (servers.length === 0 || !isPlaces) return `${name}: name its servers, as host:port`;
   }

@@ -1,11 +1,11 @@
-/** What a server or a native client answers, as a Redis front has it. */
+/** Converts the responses of a server or native client into outcomes of the command port. */
 import type { ForwardAnswer } from '../../../actors/transport/transport.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { errorReply, type Reply } from '../redis/reply.js';
 
 /**
- * The store knows its commands, and what it cannot do is an answer of its own: *threw* is said by
- * the router, of a command that went nowhere.
+ * The store reports its errors as replies. `threw` therefore only comes from the router, for a
+ * command that was not submitted, and becomes an error reply.
  */
 export function outcomeOf(answer: ForwardAnswer): PortOutcome {
   switch (answer.type) {
@@ -18,7 +18,7 @@ export function outcomeOf(answer: ForwardAnswer): PortOutcome {
   }
 }
 
-/** The text of an error reply, without Redis's general code. */
+/** Returns the text of an error reply without the `ERR` prefix. */
 export function errorIn(reply: Reply): string {
   return new TextDecoder().decode(reply.subarray(1)).replace(/^ERR /u, '');
 }

@@ -1,4 +1,4 @@
-/** What the Redis front of a process has behind it: its servers, as one port. */
+/** Combines the servers of a process into the one `CommandPort` behind its Redis front end. */
 import type { Clock } from '../../../actors/time/clock.js';
 import { GroupsPort } from '../groups/groupsPort.js';
 import type { KvReport } from '../kvReport.js';
@@ -11,13 +11,13 @@ import type { RemoteMemory } from './remoteMemory.js';
 import type { GroupWay, ShardsOperator } from './shardsOperator.js';
 
 export interface ProcessPortOptions {
-  /** Of which this process has servers, the first one first. */
+  /** The hosted groups, starting with the process's first one. */
   readonly groups: readonly GroupServer[];
-  /** The way to any other. */
+  /** Returns the connection to any group. */
   readonly to: (group: string) => GroupWay;
-  /** Who answers for all of the cluster. */
+  /** Handles the cluster-wide admin commands. */
   readonly shards: ShardsOperator;
-  /** The memory of the other groups. */
+  /** The memory state of the groups that are not hosted here. */
   readonly elsewhere: RemoteMemory;
   readonly clock: Clock;
 }
@@ -35,7 +35,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   return new GroupsPort({ hosted: groups, remote: to, rest, clock });
 }
 
-/** For INFO: the first group's, with a line for each of the others, and the keys of all. */
+/** Fields for INFO: those of the first group, one line per other group, and total key counts. */
 function statusOf(groups: readonly GroupServer[], memory: GroupsMemory) {
   const [first, ...others] = groups.map((group) => group.statusLines());
   const all = groups.map((group) => group.counts());

@@ -4,7 +4,7 @@ import { ManualClock } from '../../../properties/support/manualClock.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';
 
-/** A group whose connections answer what they are told to. */
+/** A remote group whose requests the test completes. */
 function setUp({ isKnown = true } = {}) {
   const clock = new ManualClock();
   const asked: { text: string; answer: (answer: ForwardAnswer) => void }[] = [];
@@ -43,8 +43,8 @@ function setUp({ isKnown = true } = {}) {
 const done: ForwardAnswer = { type: 'done', index: 1, bytes: new Uint8Array() };
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no leader' };
 
-describe('a group that other processes serve', () => {
-  it('gets what it is asked at once, and in order', () => {
+describe('RemoteGroup', () => {
+  it('sends requests immediately and in order', () => {
     const { execute, query, take, log } = setUp();
     execute('a');
     query('b');
@@ -54,7 +54,7 @@ describe('a group that other processes serve', () => {
     expect(log).toEqual(['a done', 'b done']);
   });
 
-  it('is asked again for what was refused, before all that came later', () => {
+  it('retries rejected requests ahead of later ones', () => {
     const { execute, take, log, clock } = setUp();
     execute('a');
     execute('b');
@@ -70,7 +70,7 @@ describe('a group that other processes serve', () => {
     expect(log).toEqual(['a done', 'b done', 'c done']);
   });
 
-  it('is left by a connection without answers, so that nothing takes effect later', () => {
+  it('closes a connection on a timeout, so that no request takes effect later', () => {
     const { execute, query, take, log, clock } = setUp();
     execute('a');
     clock.advance(500);
@@ -84,7 +84,7 @@ describe('a group that other processes serve', () => {
     expect(log).toEqual(['a unknown', 'b done']);
   });
 
-  it('is not done where there is no leader in time, or nobody knows where it is', () => {
+  it('reports not done if there is no leader in time, or no known address', () => {
     const { execute, take, log, clock } = setUp();
     execute('a');
     for (let ms = 0; ms < 2_000; ms += 10) {
@@ -97,7 +97,7 @@ describe('a group that other processes serve', () => {
     expect(unknown.log).toEqual(['a notDone']);
   });
 
-  it('answers all that is open when it is closed, and then refuses', () => {
+  it('completes pending requests when it is closed, and rejects new ones', () => {
     const { group, execute, log } = setUp();
     execute('a');
     group.close();

@@ -1,11 +1,11 @@
 /**
- * A group that other processes serve, as a Redis front has it: what it is asked goes to one of its
- * servers, as a native client's requests do.
+ * A client for a group that other processes host. It sends requests to one of the group's servers,
+ * like a native client.
  *
- * Commands take effect in the order in which they were given. So what is refused, as there is no
- * leader just now, is asked again only once everything that was sent has its answer, and before
- * what came later. What has no answer in time is ended together with its connections: nothing that
- * a client was told to be *not done* may arrive after that.
+ * Commands must take effect in submission order. A rejected request, for example during an
+ * election, is therefore retried only after all requests in flight have completed, and ahead of
+ * later ones. On a timeout the connection is closed, so that no request can arrive after it was
+ * reported as not done.
  */
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
@@ -16,14 +16,14 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { isNewerCommand } from '../store/kvCommand.js';
 import { outcomeOf } from './portOutcome.js';
 
-/** The way to servers of a group. */
+/** A connection to the servers of a group. */
 export type GroupConnection = RequestPort & { close(done?: () => void): void };
 
 export interface RemoteGroupOptions {
-  /** Makes a way to servers of the group; undefined while nobody knows where they are. */
+  /** Connects to the group. Returns undefined while its addresses are unknown. */
   readonly connect: () => GroupConnection | undefined;
   readonly clock: Clock;
-  /** What has no answer by then has none, ms (6,000: a server itself gives up after 5,000). */
+  /** Request timeout in ms. Default 6,000, just above a server's own 5,000. */
   readonly timeoutMs?: number;
 }
 
@@ -35,7 +35,7 @@ interface Asked {
   readonly done: (outcome: PortOutcome) => void;
 }
 
-/** What was refused is asked again in so long, ms. */
+/** Delay before rejected requests are retried, in ms. */
 const againMs = 20;
 
 const openingBrace = 0x7b;
@@ -69,7 +69,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     whenRoom(() => this.#ask('query', bytes, done));
   }
 
-  /** Who belongs to the group; undefined if no server of it answers. */
+  /** Fetches the group's members; undefined if no server responds. */
   members(done: (report: MembersReport | undefined) => void): void {
     this.#ask('members', new Uint8Array(0), (outcome) => {
       const isReport = outcome.type === 'done' && outcome.value[0] === openingBrace;
@@ -77,7 +77,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     });
   }
 
-  /** Answers whatever is open, and leaves nothing behind. Idempotent. */
+  /** Fails all pending requests and releases the connection and timers. Idempotent. */
   close(done: () => void = () => {}): void {
     this.#isClosed = true;
     this.#cancelAgain?.();
@@ -86,7 +86,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     this.#connection = undefined;
     if (connection === undefined) done();
     else connection.close(done);
-    this.#refuseWaiting('this server stops');
+    this.#refuseWaiting('this server is stopping');
   }
 
   #ask(kind: Asked['kind'], bytes: Uint8Array, done: Asked['done']): void {
@@ -96,9 +96,9 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     this.#pump();
   }
 
-  /** Sends what waits, unless something before it was refused and is not asked again yet. */
+  /** Sends the queued requests, unless an earlier one is waiting to be retried. */
   #pump(): void {
-    if (this.#isClosed) return this.#refuseWaiting('this server stops');
+    if (this.#isClosed) return this.#refuseWaiting('this server is stopping');
     if (this.#refused.length > 0 || this.#cancelAgain !== undefined) return;
     if (this.#waiting.length === 0) return;
     this.#connection ??= this.#options.connect();
@@ -128,11 +128,11 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     });
   }
 
-  /** Ends what is late, and looks again when the next may be. */
+  /** Fails expired requests, and schedules itself for the next deadline. */
   #sweep(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const isLate = ({ deadlineMs }: Asked) => deadlineMs <= nowMs;
-    // The connection answers all that it was given, and what it could not send never arrives.
+    // Closing completes all of the connection's requests, and discards those not yet sent.
     if (this.#inFlight.all().some(isLate)) {
       const connection = this.#connection;
       this.#connection = undefined;

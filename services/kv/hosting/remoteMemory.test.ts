@@ -5,7 +5,7 @@ import { kvStateMachine } from '../store/kvStore.js';
 import { GroupsMemory } from './groupsMemory.js';
 import { RemoteMemory } from './remoteMemory.js';
 
-it('is full while a server of a group elsewhere is, and takes nobody there for itself', () => {
+it('is full while a remote server is, even if that server has the same id as the local one', () => {
   const clock = new ManualClock();
   const limitOf = (id: string, usedBytes: () => number) =>
     new MemoryLimit({ id, maxBytes: 100, usedBytes, clock, ask: () => {}, report: () => {} });
@@ -21,7 +21,7 @@ it('is full while a server of a group elsewhere is, and takes nobody there for i
   });
   const here = limitOf('s1', () => 0);
   const memory = new GroupsMemory([{ memory: here }], () => elsewhere.fullServers);
-  // The server there tells its leader, which is itself.
+  // The remote server reports to its leader, which is itself.
   const tell = new MemoryLimit({
     id: 's1',
     maxBytes: 100,

@@ -1,6 +1,6 @@
 /**
- * Which servers of groups elsewhere have more data than they may. This front passes commands on to
- * them, and nobody there would refuse what adds to the data: so it asks, and refuses itself.
+ * Polls remote groups for servers that exceed their memory limit. Only front ends enforce the
+ * limit, so this process must know of them before it forwards writes to those groups.
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -8,13 +8,13 @@ import { askWhoIsFull, serversIn } from '../memoryLimit.js';
 import type { GroupWay } from './shardsOperator.js';
 
 export interface RemoteMemoryOptions {
-  /** The names of the groups that this process does not serve. */
+  /** The names of the groups that this process does not host. */
   readonly groups: () => readonly string[];
   readonly to: (group: string) => Pick<GroupWay, 'query'>;
   readonly clock: Clock;
 }
 
-/** As often as servers ask within a group, ms. */
+/** Poll interval in ms, the same as within a group. */
 const askMs = 1_000;
 
 export class RemoteMemory {
@@ -27,21 +27,21 @@ export class RemoteMemory {
     this.#options = options;
   }
 
-  /** With the names of their groups: ids are unique in one group only. */
+  /** Ids are prefixed with the group's name, because they are only unique within a group. */
   get fullServers(): readonly ServerId[] {
     return [...this.#full].flatMap(([group, servers]) => servers.map((id) => `${group}:${id}`));
   }
 
-  /** Begins to ask, until `stop`. */
+  /** Polls until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
     const { groups, to, clock } = this.#options;
     const names = groups();
     for (const known of this.#full.keys()) if (!names.includes(known)) this.#full.delete(known);
     for (const group of names) {
-      // No server has this id, so it says of none whether it is full.
+      // No server has the empty id, so the query does not change any server's state.
       to(group).query(askWhoIsFull('', false), (outcome) => {
-        // One without a leader takes nothing.
+        // A group without a leader accepts no writes anyway.
         this.#full.set(group, outcome.type === 'done' ? serversIn(outcome.value) : []);
       });
     }

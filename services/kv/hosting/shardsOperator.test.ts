@@ -21,7 +21,7 @@ const plan: ShardConfiguration = {
 const nothing: ShardStatus = { owned: [], open: [], plan, fronts: {} };
 const done = (value: Uint8Array): PortOutcome => ({ type: 'done', index: 1, value });
 
-/** Groups that answer with a status, or not at all; and what the planner was asked. */
+/** Groups that respond with a status or not at all, and a record of the planner's requests. */
 function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...verdicts: ShardVerdict[]) {
   const clock = new ManualClock();
   const planned: [group: string, event: ShardsEvent][] = [];
@@ -50,7 +50,7 @@ function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...verdicts: Sha
     at: way,
     clock,
   });
-  /** What comes of a change, once whoever is silent was waited for. */
+  /** Runs a change past all timeouts. Resolves with the plan's number or the error message. */
   const change = async (event: ShardsEvent) => {
     const changing = operator.change(event).then(
       ({ number }) => number,
@@ -68,7 +68,7 @@ const move = { type: 'move', first: 0, last: 9, group: 'main/2' } as const;
 describe('a change of the plan', () => {
   const all = { main: nothing, 'main/2': nothing, 'main/3': nothing };
 
-  it('is made by the group that has the plan', async () => {
+  it('is applied by the group that holds the plan', async () => {
     const elsewhere = { verdict: 'notPlanned', reason: 'ask there', planner: 'main/3' } as const;
     const configuration = { ...plan, number: 4 };
     const { change, planned } = setUp(all, elsewhere, { verdict: 'planned', configuration });
@@ -79,7 +79,7 @@ describe('a change of the plan', () => {
     ]);
   });
 
-  it('is made by another one if that is lost', async () => {
+  it('is applied by another group if the planner is lost', async () => {
     const configuration = { ...plan, number: 4 };
     const { change, planned } = setUp({ 'main/2': nothing }, { verdict: 'planned', configuration });
     const lose = { type: 'lose', groups: ['main'] } as const;
@@ -87,7 +87,7 @@ describe('a change of the plan', () => {
     expect(planned).toEqual([['main/2', lose]]);
   });
 
-  it('is refused in the words of the plan, or of a server that knows none', async () => {
+  it("fails with the planner's reason, or with the error of an older server", async () => {
     const refusal = { verdict: 'notPlanned', reason: 'main/9 is no group here' } as const;
     const { change } = setUp(all, refusal);
     expect(await change({ ...move, group: 'main/9' })).toBe('main/9 is no group here');
@@ -100,10 +100,10 @@ describe('a change of the plan', () => {
       'that passes the plan on to a silent group',
       { main: nothing },
       { type: 'leave', groups: ['main'] },
-      /^main\/2 does not answer: .*, since it is to have the plan$/u,
+      /^main\/2 does not answer: .*, since it would take over the plan$/u,
     ],
     [
-      'of a slot that is on its way',
+      'of a migrating slot',
       { ...all, main: { ...nothing, open: [{ move: 1, at: 0, to: 'main/3', first: 5, last: 7 }] } },
       move,
       /^slots 5 to 7 are on their way to main\/3; wait until they are there$/u,
@@ -115,7 +115,7 @@ describe('a change of the plan', () => {
       /^main\/2 does not answer.* if it is lost for good, add --accept-loss/u,
     ],
     [
-      'that gives up a group that is there',
+      'that declares a reachable group lost',
       all,
       { type: 'lose', groups: ['main/2'] },
       /^main\/2 answers: remove it without a loss$/u,
@@ -132,7 +132,7 @@ describe('a change of the plan', () => {
       { type: 'join', groups: { 'main/4': ['d:1'] } },
       /^main\/4 at d:1 has slots already/u,
     ],
-  ])('is not even asked for %s', async (_, statuses, event, reason) => {
+  ])('fails validation: %s', async (_, statuses, event, reason) => {
     const { change, planned } = setUp(statuses as typeof all);
     expect(await change(event)).toMatch(reason);
     expect(planned).toEqual([]);

@@ -1,7 +1,7 @@
 /**
- * What whoever operates a sharded cluster asks for, whichever process takes it: how the slots are
- * divided, and to divide them otherwise. What cannot come about is refused before anything is
- * planned: a group that does not answer would hold up what is on its way to it.
+ * The admin commands of a sharded cluster, available on any process: report slot ownership, and
+ * change the plan. A change is validated first, because a migration to or from an unresponsive
+ * group would block its slots.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
@@ -20,26 +20,26 @@ import { slotCodec } from '../store/slots.js';
 import { errorIn } from './portOutcome.js';
 import { type GroupAnswer, type ShardsReport, shardsReport } from './shardsReport.js';
 
-/** What one group can be asked. */
+/** A client for one group, hosted or remote. */
 export interface GroupWay extends Pick<CommandPort, 'execute' | 'query'> {
-  /** Who belongs to it; undefined if no server of it answers. */
+  /** Fetches the group's members; undefined if no server responds. */
   members(done: (report: MembersReport | undefined) => void): void;
 }
 
 export interface ShardsOperatorOptions {
-  /** The newest plan that is known here. */
+  /** The newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
-  /** The group that makes the first plan: the first one of the cluster, */
+  /** The cluster's first group, which makes the first plan. */
   readonly first: string;
-  /** and the one of which there is a server here: without a plan no other is known. */
+  /** This process's own group, the only one known while there is no plan. */
   readonly own: string;
   readonly to: (group: string) => GroupWay;
-  /** A way to a group that is in no plan yet, which is to be closed. */
+  /** Connects to a group that is not in the plan yet. The caller must close the client. */
   readonly at: (group: string, servers: readonly string[]) => GroupWay & { close(): void };
   readonly clock: Clock;
 }
 
-/** A group that has not answered by then has no majority, or is busy, ms. */
+/** Timeout for a group's status, in ms. A slower group has no majority or is overloaded. */
 const answerMs = 4_000;
 
 const text = new TextDecoder();
@@ -60,21 +60,21 @@ export class ShardsOperator {
     return shardsReport(plan, byName, this.#options.clock.wallMs());
   }
 
-  /** Changes the plan, and answers the new one. Rejects with an error that says why not. */
+  /** Validates and applies a change. Resolves with the new plan, or rejects with the reason. */
   async change(event: ShardsEvent): Promise<ShardConfiguration> {
     const flaw = await this.#objectionTo(event);
     if (flaw !== undefined) throw new Error(flaw);
     return this.order(event);
   }
 
-  /** The same without looking first whether it can come about. */
+  /** Applies a change without validating it first. */
   async order(event: ShardsEvent): Promise<ShardConfiguration> {
     const { plan, first } = this.#options;
     let planner = plannerAfter(event, plan()) ?? first;
     for (;;) {
       const verdict = await this.#ordered(planner, event);
       if (verdict.verdict === 'planned') return verdict.configuration;
-      if (verdict.verdict !== 'notPlanned') throw new Error(`${planner} plans nothing`);
+      if (verdict.verdict !== 'notPlanned') throw new Error(`${planner} returned no plan`);
       if (verdict.planner === undefined || verdict.planner === planner) {
         throw new Error(verdict.reason);
       }
@@ -85,20 +85,21 @@ export class ShardsOperator {
   async #ordered(planner: string, event: ShardsEvent): Promise<ShardVerdict> {
     const command = slotCodec.order({ order: 'plan', event });
     const outcome = await asked((done) => this.#options.to(planner).execute(command, done));
-    if (outcome.type !== 'done') throw new Error(`${planner} has the plan: ${outcome.reason}`);
+    if (outcome.type !== 'done')
+      throw new Error(`cannot reach ${planner}, which holds the plan: ${outcome.reason}`);
     const verdict = slotCodec.readAnswer(outcome.value) as ShardVerdict | undefined;
     if (verdict !== undefined) return verdict;
     throw new Error(errorIn(outcome.value));
   }
 
-  /** Why nothing would come of it, in one line. */
+  /** Returns a one-line reason if the change cannot succeed. */
   async #objectionTo(event: ShardsEvent): Promise<string | undefined> {
     if (event.type === 'join') return this.#objectionToJoin(event.groups);
     if (event.type === 'move') return this.#objectionToMove(event, event.group);
     const { groups, leaving = {} } = this.#options.plan();
     if (event.type !== 'leave' && event.type !== 'lose') return undefined;
     for (const name of event.groups) {
-      // Whoever has the plan refuses strangers.
+      // The planner rejects unknown groups itself.
       if (!Object.hasOwn({ ...groups, ...leaving }, name)) continue;
       const isThere = 'status' in (await this.#answerOf(name, this.#options.to(name)));
       const loss = 'if it is lost for good, add --accept-loss: what only it has is lost, too';
@@ -108,10 +109,10 @@ export class ShardsOperator {
     const heir = event.type === 'leave' ? this.#heirAfter(event.groups) : undefined;
     if (heir === undefined) return undefined;
     const answer = await this.#answerOf(heir, this.#options.to(heir));
-    return 'error' in answer ? `${silent(heir)}, since it is to have the plan` : undefined;
+    return 'error' in answer ? `${silent(heir)}, since it would take over the plan` : undefined;
   }
 
-  /** Who has the plan next if these leave; undefined: who has it stays. */
+  /** The next planner if these groups leave; undefined if the planner stays. */
   #heirAfter(groups: readonly string[]): string | undefined {
     const { planner, groups: all } = this.#options.plan();
     if (planner === undefined || !groups.includes(planner)) return undefined;
@@ -121,7 +122,7 @@ export class ShardsOperator {
   async #objectionToJoin(groups: ShardGroups): Promise<string | undefined> {
     const plan = this.#options.plan();
     for (const [name, servers] of Object.entries(groups)) {
-      // The plan says better why one that it knows cannot join.
+      // The planner gives a better error for a group that is already in the plan.
       if (addressesOf(plan, name).length > 0 && !Object.hasOwn(plan.leaving ?? {}, name)) continue;
       const way = this.#options.at(name, servers);
       const answer = await this.#answerOf(name, way);
@@ -162,7 +163,7 @@ export class ShardsOperator {
       asked((done) => way.query(slotCodec.statusQuery, done)),
       asked((done) => way.query(count, done)),
     ]).then(async ([status, keys]) => {
-      // After these, which need a leader: it is known then.
+      // Fetch the members last: both queries need a leader, so it is known by now.
       const members = await new Promise<MembersReport | undefined>((tell) => way.members(tell));
       return [status, keys, members] as const;
     });
@@ -170,7 +171,8 @@ export class ShardsOperator {
     cancel();
     if (status?.type !== 'done' || keys?.type !== 'done') return { error: silent(name) };
     const has = slotCodec.readAnswer(status.value) as ShardStatus | undefined;
-    if (has === undefined) return { error: `${name} is led by a release that knows no groups` };
+    if (has === undefined)
+      return { error: `${name} is led by a release that does not support groups` };
     return {
       status: has,
       keys: Number(text.decode(keys.value.subarray(1))),
@@ -179,7 +181,9 @@ export class ShardsOperator {
   }
 }
 
-/** Who is asked: not one that is lost. Whoever is left knows who has the plan next. */
+/**
+ * The group to send a change to. If the planner is lost, any surviving group knows its successor.
+ */
 function plannerAfter(event: ShardsEvent, { planner, groups }: ShardConfiguration) {
   if (planner === undefined || event.type !== 'lose') return planner;
   const isLeft = (name: string) => !event.groups.includes(name);

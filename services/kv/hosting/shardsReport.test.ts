@@ -19,8 +19,8 @@ const has = (status: Partial<ShardStatus>): GroupAnswer => ({
   keys: 7,
 });
 
-describe('the report on slots', () => {
-  it('counts what each group has, is to have, and gives to whom', () => {
+describe('shardsReport', () => {
+  it('counts the owned, planned and outgoing slots of each group', () => {
     const answers = new Map([
       [
         'main',
@@ -49,13 +49,13 @@ describe('the report on slots', () => {
     ]);
   });
 
-  it('has one group with everything while there is no plan', () => {
+  it('shows one group with all slots while there is no plan', () => {
     const all = has({ owned: [{ first: 0, last: 16_383 }], plan: unplanned });
     const { groups } = shardsReport(unplanned, new Map([['main', all]]), 0);
     expect(groups).toMatchObject([{ slots: 16_384, slotsPlanned: 16_384, leaving: [] }]);
   });
 
-  it('names transactions that hold slots for more than a moment', () => {
+  it('lists transactions that have locked slots for at least a second', () => {
     const held = { from: 'main', transaction: 7, shards: [1, 2], at: 4_000 };
     const transactions = [held, { ...held, at: 8_900 }];
     const { groups } = shardsReport(plan, new Map([['main/2', has({ transactions })]]), 9_000);

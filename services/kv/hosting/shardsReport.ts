@@ -1,4 +1,4 @@
-/** How the slots are divided among groups, and how far that is: what RAFTCHART SHARDS answers. */
+/** Builds the reply of RAFTCHART SHARDS: slot ownership and the progress of migrations. */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
@@ -6,54 +6,54 @@ import { type Shards, without } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 
 export interface ShardsReport {
-  /** The number of the plan; 0: there is none, and one group has all slots. */
+  /** The plan's number. 0 means that there is no plan, and one group has all slots. */
   readonly plan: number;
   readonly groups: readonly ShardGroupReport[];
-  /** Groups that were removed, and have nothing any more. */
+  /** Groups that have been removed and hold no slots. */
   readonly left: readonly string[];
 }
 
 export interface ShardGroupReport {
   readonly name: string;
-  /** Addresses at which they hear each other. */
+  /** The Raft addresses of its servers. */
   readonly servers: readonly string[];
   readonly leaderId: ServerId | null;
-  /** Why nothing is known of what it has; null: all is. */
+  /** Why the group's state is unknown, or null. */
   readonly error: string | null;
-  /** Whether it is removed as soon as it has no slots. */
+  /** Whether the group will be removed once it has no slots. */
   readonly isLeaving: boolean;
-  /** Slots that it has, */
+  /** Number of slots that it owns. */
   readonly slots: number | null;
   readonly ranges: readonly Shards[];
-  /** and is to have. */
+  /** Number of slots that the plan assigns to it. */
   readonly slotsPlanned: number;
   readonly rangesPlanned: readonly Shards[];
   readonly keys: number | null;
-  /** What goes elsewhere: to whom, how many slots, and of these so many just now. */
+  /** Outgoing slots for each destination: the total, and how many are migrating `now`. */
   readonly leaving: readonly {
     readonly to: string;
     readonly slots: number;
     readonly now: number;
   }[];
-  /** Transactions that have held slots for more than a moment: all else waits for them. */
+  /** Transactions that have locked slots for at least a second, blocking other commands. */
   readonly waiting: readonly {
-    /** How many slots, and for how long, ms. */
+    /** Number of locked slots; `forMs` is the age of the lock. */
     readonly slots: number;
     readonly forMs: number;
-    /** The groups that take part, as far as this one knows. */
+    /** The participants, as far as this group knows. */
     readonly groups: readonly string[];
   }[];
 }
 
-/** Whatever takes longer waits for somebody, ms. */
+/** Locks held for at least this long are reported, in ms. */
 const momentMs = 1_000;
 
-/** What a group has said, or why it has said nothing. */
+/** A group's state, or the reason why it could not be fetched. */
 export type GroupAnswer =
   | { readonly status: ShardStatus; readonly keys: number; readonly members?: MembersReport }
   | { readonly error: string };
 
-/** `answers` by the names of the groups; `nowMs` since 1970. */
+/** `responses` is keyed by group name. `nowMs` is Unix time. */
 export function shardsReport(
   plan: ShardConfiguration,
   answers: ReadonlyMap<string, GroupAnswer>,
@@ -118,14 +118,14 @@ function leavingOf(
   return [...names].flatMap((to) => {
     const moving = open.filter((move) => move.to === to);
     const due = elsewhere.filter(({ group }) => group === to);
-    // Those on their way count once, whether the plan has them there or not.
+    // Count migrating slots once, whether or not the plan assigns them to this destination.
     const rest = moving.reduce<readonly Shards[]>(without, owned);
     const slots = sizeOf(moving) + sizeOf(common(rest, due));
     return slots === 0 ? [] : { to, slots, now: sizeOf(moving) };
   });
 }
 
-/** Those that are in both. */
+/** The intersection of two lists of ranges. */
 function common(some: readonly Shards[], others: readonly Shards[]): readonly Shards[] {
   return some.flatMap((one) =>
     others.flatMap((other) => {
@@ -136,7 +136,7 @@ function common(some: readonly Shards[], others: readonly Shards[]): readonly Sh
   );
 }
 
-/** How many these are. */
+/** The number of slots in the ranges. */
 function sizeOf(shards: readonly Shards[]): number {
   return shards.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }
