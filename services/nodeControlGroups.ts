@@ -14,11 +14,11 @@ export type GroupFile = (name: string) => string;
  */
 export function leastLimit(
   controller: 'cpu' | 'memory',
-  limitIn: (file: GroupFile) => number | undefined,
+  readLimit: (file: GroupFile) => number | undefined,
   root = '/',
 ): number | undefined {
-  const limits = folders(controller, root).flatMap(
-    (folder) => limitIn((name) => told(path.join(root, folder, name))) ?? [],
+  const limits = cgroupFolders(controller, root).flatMap(
+    (folder) => readLimit((name) => readFileOrEmpty(path.join(root, folder, name))) ?? [],
   );
   return limits.length === 0 ? undefined : Math.min(...limits);
 }
@@ -27,24 +27,24 @@ export function leastLimit(
  * The folders that may hold limits: the cgroup's own and its ancestors'. In a container, the cgroup
  * may have its host path as its name but be mounted at the top.
  */
-function folders(controller: string, root: string): string[] {
-  return told(path.join(root, 'proc/self/cgroup'))
+function cgroupFolders(controller: string, root: string): string[] {
+  return readFileOrEmpty(path.join(root, 'proc/self/cgroup'))
     .split('\n')
     .flatMap((line) => {
-      const [number, controllers = '', group = '/'] = line.split(/:(.*?):/u);
-      const isSecond = number === '0' && controllers === '';
-      if (!isSecond && !controllers.split(',').includes(controller)) return [];
-      const mounts = isSecond ? ['', 'unified'] : [controller, controllers];
+      const [hierarchyId, controllers = '', group = '/'] = line.split(/:(.*?):/u);
+      const isV2 = hierarchyId === '0' && controllers === '';
+      if (!isV2 && !controllers.split(',').includes(controller)) return [];
+      const mounts = isV2 ? ['', 'unified'] : [controller, controllers];
       const parts = group.split('/').filter((part) => part !== '');
       return mounts.flatMap((mount) =>
-        [...parts, ''].map((_, at) =>
-          path.join('sys/fs/cgroup', mount, ...parts.slice(0, parts.length - at)),
+        [...parts, ''].map((_, levelsUp) =>
+          path.join('sys/fs/cgroup', mount, ...parts.slice(0, parts.length - levelsUp)),
         ),
       );
     });
 }
 
-function told(file: string): string {
+function readFileOrEmpty(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {

@@ -8,7 +8,7 @@ import { proposal } from '../../machines/entry.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { WatchedStore } from '../../properties/support/watchedStore.js';
-import { ServerOrders } from './adminCommands.js';
+import { AdminCommands } from './adminCommands.js';
 import { kvStateMachine } from './store/kvStore.js';
 
 const { electionTimeoutMaxMs } = defaultSettings;
@@ -20,7 +20,7 @@ const randomOf = (id: string): Random => ({
 
 interface Member {
   readonly actor: ServerActor;
-  readonly orders: ServerOrders;
+  readonly admin: AdminCommands;
   readonly store: WatchedStore;
 }
 
@@ -30,15 +30,17 @@ function clusterOf(...ids: string[]) {
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer });
   const servers = Object.fromEntries(ids.map((id) => [id, id]));
-  const founding = { clusterId: 'proof', servers };
+  const bootstrapOptions = { clusterId: 'proof', servers };
   const members = ids.map((id): Member => {
     const store = new WatchedStore(memoryStore({ defer }));
     store.open(() =>
-      found(store, { ...founding, serverId: id }, randomOf(id), () => store.close(() => {})),
+      found(store, { ...bootstrapOptions, serverId: id }, randomOf(id), () =>
+        store.close(() => {}),
+      ),
     );
     clock.advance(0);
     const actor = new ServerActor({
-      ...founding,
+      ...bootstrapOptions,
       id,
       store,
       stateMachine: kvStateMachine(id),
@@ -46,61 +48,61 @@ function clusterOf(...ids: string[]) {
       clock,
       random: randomOf(id),
     });
-    const orders = new ServerOrders(actor, clock, electionTimeoutMaxMs);
+    const admin = new AdminCommands(actor, clock, electionTimeoutMaxMs);
     actor.start((error) => expect(error).toBeUndefined());
-    return { actor, orders, store };
+    return { actor, admin, store };
   });
-  const until = (isSo: () => boolean) => {
-    for (let turn = 0; turn < 1_000 && !isSo(); turn++) clock.advance(10);
-    expect(isSo()).toBe(true);
+  const until = (condition: () => boolean) => {
+    for (let step = 0; step < 1_000 && !condition(); step++) clock.advance(10);
+    expect(condition()).toBe(true);
   };
   until(() => members.some(({ actor }) => actor.isLeader && actor.lastApplied > 1));
   const leader = members.find(({ actor }) => actor.isLeader)!;
   const others = members.filter((member) => member !== leader);
   /** Advances the clock until the command completes. Returns its error message, if any. */
-  const ended = (order: (done: (error: Error | undefined) => void) => void) => {
-    const answers: (string | undefined)[] = [];
-    order((error) => answers.push(error?.message));
-    until(() => answers.length > 0);
+  const errorOf = (command: (done: (error: Error | undefined) => void) => void) => {
+    const results: (string | undefined)[] = [];
+    command((error) => results.push(error?.message));
+    until(() => results.length > 0);
     clock.advance(5_000);
-    expect(answers).toHaveLength(1);
-    return answers[0];
+    expect(results).toHaveLength(1);
+    return results[0];
   };
-  return { clock, network, leader, others, until, ended };
+  return { clock, network, leader, others, until, errorOf };
 }
 
 describe('a leadership transfer', () => {
   it('completes once another server leads', () => {
-    const { leader, others, ended } = clusterOf('a', 'b', 'c');
+    const { leader, others, errorOf } = clusterOf('a', 'b', 'c');
     const [, to] = others;
-    expect(ended((done) => leader.orders.transfer(to!.actor.id, done))).toBeUndefined();
+    expect(errorOf((done) => leader.admin.transfer(to!.actor.id, done))).toBeUndefined();
     expect(to!.actor.isLeader).toBe(true);
     expect(leader.actor.leaderId).toBe(to!.actor.id);
   });
 
   it('fails immediately on a follower or for an unknown target', () => {
-    const { leader, others, ended } = clusterOf('a', 'b', 'c');
+    const { leader, others, errorOf } = clusterOf('a', 'b', 'c');
     const [follower] = others;
-    const refusal = ended((done) => follower!.orders.transfer(undefined, done));
-    expect(refusal).toBe(`server ${follower!.actor.id} does not lead, ${leader.actor.id} does`);
-    expect(ended((done) => leader.orders.transfer('nobody', done))).toContain('no other voter');
+    const message = errorOf((done) => follower!.admin.transfer(undefined, done));
+    expect(message).toBe(`server ${follower!.actor.id} does not lead, ${leader.actor.id} does`);
+    expect(errorOf((done) => leader.admin.transfer('nobody', done))).toContain('no other voter');
   });
 
   it('fails if there is no other server', () => {
-    const { leader, ended } = clusterOf('a');
-    expect(ended((done) => leader.orders.transfer(undefined, done))).toContain(
+    const { leader, errorOf } = clusterOf('a');
+    expect(errorOf((done) => leader.admin.transfer(undefined, done))).toContain(
       'nobody to hand over',
     );
     expect(leader.actor.isLeader).toBe(true);
   });
 
   it('fails within two election timeouts if no server can take over', () => {
-    const { clock, leader, others, ended } = clusterOf('a', 'b', 'c');
+    const { clock, leader, others, errorOf } = clusterOf('a', 'b', 'c');
     for (const { actor } of others) actor.stop(() => {});
     const startedMs = clock.monotonicMs();
     let endedMs = 0;
-    const reason = ended((done) =>
-      leader.orders.transfer(undefined, (error) => {
+    const reason = errorOf((done) =>
+      leader.admin.transfer(undefined, (error) => {
         endedMs = clock.monotonicMs();
         done(error);
       }),
@@ -112,17 +114,17 @@ describe('a leadership transfer', () => {
   it('is idempotent for the same target, and rejects a different one while in progress', () => {
     const { leader, others } = clusterOf('a', 'b', 'c');
     const [first, second] = others.map(({ actor }) => actor.id);
-    expect(leader.orders.beginTransfer(first)).toBeUndefined();
-    expect(leader.orders.beginTransfer(first)).toBeUndefined();
-    expect(leader.orders.beginTransfer(undefined)).toBeUndefined();
-    expect(leader.orders.beginTransfer(second)).toContain(`handing leadership over to ${first}`);
+    expect(leader.admin.beginTransfer(first)).toBeUndefined();
+    expect(leader.admin.beginTransfer(first)).toBeUndefined();
+    expect(leader.admin.beginTransfer(undefined)).toBeUndefined();
+    expect(leader.admin.beginTransfer(second)).toContain(`handing leadership over to ${first}`);
   });
 
   it('fails when the server stops', () => {
-    const { leader, others, ended } = clusterOf('a', 'b', 'c');
+    const { leader, others, errorOf } = clusterOf('a', 'b', 'c');
     for (const { actor } of others) actor.stop(() => {});
-    const reason = ended((done) => {
-      leader.orders.transfer(undefined, done);
+    const reason = errorOf((done) => {
+      leader.admin.transfer(undefined, done);
       leader.actor.stop(() => {});
     });
     expect(reason).toBe(`server ${leader.actor.id} stopped`);
@@ -131,44 +133,44 @@ describe('a leadership transfer', () => {
 
 describe('a snapshot command', () => {
   it('completes once a snapshot covers the applied entries', () => {
-    const { leader, ended } = clusterOf('a', 'b', 'c');
-    const wanted = leader.actor.lastApplied;
-    expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
-    expect(leader.actor.status().snapshotIndex).toBe(wanted);
+    const { leader, errorOf } = clusterOf('a', 'b', 'c');
+    const appliedIndex = leader.actor.lastApplied;
+    expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
+    expect(leader.actor.status().snapshotIndex).toBe(appliedIndex);
   });
 
   it('does nothing if the latest snapshot is up to date', () => {
-    const { leader, ended } = clusterOf('a');
-    expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
-    const taken: unknown[] = [];
-    leader.actor.events$.subscribe((event) => taken.push(event));
-    expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
-    expect(taken).toEqual([]);
+    const { leader, errorOf } = clusterOf('a');
+    expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
+    const events: unknown[] = [];
+    leader.actor.events$.subscribe((event) => events.push(event));
+    expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
+    expect(events).toEqual([]);
   });
 
   it('takes a new snapshot after more entries were applied', () => {
-    const { leader, ended, until } = clusterOf('a');
-    expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
+    const { leader, errorOf, until } = clusterOf('a');
+    expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
     const before = leader.actor.status().snapshotIndex;
     leader.actor.propose(proposal('command', new Uint8Array([0])), () => {});
     until(() => leader.actor.lastApplied > before);
-    expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
+    expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
     expect(leader.actor.status().snapshotIndex).toBe(before + 1);
   });
 
   it('reports its error until a snapshot succeeds', () => {
-    const { leader, ended } = clusterOf('a');
+    const { leader, errorOf } = clusterOf('a');
     leader.store.failing.add('commit');
-    expect(ended((done) => leader.orders.snapshot(done))).toContain('commit');
-    expect(leader.orders.snapshotError).toContain('commit');
+    expect(errorOf((done) => leader.admin.snapshot(done))).toContain('commit');
+    expect(leader.admin.snapshotError).toContain('commit');
     leader.store.failing.clear();
-    expect(ended((done) => leader.orders.snapshot(done))).toBeUndefined();
-    expect(leader.orders.snapshotError).toBeUndefined();
+    expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
+    expect(leader.admin.snapshotError).toBeUndefined();
   });
 
   it('fails on a stopped server', () => {
-    const { leader, ended } = clusterOf('a');
+    const { leader, errorOf } = clusterOf('a');
     leader.actor.stop(() => {});
-    expect(ended((done) => leader.orders.snapshot(done))).toMatch(/does not run|stopped/u);
+    expect(errorOf((done) => leader.admin.snapshot(done))).toMatch(/does not run|stopped/u);
   });
 });

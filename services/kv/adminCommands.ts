@@ -8,24 +8,24 @@ import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
 
 /** Called once, with an error if the command failed. */
-export type OrderDone = (error: Error | undefined) => void;
+export type AdminCallback = (error: Error | undefined) => void;
 
 /** The state of a command: undefined while it is pending, `'done'`, or its error. */
-type End = undefined | 'done' | Error;
+type CommandState = undefined | 'done' | Error;
 
-export class ServerOrders {
+export class AdminCommands {
   readonly #actor: ServerActor;
   readonly #clock: Clock;
   /** Timeout for a leadership transfer, in ms. */
-  readonly #transferMsMax: number;
+  readonly #transferTimeoutMs: number;
   #snapshotError: string | undefined;
 
   constructor(actor: ServerActor, clock: Clock, electionTimeoutMaxMs: number) {
     this.#actor = actor;
     this.#clock = clock;
-    this.#transferMsMax = 2 * electionTimeoutMaxMs;
+    this.#transferTimeoutMs = 2 * electionTimeoutMaxMs;
     actor.events$.subscribe((event) => {
-      if (hasFailed(event)) this.#snapshotError = event.error.message;
+      if (isSnapshotFailure(event)) this.#snapshotError = event.error.message;
       if (event.type === 'snapshotTaken') this.#snapshotError = undefined;
     });
   }
@@ -40,8 +40,8 @@ export class ServerOrders {
     const actor = this.#actor;
     if (!actor.isLeader) {
       const { leaderId } = actor;
-      const who = leaderId === undefined ? 'and no leader is known' : `${leaderId} does`;
-      return `server ${actor.id} does not lead, ${who}`;
+      const leaderHint = leaderId === undefined ? 'and no leader is known' : `${leaderId} does`;
+      return `server ${actor.id} does not lead, ${leaderHint}`;
     }
     const { transferTo } = actor.status();
     if (transferTo !== undefined && (to === undefined || to === transferTo)) return undefined;
@@ -55,9 +55,9 @@ export class ServerOrders {
    * Transfers leadership, and calls `done` once this server knows of another leader. Times out
    * after two election timeouts.
    */
-  transfer(to: ServerId | undefined, done: OrderDone): void {
+  transfer(to: ServerId | undefined, done: AdminCallback): void {
     const { id } = this.#actor;
-    const end = this.#watch(done, (event): End => {
+    const finish = this.#watch(done, (event): CommandState => {
       if (event.type === 'transferAborted') {
         return new Error(`server ${event.to} did not take over in time; ${id} remains leader`);
       }
@@ -68,9 +68,9 @@ export class ServerOrders {
       const { leaderId } = event.status;
       return leaderId === undefined || leaderId === id ? undefined : 'done';
     });
-    const refusal = this.beginTransfer(to);
-    if (refusal !== undefined) return end(new Error(refusal));
-    end.after(this.#transferMsMax, 'no other server leads yet');
+    const startError = this.beginTransfer(to);
+    if (startError !== undefined) return finish(new Error(startError));
+    finish.failAfter(this.#transferTimeoutMs, 'no other server leads yet');
   }
 
   /** Starts a snapshot. Returns an error message if it cannot start. */
@@ -79,58 +79,60 @@ export class ServerOrders {
     if (role !== 'stopped' && lastApplied === 0) return `server ${id} has applied nothing yet`;
     // The latest snapshot is up to date; a new one would be identical.
     if (role !== 'stopped' && snapshotIndex >= lastApplied) return undefined;
-    const refusal = this.#actor.takeSnapshot();
-    if (refusal === undefined) this.#snapshotError = undefined;
-    return refusal;
+    const startError = this.#actor.takeSnapshot();
+    if (startError === undefined) this.#snapshotError = undefined;
+    return startError;
   }
 
   /**
    * Takes a snapshot, and calls `done` once one covers everything applied at the time of the call.
    */
-  snapshot(done: OrderDone): void {
-    const wanted = this.#actor.lastApplied;
-    const end = this.#watch(done, (event): End => {
-      if (hasFailed(event)) return event.error;
-      return event.type === 'snapshotTaken' && event.index >= wanted ? 'done' : undefined;
+  snapshot(done: AdminCallback): void {
+    const targetIndex = this.#actor.lastApplied;
+    const finish = this.#watch(done, (event): CommandState => {
+      if (isSnapshotFailure(event)) return event.error;
+      return event.type === 'snapshotTaken' && event.index >= targetIndex ? 'done' : undefined;
     });
-    const refusal = this.beginSnapshot();
-    if (refusal !== undefined) end(new Error(refusal));
-    else if (this.#actor.status().snapshotIndex >= wanted) end(undefined);
+    const startError = this.beginSnapshot();
+    if (startError !== undefined) finish(new Error(startError));
+    else if (this.#actor.status().snapshotIndex >= targetIndex) finish(undefined);
   }
 
   /** Watches the server's events until `resultOf` reports a result. */
-  #watch(done: OrderDone, endOf: (event: RaftEvent) => End): EndOrder {
-    let isOver = false;
+  #watch(done: AdminCallback, resultOf: (event: RaftEvent) => CommandState): Completion {
+    let isFinished = false;
     let cancel = () => {};
-    const order = (error: Error | undefined): void => {
-      if (isOver) return;
-      isOver = true;
+    const finish = (error: Error | undefined): void => {
+      if (isFinished) return;
+      isFinished = true;
       cancel();
-      watching.unsubscribe();
+      subscription.unsubscribe();
       done(error);
     };
-    const watching = this.#actor.events$.subscribe({
+    const subscription = this.#actor.events$.subscribe({
       next: (event) => {
-        const end = event.type === 'failed' ? event.error : endOf(event);
-        if (end !== undefined) order(end === 'done' ? undefined : end);
+        const result = event.type === 'failed' ? event.error : resultOf(event);
+        if (result !== undefined) finish(result === 'done' ? undefined : result);
       },
-      complete: () => order(new Error(`server ${this.#actor.id} stopped`)),
+      complete: () => finish(new Error(`server ${this.#actor.id} stopped`)),
     });
-    return Object.assign(order, {
-      after: (ms: number, reason: string) => {
-        if (!isOver) cancel = this.#clock.schedule(ms, () => order(new Error(reason)));
+    return Object.assign(finish, {
+      failAfter: (ms: number, reason: string) => {
+        if (!isFinished) cancel = this.#clock.schedule(ms, () => finish(new Error(reason)));
       },
     });
   }
 }
 
 /** Completes a command once: immediately when called, or with an error after a timeout. */
-interface EndOrder {
+interface Completion {
   (error: Error | undefined): void;
-  after(ms: number, reason: string): void;
+  failAfter(ms: number, reason: string): void;
 }
 
 /** Whether the event reports a failure to write this server's own snapshot. */
-function hasFailed(event: RaftEvent): event is Extract<RaftEvent, { type: 'snapshotFailed' }> {
+function isSnapshotFailure(
+  event: RaftEvent,
+): event is Extract<RaftEvent, { type: 'snapshotFailed' }> {
   return event.type === 'snapshotFailed' && event.during === 'taking';
 }

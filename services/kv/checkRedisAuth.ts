@@ -4,7 +4,7 @@
  */
 import { isLoopback } from '../../actors/transport/address.js';
 
-interface Door {
+interface RedisAuthOptions {
   readonly redisHost?: string | undefined;
   readonly password?: string | undefined;
   readonly noPasswordBeyondLoopback?: boolean | undefined;
@@ -15,7 +15,7 @@ export function openDoor({
   redisHost: host = '127.0.0.1',
   password,
   noPasswordBeyondLoopback = false,
-}: Door): string | undefined {
+}: RedisAuthOptions): string | undefined {
   const isSafe = isLoopback({ host, port: 0 }) || noPasswordBeyondLoopback;
   if (isSafe || (password !== undefined && password !== '')) return undefined;
   return (

@@ -10,28 +10,29 @@ import { encodeCommand, operation } from './store/kvCommand.js';
 import { bytesCodec, kvStateMachine } from './store/kvStore.js';
 
 /** A store and a clerk. `isLost` decides, by call number, which responses are lost. */
-function store(isLost: (call: number) => boolean = () => false) {
+function setUp(isLost: (call: number) => boolean = () => false) {
   const clock = new ManualClock();
   const machine = kvStateMachine();
   const sessions = new Sessions();
   let index = 0;
   let calls = 0;
-  const apply = (what: ForwardRequest): ForwardAnswer => {
-    if (what.kind === 'query') return { type: 'done', index, bytes: machine.query(what.bytes) };
-    const entry = { ...what, index: ++index, stampMs: 0 };
-    if (what.kind === 'openSession') sessions.open(entry);
-    if (what.kind !== 'command') return { type: 'done', index, bytes: new Uint8Array(0) };
+  const apply = (request: ForwardRequest): ForwardAnswer => {
+    if (request.kind === 'query')
+      return { type: 'done', index, bytes: machine.query(request.bytes) };
+    const entry = { ...request, index: ++index, stampMs: 0 };
+    if (request.kind === 'openSession') sessions.open(entry);
+    if (request.kind !== 'command') return { type: 'done', index, bytes: new Uint8Array(0) };
     const admission = sessions.admit(entry);
     if (admission.type === 'answered')
       return { type: 'done', index: admission.answer.index, bytes: admission.answer.bytes };
-    const bytes = machine.apply(what.bytes, { index, term: 1, at: 0, random: () => 0 });
+    const bytes = machine.apply(request.bytes, { index, term: 1, at: 0, random: () => 0 });
     sessions.remember(entry, { threw: false, bytes });
     return { type: 'done', index, bytes };
   };
   const port = {
-    request(what: ForwardRequest, done: (answer: ForwardAnswer) => void) {
-      const answer = apply(what);
-      done(isLost(++calls) ? { type: 'unknown', reason: 'lost' } : answer);
+    request(request: ForwardRequest, done: (response: ForwardAnswer) => void) {
+      const response = apply(request);
+      done(isLost(++calls) ? { type: 'unknown', reason: 'lost' } : response);
     },
   };
   const client = new PromisingClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>({
@@ -44,7 +45,7 @@ function store(isLost: (call: number) => boolean = () => false) {
 
 describe('a clerk', () => {
   it('gets what was put and appended', async () => {
-    const { clerk } = store();
+    const { clerk } = setUp();
     await clerk.put('a key', 'ﬁrst');
     await clerk.append('a key', ', and \ufeffmore');
     await clerk.append('another', 'new');
@@ -54,14 +55,14 @@ describe('a clerk', () => {
   });
 
   it('distinguishes an empty value from a missing key', async () => {
-    const { clerk } = store();
+    const { clerk } = setUp();
     await clerk.put('key', '');
     expect(await clerk.get('key')).toBe('');
   });
 
   it('appends exactly once, even if every other response is lost', async () => {
-    const { clerk, clock, calls } = store((call) => call % 2 === 1);
-    const appended = Promise.all(['1', '2', '3', '4'].map((each) => clerk.append('key', each)));
+    const { clerk, clock, calls } = setUp((call) => call % 2 === 1);
+    const appended = Promise.all(['1', '2', '3', '4'].map((digit) => clerk.append('key', digit)));
     clock.advance(1_000);
     await appended;
     expect(calls()).toBeGreaterThan(6);
@@ -71,10 +72,11 @@ describe('a clerk', () => {
   });
 
   it('rejects with a KvError for an error reply', async () => {
-    const refusing = () => Promise.resolve(errorReply('ERR string exceeds maximum allowed size'));
-    const clerk = new Clerk({ execute: refusing, query: refusing });
-    for (const asked of [clerk.get('k'), clerk.put('k', 'v'), clerk.append('k', 'v')]) {
-      const error = await asked.catch((thrown: unknown) => thrown);
+    const replyWithError = () =>
+      Promise.resolve(errorReply('ERR string exceeds maximum allowed size'));
+    const clerk = new Clerk({ execute: replyWithError, query: replyWithError });
+    for (const call of [clerk.get('k'), clerk.put('k', 'v'), clerk.append('k', 'v')]) {
+      const error = await call.catch((thrown: unknown) => thrown);
       expect(error).toBeInstanceOf(KvError);
       expect(error).toMatchObject({
         name: 'KvError',
@@ -85,15 +87,15 @@ describe('a clerk', () => {
   });
 
   it('propagates errors of the connection', async () => {
-    const { clerk, client } = store();
+    const { clerk, client } = setUp();
     await client.stop();
     await expect(clerk.put('key', 'value')).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
   it('rejects a value that is not UTF-8', async () => {
-    const { clerk, client } = store();
-    const pieces = [new TextEncoder().encode('key'), Uint8Array.of(0xff)];
-    await client.execute(encodeCommand(operation.set, 0, ...pieces));
+    const { clerk, client } = setUp();
+    const args = [new TextEncoder().encode('key'), Uint8Array.of(0xff)];
+    await client.execute(encodeCommand(operation.set, 0, ...args));
     await expect(clerk.get('key')).rejects.toThrow('the value of "key" is not valid UTF-8');
   });
 });

@@ -25,7 +25,7 @@ export class KvError extends Error {
 
 const encoder = new TextEncoder();
 /** Decoder options that reject invalid UTF-8 and keep a leading U+FEFF. */
-const strict = { fatal: true, ignoreBOM: true };
+const strictDecoding = { fatal: true, ignoreBOM: true };
 
 /**
  * A key-value client for UTF-8 text. Every method rejects with the connection's error, or with a
@@ -41,33 +41,33 @@ export class Clerk {
   /** Reads the value of `key` linearizably. Returns undefined if the key does not exist. */
   async get(key: string): Promise<string | undefined> {
     const query = encodeCommand(operation.get, 0, encoder.encode(key));
-    const reply = accepted(await this.#connection.query(query));
-    return reply[0] === replyType.nil ? undefined : textOf(key, reply.subarray(1));
+    const reply = throwIfError(await this.#connection.query(query));
+    return reply[0] === replyType.nil ? undefined : decodeValue(key, reply.subarray(1));
   }
 
   /** Sets the value of `key`. */
   async put(key: string, value: string): Promise<void> {
-    const pieces = [encoder.encode(key), encoder.encode(value)];
-    accepted(await this.#connection.execute(encodeCommand(operation.set, 0, ...pieces)));
+    const args = [encoder.encode(key), encoder.encode(value)];
+    throwIfError(await this.#connection.execute(encodeCommand(operation.set, 0, ...args)));
   }
 
   /** Appends to the value of `key`. A missing key counts as empty. */
   async append(key: string, value: string): Promise<void> {
-    const pieces = [encoder.encode(key), encoder.encode(value)];
-    accepted(await this.#connection.execute(encodeCommand(operation.append, 0, ...pieces)));
+    const args = [encoder.encode(key), encoder.encode(value)];
+    throwIfError(await this.#connection.execute(encodeCommand(operation.append, 0, ...args)));
   }
 }
 
-function accepted(reply: Reply): Reply {
+function throwIfError(reply: Reply): Reply {
   if (reply[0] !== replyType.error) return reply;
   throw new KvError(new TextDecoder().decode(reply.subarray(1)));
 }
 
-function textOf(key: string, bytes: Uint8Array): string {
+function decodeValue(key: string, bytes: Uint8Array): string {
   try {
-    return new TextDecoder('utf-8', strict).decode(bytes);
+    return new TextDecoder('utf-8', strictDecoding).decode(bytes);
   } catch (cause) {
-    const what = `the value of ${JSON.stringify(key)} is not valid UTF-8`;
-    throw new TypeError(`${what}: read it with a Redis client`, { cause });
+    const message = `the value of ${JSON.stringify(key)} is not valid UTF-8`;
+    throw new TypeError(`${message}: read it with a Redis client`, { cause });
   }
 }

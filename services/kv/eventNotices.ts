@@ -5,57 +5,59 @@
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
 
 /** Minimum interval between two lines of the same kind, in ms. */
-export const noticePauseMs = 10_000;
+export const noticeIntervalMs = 10_000;
 
 /** Rate-limiting state of one kind of line. */
-interface Kind {
-  saidMs: number;
+interface RateLimitState {
+  loggedMs: number;
   /** Number of lines suppressed since then. */
-  unsaid: number;
+  suppressedCount: number;
 }
 
 /** Logs the noteworthy events of one server. */
 export class EventNotices {
   readonly #monotonicMs: () => number;
-  readonly #say: (line: string) => void;
-  readonly #kinds = new Map<string, Kind>();
+  readonly #log: (line: string) => void;
+  readonly #stateByKind = new Map<string, RateLimitState>();
   /** The term of this server's undecided candidacy, if any. */
-  #standsIn: number | undefined;
+  #candidateTerm: number | undefined;
 
-  constructor(monotonicMs: () => number, say: (line: string) => void) {
+  constructor(monotonicMs: () => number, log: (line: string) => void) {
     this.#monotonicMs = monotonicMs;
-    this.#say = say;
+    this.#log = log;
   }
 
-  hear(event: RaftEvent): void {
-    this.#hearElection(event);
+  onEvent(event: RaftEvent): void {
+    this.#trackElection(event);
     const line = lineOf(event);
-    if (line !== undefined) this.#add(kindOf(event), line);
+    if (line !== undefined) this.#logRateLimited(kindOf(event), line);
   }
 
   /** An election is lost when another one starts or a leader becomes known. */
-  #hearElection(event: RaftEvent): void {
-    if (event.type === 'electionWon') this.#standsIn = undefined;
+  #trackElection(event: RaftEvent): void {
+    if (event.type === 'electionWon') this.#candidateTerm = undefined;
     const isOver =
       event.type === 'electionStarted' ||
       (event.type === 'changed' && event.status.leaderId !== undefined);
-    if (isOver && this.#standsIn !== undefined) {
-      this.#add('electionLost', `was not elected in term ${this.#standsIn}`);
-      this.#standsIn = undefined;
+    if (isOver && this.#candidateTerm !== undefined) {
+      this.#logRateLimited('electionLost', `was not elected in term ${this.#candidateTerm}`);
+      this.#candidateTerm = undefined;
     }
-    if (event.type === 'electionStarted') this.#standsIn = event.term;
+    if (event.type === 'electionStarted') this.#candidateTerm = event.term;
   }
 
-  #add(name: string, line: string): void {
+  #logRateLimited(kind: string, line: string): void {
     const nowMs = this.#monotonicMs();
-    const kind = this.#kinds.get(name);
-    if (kind !== undefined && nowMs - kind.saidMs < noticePauseMs) {
-      kind.unsaid++;
+    const state = this.#stateByKind.get(kind);
+    if (state !== undefined && nowMs - state.loggedMs < noticeIntervalMs) {
+      state.suppressedCount++;
       return;
     }
-    this.#kinds.set(name, { saidMs: nowMs, unsaid: 0 });
-    const unsaid = kind?.unsaid ?? 0;
-    this.#say(unsaid === 0 ? line : `${line} (and ${unsaid} more of this kind before it)`);
+    this.#stateByKind.set(kind, { loggedMs: nowMs, suppressedCount: 0 });
+    const suppressedCount = state?.suppressedCount ?? 0;
+    this.#log(
+      suppressedCount === 0 ? line : `${line} (and ${suppressedCount} more of this kind before it)`,
+    );
   }
 }
 
@@ -75,8 +77,8 @@ const diskLines = {
 } as const;
 
 function clockLine(aheadMs: number): string {
-  const apart = `${Math.abs(aheadMs)} ms ${aheadMs < 0 ? 'behind' : 'ahead of'}`;
-  return `the wall clock is ${apart} the others, and is not followed: set it, or theirs`;
+  const offset = `${Math.abs(aheadMs)} ms ${aheadMs < 0 ? 'behind' : 'ahead of'}`;
+  return `the wall clock is ${offset} the others, and is not followed: set it, or theirs`;
 }
 
 function lineOf(event: RaftEvent): string | undefined {
@@ -103,9 +105,9 @@ function lineOf(event: RaftEvent): string | undefined {
     case 'removed':
       return 'was removed from its cluster, and has stopped for good; its folder is not needed';
     case 'entriesForgotten': {
-      const why = 'its folder is an older copy, or its disk does not keep what it confirms';
-      const what = `${event.by} has lost entries up to ${event.index}, and gets them again`;
-      return `${what}: ${why}; if nobody has put a copy back, replace its disk`;
+      const cause = 'its folder is an older copy, or its disk does not keep what it confirms';
+      const summary = `${event.by} has lost entries up to ${event.index}, and gets them again`;
+      return `${summary}: ${cause}; if nobody has put a copy back, replace its disk`;
     }
     case 'transferStarted':
       return `hands leadership over to ${event.to}`;

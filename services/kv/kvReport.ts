@@ -31,13 +31,13 @@ export function kvReport(
 ): KvReport {
   const { leaderId = null, transferTo = null } = status;
   const { usedBytes: dataBytes, maxBytes: dataBytesMax, fullServers } = memory;
-  const held = { dataBytes, dataBytesMax, fullServers };
+  const memoryFields = { dataBytes, dataBytesMax, fullServers };
   return {
     ...status,
     leaderId,
     transferTo,
     snapshotError: snapshotError ?? null,
-    ...held,
+    ...memoryFields,
     ...counts,
   };
 }

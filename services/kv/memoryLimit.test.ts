@@ -8,58 +8,64 @@ import { kvStateMachine } from './store/kvStore.js';
 function cluster(...limits: readonly number[]) {
   const clock = new ManualClock();
   const lines: string[] = [];
-  const servers = limits.map((maxBytes, at) => {
+  const servers = limits.map((maxBytes, index) => {
     const used = { bytes: 0 };
     const limit = new MemoryLimit({
-      id: `s${at + 1}`,
+      id: `s${index + 1}`,
       maxBytes,
       usedBytes: () => used.bytes,
       clock,
-      ask: (query, done) => done(leader.answer(query)),
+      queryLeader: (query, done) => done(leader.reply(query)),
       report: (line) => lines.push(line),
     });
     return { used, limit };
   });
-  const machine = servers[0]!.limit.beside(kvStateMachine('s1'));
-  const leader = { answer: (query: Uint8Array): Reply | undefined => machine.query(query) };
+  const machine = servers[0]!.limit.wrap(kvStateMachine('s1'));
+  const leader = { reply: (query: Uint8Array): Reply | undefined => machine.query(query) };
   for (const { limit } of servers) limit.start();
-  return { clock, lines, leader, servers, full: () => servers.map(({ limit }) => limit.isFull) };
+  return {
+    clock,
+    lines,
+    leader,
+    servers,
+    fullFlags: () => servers.map(({ limit }) => limit.isFull),
+  };
 }
 
 describe('the memory limit', () => {
   it('applies to all servers while one exceeds its own', () => {
-    const { clock, servers, full } = cluster(0, 100, 50);
+    const { clock, servers, fullFlags } = cluster(0, 100, 50);
     for (const { used } of servers) used.bytes = 60;
-    expect(full()).toEqual([false, false, true]);
+    expect(fullFlags()).toEqual([false, false, true]);
     clock.advance(2_000);
-    expect(full()).toEqual([true, true, true]);
+    expect(fullFlags()).toEqual([true, true, true]);
     expect(servers[1]!.limit.fullServers).toEqual(['s3']);
     for (const { used } of servers) used.bytes = 50;
     clock.advance(2_000);
-    expect(full()).toEqual([false, false, false]);
+    expect(fullFlags()).toEqual([false, false, false]);
   });
 
   it('is lifted when the full server is down', () => {
-    const { clock, servers, full } = cluster(0, 0, 50);
+    const { clock, servers, fullFlags } = cluster(0, 0, 50);
     servers[2]!.used.bytes = 60;
     clock.advance(2_000);
     servers[2]!.limit.stop();
     clock.advance(2_000);
-    expect(full()).toEqual([true, true, true]);
+    expect(fullFlags()).toEqual([true, true, true]);
     clock.advance(5_000);
-    expect(full()).toEqual([false, false, true]);
+    expect(fullFlags()).toEqual([false, false, true]);
   });
 
   it('applies only locally with an older leader or without a leader', () => {
-    const { clock, leader, servers, full } = cluster(0, 50);
+    const { clock, leader, servers, fullFlags } = cluster(0, 50);
     servers[1]!.used.bytes = 60;
     clock.advance(2_000);
-    leader.answer = () => errorReply('ERR this release has no operation 160');
+    leader.reply = () => errorReply('ERR this release has no operation 160');
     clock.advance(2_000);
-    expect(full()).toEqual([false, true]);
-    leader.answer = () => undefined;
+    expect(fullFlags()).toEqual([false, true]);
+    leader.reply = () => undefined;
     clock.advance(2_000);
-    expect(full()).toEqual([false, true]);
+    expect(fullFlags()).toEqual([false, true]);
   });
 
   it('is logged once, and again only after memory was freed', () => {

@@ -21,11 +21,11 @@ import type { DataMemory } from './redis/commandPort.js';
 import { bulkText, type Reply, replyType } from './redis/reply.js';
 import { CommandReader, encodeCommand, fullServersOpcode } from './store/kvCommand.js';
 
-const askMs = 1_000;
+const pollIntervalMs = 1_000;
 /** How long the leader remembers a report of being full, in ms. */
-const fullMs = 5_000;
+const fullReportTtlMs = 5_000;
 /** Fraction of the limit that must be freed before being full is logged again. */
-const roomAgain = 0.1;
+const logHysteresis = 0.1;
 
 export interface MemoryLimitOptions {
   readonly id: ServerId;
@@ -35,7 +35,7 @@ export interface MemoryLimitOptions {
   readonly usedBytes: () => number;
   readonly clock: Clock;
   /** Sends a query to the leader. `done` receives undefined if there is no reply. */
-  readonly ask: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
+  readonly queryLeader: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
   /** Logs a one-line notice for the operator. */
   readonly report: (line: string) => void;
 }
@@ -47,9 +47,9 @@ export class MemoryLimit implements DataMemory {
    * On the leader: the servers that reported being full, and when each report expires (monotonic
    * ms).
    */
-  readonly #told = new Map<ServerId, number>();
+  readonly #fullUntilMs = new Map<ServerId, number>();
   /** The other full servers, according to the leader's latest reply. */
-  #others: readonly ServerId[] = [];
+  #otherFullServers: readonly ServerId[] = [];
   #isReported = false;
   #isStopped = false;
   #cancel: Cancel | undefined;
@@ -64,23 +64,26 @@ export class MemoryLimit implements DataMemory {
   }
 
   get isFull(): boolean {
-    return this.#others.length > 0 || this.#isFullHere;
+    return this.#otherFullServers.length > 0 || this.#isFullHere;
   }
 
   /** The servers known to exceed their limits. */
   get fullServers(): readonly ServerId[] {
-    return this.#isFullHere ? [this.#options.id, ...this.#others] : this.#others;
+    return this.#isFullHere
+      ? [this.#options.id, ...this.#otherFullServers]
+      : this.#otherFullServers;
   }
 
   /** Polls the leader until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
     this.#reportOnce();
-    const { id, clock, ask } = this.#options;
-    const query = askWhoIsFull(id, this.#isFullHere);
-    ask(query, (reply) => {
-      if (reply !== undefined) this.#others = serversIn(reply).filter((other) => other !== id);
-      if (!this.#isStopped) this.#cancel = clock.schedule(askMs, () => this.start());
+    const { id, clock, queryLeader } = this.#options;
+    const query = encodeFullServersQuery(id, this.#isFullHere);
+    queryLeader(query, (reply) => {
+      if (reply !== undefined)
+        this.#otherFullServers = decodeFullServers(reply).filter((other) => other !== id);
+      if (!this.#isStopped) this.#cancel = clock.schedule(pollIntervalMs, () => this.start());
     });
   }
 
@@ -90,25 +93,26 @@ export class MemoryLimit implements DataMemory {
   }
 
   /** Wraps a state machine so that this object answers the query for full servers. */
-  beside<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
+  wrap<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
     stateMachine: M,
   ): M {
-    const isOurs = (query: Uint8Array) => query[0] === fullServersOpcode;
+    const isFullServersQuery = (query: Uint8Array) => query[0] === fullServersOpcode;
     return {
       ...stateMachine,
       query: (query: Uint8Array) =>
-        isOurs(query) ? this.#answer(query) : stateMachine.query!(query),
+        isFullServersQuery(query) ? this.#handleQuery(query) : stateMachine.query!(query),
     };
   }
 
-  #answer(query: Uint8Array): Reply {
+  #handleQuery(query: Uint8Array): Reply {
     const nowMs = this.#options.clock.monotonicMs();
     const reader = new CommandReader(query);
-    const id = text.decode(reader.field());
-    if (reader.flags === 0) this.#told.delete(id);
-    else this.#told.set(id, nowMs + fullMs);
-    for (const [other, untilMs] of this.#told) if (untilMs <= nowMs) this.#told.delete(other);
-    return bulkText([...this.#told.keys()].join(','));
+    const id = decoder.decode(reader.field());
+    if (reader.flags === 0) this.#fullUntilMs.delete(id);
+    else this.#fullUntilMs.set(id, nowMs + fullReportTtlMs);
+    for (const [other, untilMs] of this.#fullUntilMs)
+      if (untilMs <= nowMs) this.#fullUntilMs.delete(other);
+    return bulkText([...this.#fullUntilMs.keys()].join(','));
   }
 
   get #isFullHere(): boolean {
@@ -118,25 +122,25 @@ export class MemoryLimit implements DataMemory {
   #reportOnce(): void {
     const { maxBytes, usedBytes } = this;
     if (this.#isFullHere && !this.#isReported) {
-      const why = `the data takes ${usedBytes} bytes of memory, and maxmemory is ${maxBytes}`;
-      this.#options.report(`${why}: writes that add data are refused; delete keys, or raise it`);
+      const usage = `the data takes ${usedBytes} bytes of memory, and maxmemory is ${maxBytes}`;
+      this.#options.report(`${usage}: writes that add data are refused; delete keys, or raise it`);
       this.#isReported = true;
-    } else if (usedBytes < maxBytes * (1 - roomAgain)) {
+    } else if (usedBytes < maxBytes * (1 - logHysteresis)) {
       this.#isReported = false;
     }
   }
 }
 
-const utf8 = new TextEncoder();
-const text = new TextDecoder();
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 /** Encodes the query for a group's full servers. It also reports whether server `id` is full. */
-export function askWhoIsFull(id: ServerId, isFull: boolean): Uint8Array {
-  return encodeCommand(fullServersOpcode, Number(isFull), utf8.encode(id));
+export function encodeFullServersQuery(id: ServerId, isFull: boolean): Uint8Array {
+  return encodeCommand(fullServersOpcode, Number(isFull), encoder.encode(id));
 }
 
 /** Decodes the reply to that query. */
-export function serversIn(reply: Reply): readonly ServerId[] {
+export function decodeFullServers(reply: Reply): readonly ServerId[] {
   if (reply[0] !== replyType.bulk || reply.length === 1) return [];
-  return text.decode(reply.subarray(1)).split(',');
+  return decoder.decode(reply.subarray(1)).split(',');
 }

@@ -3,7 +3,7 @@ import { totalmem } from 'node:os';
 import { type GroupFile, leastLimit } from '../nodeControlGroups.js';
 
 /** Memory reserved for Node itself, its young generation and client buffers. */
-const processBytes = 256 * 1024 * 1024;
+const processOverheadBytes = 256 * 1024 * 1024;
 
 /**
  * Returns the data limit in bytes for each of `servers` servers that share this machine or
@@ -14,17 +14,20 @@ const processBytes = 256 * 1024 * 1024;
  * never less than an eighth of the server's memory.
  */
 export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
-  const each = bytes / servers;
-  return Math.floor(Math.max((each - processBytes) / 3, each / 8));
+  const bytesPerServer = bytes / servers;
+  return Math.floor(Math.max((bytesPerServer - processOverheadBytes) / 3, bytesPerServer / 8));
 }
 
 /** The memory of the container or machine. `root` is the root of the file system. */
 export function memoryBytes(root?: string): number {
-  return Math.min(totalmem(), leastLimit('memory', bytesIn, root) ?? Number.POSITIVE_INFINITY);
+  return Math.min(
+    totalmem(),
+    leastLimit('memory', readMemoryLimit, root) ?? Number.POSITIVE_INFINITY,
+  );
 }
 
 /** Reads a cgroup's limit, in v2 or v1. Without a limit, v2 says "max" and v1 about 2^63. */
-function bytesIn(file: GroupFile): number | undefined {
-  const text = file('memory.max') || file('memory.limit_in_bytes');
+function readMemoryLimit(readFile: GroupFile): number | undefined {
+  const text = readFile('memory.max') || readFile('memory.limit_in_bytes');
   return /^\d+\s*$/u.test(text) ? Number(text) : undefined;
 }

@@ -7,7 +7,7 @@ import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { decodeIdentity, identityName } from '../../actors/store/wal/walIdentity.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
-import { groupsMax } from './hosting/groupName.js';
+import { groupNumberMax } from './hosting/groupName.js';
 
 /** What a folder holds: nothing, or a bootstrapped server (`founded`). */
 export type FolderContent =
@@ -29,12 +29,12 @@ export function inspectFolder(
   done: (error: Error | undefined, content: FolderContent) => void,
 ): void {
   const disk = nodeDisk(folder);
-  disk.list((unlisted, names) => {
-    const isMissing = (unlisted as { code?: string } | undefined)?.code === 'ENOENT';
-    if (unlisted !== undefined && !isMissing) return done(unlisted, { type: 'empty' });
+  disk.list((listError, names) => {
+    const isMissing = (listError as { code?: string } | undefined)?.code === 'ENOENT';
+    if (listError !== undefined && !isMissing) return done(listError, { type: 'empty' });
     if (!names.includes(identityName)) return done(undefined, { type: 'empty' });
-    disk.read(identityName, (unread, bytes) => {
-      if (unread !== undefined) return done(unread, { type: 'empty' });
+    disk.read(identityName, (readError, bytes) => {
+      if (readError !== undefined) return done(readError, { type: 'empty' });
       const content = contentOf(join(folder, identityName), bytes);
       if (content instanceof Error) done(content, { type: 'empty' });
       else done(undefined, content);
@@ -45,8 +45,8 @@ export function inspectFolder(
 function contentOf(file: string, bytes: Uint8Array): FolderContent | Error {
   try {
     const { clusterId, serverId, membersChanged } = decodeIdentity(file, bytes);
-    const founded = { type: 'founded', cluster: clusterId, id: serverId } as const;
-    return membersChanged === true ? { ...founded, membersChanged } : founded;
+    const content = { type: 'founded', cluster: clusterId, id: serverId } as const;
+    return membersChanged === true ? { ...content, membersChanged } : content;
   } catch (error) {
     return error as Error;
   }
@@ -70,23 +70,23 @@ export function inspectGroups(
   folder: string,
   done: (error: Error | undefined, groups: readonly GroupFolder[]) => void,
 ): void {
-  readdir(join(folder, 'groups'), (unlisted, names) => {
+  readdir(join(folder, 'groups'), (listError, names) => {
     // Errors about the folder itself are reported when the first group is inspected.
-    if (['ENOENT', 'ENOTDIR'].includes(unlisted?.code ?? '')) return done(undefined, []);
-    if (unlisted !== null) return done(unlisted, []);
-    const numbers = names.map(Number).filter((number) => number >= 2 && number <= groupsMax);
-    const found: GroupFolder[] = [];
-    const next = (): void => {
+    if (['ENOENT', 'ENOTDIR'].includes(listError?.code ?? '')) return done(undefined, []);
+    if (listError !== null) return done(listError, []);
+    const numbers = names.map(Number).filter((number) => number >= 2 && number <= groupNumberMax);
+    const groups: GroupFolder[] = [];
+    const inspectNext = (): void => {
       const number = numbers.sort((a, b) => a - b).shift();
-      if (number === undefined) return done(undefined, found);
-      const own = groupFolder(folder, number);
-      inspectFolder(own, (error, content) => {
+      if (number === undefined) return done(undefined, groups);
+      const subfolder = groupFolder(folder, number);
+      inspectFolder(subfolder, (error, content) => {
         if (error !== undefined) return done(error, []);
-        if (content.type === 'founded') found.push({ number, folder: own, content });
-        next();
+        if (content.type === 'founded') groups.push({ number, folder: subfolder, content });
+        inspectNext();
       });
     };
-    next();
+    inspectNext();
   });
 }
 
@@ -107,10 +107,12 @@ export function foundKvServer(options: KvFounding, done: (error: Error | undefin
   store.open((error, { identity }) => {
     if (error !== undefined) return done(error);
     if (identity !== undefined) {
-      const held = `server ${identity.serverId} of cluster ${identity.clusterId}`;
-      return store.close(() => done(new Error(`${folder} holds ${held} already`)));
+      const existing = `server ${identity.serverId} of cluster ${identity.clusterId}`;
+      return store.close(() => done(new Error(`${folder} holds ${existing} already`)));
     }
-    const founding = { clusterId: cluster, serverId: id, servers };
-    found(store, founding, systemRandom(), (failure) => store.close(() => done(failure)));
+    const identityOptions = { clusterId: cluster, serverId: id, servers };
+    found(store, identityOptions, systemRandom(), (bootstrapError) =>
+      store.close(() => done(bootstrapError)),
+    );
   });
 }

@@ -25,41 +25,41 @@ import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { addressesOf, replaces, type ShardConfiguration } from '../shards/shardConfiguration.js';
-import type { OrderDone } from './adminCommands.js';
+import type { AdminCallback } from './adminCommands.js';
 import { openDoor } from './checkRedisAuth.js';
 import { firstGroup } from './hosting/groupName.js';
-import { GroupUpkeep } from './hosting/groupReconciler.js';
-import { GroupWays } from './hosting/nodeGroupConnections.js';
-import { GroupServer, type HostOptions } from './hosting/nodeGroupServer.js';
+import { GroupReconciler } from './hosting/groupReconciler.js';
+import { GroupConnections } from './hosting/nodeGroupConnections.js';
+import { type HostOptions, KvGroupServer } from './hosting/nodeGroupServer.js';
 import { processPort } from './hosting/processPort.js';
 import { RemoteMemory } from './hosting/remoteMemory.js';
-import { ShardsOperator } from './hosting/shardsOperator.js';
+import { ShardsAdmin } from './hosting/shardsOperator.js';
 import type { KvGroupOptions, KvServerOptions } from './kvServerOptions.js';
 import { dataBytesMax } from './nodeDataBytesMax.js';
-import { clientsWithin, openFilesMax } from './nodeOpenFiles.js';
+import { capClients, openFilesMax } from './nodeOpenFiles.js';
 import type { CommandPort } from './redis/commandPort.js';
 import { defaultRedisLimits } from './redis/limits.js';
 import { type RedisServer, redisServer } from './redis/nodeRedisServer.js';
 
-const drainMsDefault = 5_000;
+const defaultDrainMs = 5_000;
 
-type Done = (error: Error | undefined) => void;
+type OnDone = (error: Error | undefined) => void;
 
 /**
  * A key-value server. It opens no file, socket or timer before `start`. With several groups,
  * `status` describes the first, and `transfer` and `snapshot` apply to all.
  */
 export interface KvServer {
-  start(done: Done): void;
+  start(done: OnDone): void;
   /** Finishes requests in flight and releases all resources. Idempotent. */
   stop(done: () => void): void;
   /**
    * Transfers leadership to the given server, or to the most up-to-date follower. Calls `done` once
    * another server leads, or with an error, within two election timeouts.
    */
-  transfer(to: ServerId | undefined, done: OrderDone): void;
+  transfer(to: ServerId | undefined, done: AdminCallback): void;
   /** Takes a snapshot. Calls `done` once it is stored, or with an error. */
-  snapshot(done: OrderDone): void;
+  snapshot(done: AdminCallback): void;
   status(): Status;
   /** The status of each group, by name. */
   statuses(): Readonly<Record<string, Status>>;
@@ -88,63 +88,66 @@ export function kvServer(options: KvServerOptions): KvServer {
 class NodeKvServer implements KvServer {
   readonly #options: KvServerOptions;
   readonly #clock: Clock = systemClock();
-  readonly #groups: readonly GroupServer[];
+  readonly #groups: readonly KvGroupServer[];
   /** `#groups` without those from which this server has been removed. */
-  readonly #serving: GroupServer[];
-  readonly #ways: GroupWays;
-  readonly #front: RedisServer;
-  readonly #upkeep: GroupUpkeep;
-  readonly #elsewhere: RemoteMemory;
-  readonly #noticed: ((notice: Notice) => void)[] = [];
-  readonly #whenStopped: (() => void)[] = [];
+  readonly #activeGroups: KvGroupServer[];
+  readonly #connections: GroupConnections;
+  readonly #redisServer: RedisServer;
+  readonly #reconciler: GroupReconciler;
+  readonly #remoteMemory: RemoteMemory;
+  readonly #noticeListeners: ((notice: Notice) => void)[] = [];
+  readonly #stopCallbacks: (() => void)[] = [];
   #state: 'new' | 'stopping' | 'stopped' = 'new';
 
   constructor(options: KvServerOptions) {
     this.#options = options;
-    const { groups = [], ...own } = options;
+    const { groups = [], ...ownOptions } = options;
     const clock = this.#clock;
-    const hosted = new Map<string, GroupServer>();
-    const plan = () => newest([...hosted.values()].map((group) => group.shardStatus().plan));
-    const tell = (about: string, line: string) => this.#tell(about, line);
+    const hosted = new Map<string, KvGroupServer>();
+    const plan = () => newestPlan([...hosted.values()].map((group) => group.shardStatus().plan));
+    const log = (about: string, line: string) => this.#log(about, line);
     const addresses = (group: string) => addressesOf(plan(), group);
-    const ways = new GroupWays({
-      protection: options,
+    const connections = new GroupConnections({
+      security: options,
       clock,
       hosted,
       addressesOf: addresses,
-      tell,
+      log,
     });
-    this.#ways = ways;
+    this.#connections = connections;
     const maxBytes = options.dataBytesMax ?? dataBytesMax();
-    for (const group of [own, ...groups]) {
-      hosted.set(group.cluster, this.#groupServer({ ...own, ...group }, maxBytes));
+    for (const group of [ownOptions, ...groups]) {
+      hosted.set(group.cluster, this.#createGroupServer({ ...ownOptions, ...group }, maxBytes));
     }
     this.#groups = [...hosted.values()];
-    this.#serving = [...hosted.values()];
-    this.#leaveRemoved(hosted);
-    const to = (group: string) => ways.to(group);
-    const at = (group: string, servers: readonly string[]) => ways.at(group, () => servers);
-    const names = { first: firstGroup(options.cluster), own: options.cluster };
-    const shards = new ShardsOperator({ ...names, plan, to, at, clock });
-    const others = () => Object.keys(plan().groups).filter((name) => !hosted.has(name));
-    this.#elsewhere = new RemoteMemory({ groups: others, to, clock });
-    const [serving, elsewhere] = [this.#serving, this.#elsewhere];
-    this.#front = this.#frontOf(processPort({ groups: serving, to, shards, elsewhere, clock }));
-    this.#upkeep = this.#upkeepOf(shards, plan);
+    this.#activeGroups = [...hosted.values()];
+    this.#dropRemovedGroups(hosted);
+    const to = (group: string) => connections.connectionTo(group);
+    const openAt = (group: string, servers: readonly string[]) =>
+      connections.openAt(group, () => servers);
+    const names = { firstGroup: firstGroup(options.cluster), ownGroup: options.cluster };
+    const shardsAdmin = new ShardsAdmin({ ...names, plan, connectionTo: to, openAt, clock });
+    const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !hosted.has(name));
+    this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo: to, clock });
+    const [activeGroups, remoteMemory] = [this.#activeGroups, this.#remoteMemory];
+    this.#redisServer = this.#createRedisServer(
+      processPort({ groups: activeGroups, connectionTo: to, shardsAdmin, remoteMemory, clock }),
+    );
+    this.#reconciler = this.#createReconciler(shardsAdmin, plan);
   }
 
-  start(done: Done): void {
-    const flaw = openDoor(this.#options);
-    if (flaw !== undefined) return queueMicrotask(() => done(new Error(flaw)));
-    const start = (group: GroupServer, started: Done) => group.start(started);
-    ofEach(this.#groups, start, (error) => {
+  start(done: OnDone): void {
+    const authError = openDoor(this.#options);
+    if (authError !== undefined) return queueMicrotask(() => done(new Error(authError)));
+    const start = (group: KvGroupServer, started: OnDone) => group.start(started);
+    forEachConcurrently(this.#groups, start, (error) => {
       if (error !== undefined) return this.stop(() => done(error));
-      this.#front.listen((failure) => {
-        if (failure !== undefined) return this.stop(() => done(failure));
-        this.#tellFewFiles();
+      this.#redisServer.listen((listenError) => {
+        if (listenError !== undefined) return this.stop(() => done(listenError));
+        this.#warnAboutFileLimit();
         for (const { memory } of this.#groups) memory.start();
-        this.#elsewhere.start();
-        this.#upkeep.start();
+        this.#remoteMemory.start();
+        this.#reconciler.start();
         done(undefined);
       });
     });
@@ -152,31 +155,39 @@ class NodeKvServer implements KvServer {
 
   stop(done: () => void): void {
     if (this.#state === 'stopped') return done();
-    this.#whenStopped.push(done);
+    this.#stopCallbacks.push(done);
     if (this.#state === 'stopping') return;
     this.#state = 'stopping';
     for (const { memory } of this.#groups) memory.stop();
-    this.#elsewhere.stop();
-    this.#upkeep.stop();
-    this.#front.close(() => {
-      const stop = (group: GroupServer, stopped: () => void) => group.stop(stopped);
-      ofEach(this.#groups, stop, () =>
-        this.#ways.close(() => {
+    this.#remoteMemory.stop();
+    this.#reconciler.stop();
+    this.#redisServer.close(() => {
+      const stop = (group: KvGroupServer, stopped: () => void) => group.stop(stopped);
+      forEachConcurrently(this.#groups, stop, () =>
+        this.#connections.close(() => {
           this.#state = 'stopped';
-          for (const waiting of this.#whenStopped.splice(0)) waiting();
+          for (const callback of this.#stopCallbacks.splice(0)) callback();
         }),
       );
     });
   }
 
-  transfer(to: ServerId | undefined, done: OrderDone): void {
-    const led = this.#groups.filter(({ actor }) => actor.isLeader);
-    const orders = led.length === 0 ? this.#groups.slice(0, 1) : led;
-    ofEach(orders, (group, over) => group.orders.transfer(to, over), done);
+  transfer(connectionTo: ServerId | undefined, done: AdminCallback): void {
+    const ledGroups = this.#groups.filter(({ actor }) => actor.isLeader);
+    const targets = ledGroups.length === 0 ? this.#groups.slice(0, 1) : ledGroups;
+    forEachConcurrently(
+      targets,
+      (group, onTransferred) => group.adminCommands.transfer(connectionTo, onTransferred),
+      done,
+    );
   }
 
-  snapshot(done: OrderDone): void {
-    ofEach(this.#groups, (group, taken) => group.orders.snapshot(taken), done);
+  snapshot(done: AdminCallback): void {
+    forEachConcurrently(
+      this.#groups,
+      (group, onTaken) => group.adminCommands.snapshot(onTaken),
+      done,
+    );
   }
 
   status(): Status {
@@ -204,68 +215,68 @@ class NodeKvServer implements KvServer {
   }
 
   onRemoval(listener: () => void): void {
-    let left = this.#groups.length;
+    let remaining = this.#groups.length;
     for (const { actor } of this.#groups) {
-      actor.events$.subscribe(({ type }) => type === 'removed' && --left === 0 && listener());
+      actor.events$.subscribe(({ type }) => type === 'removed' && --remaining === 0 && listener());
     }
   }
 
   onNotice(listener: (notice: Notice) => void): void {
-    this.#noticed.push(listener);
+    this.#noticeListeners.push(listener);
   }
 
-  #groupServer(options: HostOptions & KvGroupOptions, maxBytes: number): GroupServer {
+  #createGroupServer(options: HostOptions & KvGroupOptions, maxBytes: number): KvGroupServer {
     const { cluster } = options;
-    const isAlone = this.#options.groups === undefined || this.#options.groups.length === 0;
-    return new GroupServer(options, {
+    const isSingleGroup = this.#options.groups === undefined || this.#options.groups.length === 0;
+    return new KvGroupServer(options, {
       clock: this.#clock,
-      isShared: !isAlone,
+      hasSeveralGroups: !isSingleGroup,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
-      neighbours: this.#ways,
+      neighbours: this.#connections,
       isFirst: cluster === this.#options.cluster,
-      tell: (about, line) => this.#tell(about, isAlone ? line : `${cluster}: ${line}`),
+      log: (about, line) => this.#log(about, isSingleGroup ? line : `${cluster}: ${line}`),
     });
   }
 
   /** After this server is removed from a group, the group is treated as remote. */
-  #leaveRemoved(hosted: Map<string, GroupServer>): void {
+  #dropRemovedGroups(hosted: Map<string, KvGroupServer>): void {
     for (const group of this.#groups) {
       group.events$.subscribe(({ type }) => {
-        if (type !== 'removed' || this.#serving.length === 1) return;
-        this.#serving.splice(this.#serving.indexOf(group), 1);
+        if (type !== 'removed' || this.#activeGroups.length === 1) return;
+        this.#activeGroups.splice(this.#activeGroups.indexOf(group), 1);
         hosted.delete(group.name);
       });
     }
   }
 
-  #upkeepOf(shards: ShardsOperator, plan: () => ShardConfiguration): GroupUpkeep {
+  #createReconciler(shardsAdmin: ShardsAdmin, plan: () => ShardConfiguration): GroupReconciler {
     const { id } = this.#options;
-    return new GroupUpkeep({
+    return new GroupReconciler({
       id,
-      front: frontOf(this.#options),
-      groups: this.#serving,
+      redisAddress: redisAddressOf(this.#options),
+      groups: this.#activeGroups,
       clock: this.#clock,
       plan,
-      change: (event, done) =>
-        void shards.order(event).then(
+      changePlan: (event, done) =>
+        void shardsAdmin.changeUnchecked(event).then(
           () => done(undefined),
           (error: Error) => done(error.message),
         ),
-      tell: (line) => this.#tell(id, line),
+      log: (line) => this.#log(id, line),
     });
   }
 
   /** Warns if the limit on open files restricts the number of clients. */
-  #tellFewFiles(filesMax = openFilesMax()): void {
-    const clientsMax = clientsWithin(filesMax, defaultRedisLimits.clientsMax);
+  #warnAboutFileLimit(filesMax = openFilesMax()): void {
+    const clientsMax = capClients(filesMax, defaultRedisLimits.clientsMax);
     if (clientsMax === defaultRedisLimits.clientsMax) return;
-    const why = `at most ${clientsMax} are accepted, since this process may open ${filesMax} files`;
-    this.#tell('Redis clients', `${why}; allow more with "ulimit -n", or LimitNOFILE of systemd`);
+    const cause = `at most ${clientsMax} are accepted, as this process may open ${filesMax} files`;
+    this.#log('Redis clients', `${cause}; allow more with "ulimit -n", or LimitNOFILE of systemd`);
   }
 
-  #frontOf(port: CommandPort): RedisServer {
-    const { redisHost, redisPort, password, drainMs = drainMsDefault } = this.#options;
+  #createRedisServer(port: CommandPort): RedisServer {
+    const { redisHost, redisPort, password, drainMs = defaultDrainMs } = this.#options;
     return redisServer({
       port,
       isForClusters: this.#options.isForClusters,
@@ -273,41 +284,46 @@ class NodeKvServer implements KvServer {
       tcpPort: redisPort,
       password,
       lingerMs: drainMs,
-      limits: { clientsMax: clientsWithin(openFilesMax(), defaultRedisLimits.clientsMax) },
-      report: (line) => this.#tell('Redis clients', line),
+      limits: { clientsMax: capClients(openFilesMax(), defaultRedisLimits.clientsMax) },
+      report: (line) => this.#log('Redis clients', line),
     });
   }
 
-  #tell(about: string, line: string): void {
-    for (const listener of this.#noticed) listener({ about, line });
+  #log(about: string, line: string): void {
+    for (const listener of this.#noticeListeners) listener({ about, line });
   }
 }
 
 /** Returns the newest of several plans. */
-function newest(plans: readonly ShardConfiguration[]): ShardConfiguration {
+function newestPlan(plans: readonly ShardConfiguration[]): ShardConfiguration {
   return plans.reduce((best, plan) => (replaces(plan, best) ? plan : best));
 }
 
 /** The Redis address to announce. For a wildcard host, it uses the host of the Raft address. */
-function frontOf({ id, servers, redisHost = '127.0.0.1', redisPort }: KvServerOptions): string {
-  const isAnywhere = redisHost === '0.0.0.0' || redisHost === '::';
-  const own = isAnywhere ? parseAddress(servers[id] ?? '') : undefined;
-  const { host } = own ?? { host: redisHost };
+function redisAddressOf({
+  id,
+  servers,
+  redisHost = '127.0.0.1',
+  redisPort,
+}: KvServerOptions): string {
+  const isWildcard = redisHost === '0.0.0.0' || redisHost === '::';
+  const ownOptions = isWildcard ? parseAddress(servers[id] ?? '') : undefined;
+  const { host } = ownOptions ?? { host: redisHost };
   return `${host.includes(':') ? `[${host}]` : host}:${redisPort}`;
 }
 
 /** Runs an action on all items concurrently. Calls `done` after the last, with the first error. */
-function ofEach<T>(
-  all: readonly T[],
-  run: (one: T, done: (error?: Error) => void) => void,
+function forEachConcurrently<T>(
+  items: readonly T[],
+  run: (item: T, done: (error?: Error) => void) => void,
   done: (error: Error | undefined) => void,
 ): void {
-  let left = all.length;
-  let first: Error | undefined;
-  for (const one of all) {
-    run(one, (error) => {
-      first ??= error;
-      if (--left === 0) done(first);
+  let remaining = items.length;
+  let firstError: Error | undefined;
+  for (const item of items) {
+    run(item, (error) => {
+      firstError ??= error;
+      if (--remaining === 0) done(firstError);
     });
   }
 }

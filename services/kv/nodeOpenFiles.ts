@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 /** File descriptors reserved for the log, peers and native clients; at most half of the limit. */
-const reservedMax = 1_200;
+const reservedFilesMax = 1_200;
 
 /** Returns undefined if the limit is unknown or there is none. */
 export function openFilesMax(): number | undefined {
@@ -19,7 +19,7 @@ export function openFilesMax(): number | undefined {
  * Caps `wanted` Redis clients to the available descriptors. At its limit, the process would drop
  * new connections without any error.
  */
-export function clientsWithin(filesMax: number | undefined, wanted: number): number {
+export function capClients(filesMax: number | undefined, wanted: number): number {
   if (filesMax === undefined) return wanted;
-  return Math.min(wanted, filesMax - Math.min(reservedMax, Math.ceil(filesMax / 2)));
+  return Math.min(wanted, filesMax - Math.min(reservedFilesMax, Math.ceil(filesMax / 2)));
 }

@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os';
 
 /** V8 uses four helper threads regardless of the CPU count. This leaves one CPU to the server. */
-const helpers = Math.max(1, Math.min(4, availableParallelism() - 1));
+const helperThreadCount = Math.max(1, Math.min(4, availableParallelism() - 1));
 
 /**
  * Most allocations live only as long as a command. With V8's default young generation, many are
@@ -16,5 +16,5 @@ const helpers = Math.max(1, Math.min(4, availableParallelism() - 1));
 export const nodeOptions: readonly string[] = [
   '--max-semi-space-size=32',
   '--initial-old-space-size=256',
-  `--v8-pool-size=${helpers}`,
+  `--v8-pool-size=${helperThreadCount}`,
 ];

@@ -19,23 +19,23 @@ export function clusterClientsContract(
   start: () => Promise<readonly number[]>,
   isExact = true,
 ) {
-  const closing: (() => void)[] = [];
+  const cleanups: (() => void)[] = [];
   afterEach(() => {
-    for (const close of closing.splice(0)) close();
+    for (const close of cleanups.splice(0)) close();
   });
-  const begin = async () => {
+  const connectClients = async () => {
     const ports = await start();
     const clients = ports.map((port) => new Redis({ port, host: '127.0.0.1' }));
-    closing.push(...clients.map((client) => () => client.disconnect()));
+    cleanups.push(...clients.map((client) => () => client.disconnect()));
     expect(await clients[0]!.flushall()).toBe('OK');
     return { clients, root: { host: '127.0.0.1', port: ports[0]! } };
   };
 
   describe(name, () => {
     it('works with the cluster client of ioredis', async () => {
-      const { root } = await begin();
+      const { root } = await connectClients();
       const cluster = new Cluster([root], { slotsRefreshTimeout: patienceMs });
-      closing.push(() => cluster.disconnect());
+      cleanups.push(() => cluster.disconnect());
       await checkCounts((command, ...words) => cluster.call(command, ...words), isExact);
       const transaction = cluster.multi().set('{a}1', 'x').append('{a}1', 'y').get('{a}1');
       expect(await transaction.exec()).toEqual([
@@ -46,42 +46,42 @@ export function clusterClientsContract(
     });
 
     it('works with the cluster client of node-redis', async () => {
-      const { root } = await begin();
+      const { root } = await connectClients();
       const cluster = createCluster({
         rootNodes: [{ socket: root }],
         defaults: { socket: { connectTimeout: patienceMs } },
       });
       await cluster.connect();
-      closing.push(() => cluster.destroy());
+      cleanups.push(() => cluster.destroy());
       const call: Call = (...words) => cluster.sendCommand(words[1], false, words);
       await checkCounts(call, isExact);
       const transaction = cluster.multi().set('{a}1', 'x').append('{a}1', 'y').get('{a}1');
       expect(await transaction.exec()).toEqual(['OK', 2, 'xy']);
     });
 
-    it('looks like one server, through any process, to clients without cluster support', async () => {
-      const { clients } = await begin();
-      let turn = 0;
-      const call: Call = (command, ...words) => clients[turn++ % 3]!.call(command, ...words);
+    it('looks like one server to clients without cluster support', async () => {
+      const { clients } = await connectClients();
+      let callCount = 0;
+      const call: Call = (command, ...words) => clients[callCount++ % 3]!.call(command, ...words);
       await checkCounts(call, isExact);
       const counts = await Promise.all(clients.map((client) => client.dbsize()));
       expect(counts).toEqual([102, 102, 102]);
       // Pipelined commands on one key stay in order, even while it migrates.
-      const many = Array.from({ length: 2_000 }, () => clients[0]!.append('long', 'x'));
-      const lengths = (await Promise.all(many)) as readonly number[];
+      const appends = Array.from({ length: 2_000 }, () => clients[0]!.append('long', 'x'));
+      const lengths = (await Promise.all(appends)) as readonly number[];
       expect(lengths).toEqual(
-        isExact ? many.map((_, n) => n + 1) : lengths.toSorted((a, b) => a - b),
+        isExact ? appends.map((_, n) => n + 1) : lengths.toSorted((a, b) => a - b),
       );
     });
 
     it.skipIf(areToolsMissing)(
       'works with redis-cli and redis-benchmark in cluster mode',
       async () => {
-        const { root } = await begin();
+        const { root } = await connectClients();
         const port = String(root.port);
-        const ask = async (...words: string[]) =>
+        const redisCli = async (...words: string[]) =>
           (await runTool('redis-cli', ['-c', '-p', port, ...words])).stdout.trim();
-        expect([await ask('SET', 'a', 'x'), await ask('GET', 'a')]).toEqual(['OK', 'x']);
+        expect([await redisCli('SET', 'a', 'x'), await redisCli('GET', 'a')]).toEqual(['OK', 'x']);
         const check = await runTool('redis-cli', ['--cluster', 'check', `127.0.0.1:${port}`]);
         // The check polls the processes in turn, so it may miss or double-count migrating slots.
         expect(check.stdout).toMatch(/\[OK\] \d keys in \d masters/u);

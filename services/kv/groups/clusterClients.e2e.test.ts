@@ -9,10 +9,10 @@ import { clusterClientsContract } from './clusterClients.contract.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
-const closing: (() => Promise<void> | void)[] = [];
+const cleanups: (() => Promise<void> | void)[] = [];
 
 afterEach(async () => {
-  for (const close of closing.splice(0).toReversed()) await close();
+  for (const close of cleanups.splice(0).toReversed()) await close();
 });
 
 /** Starts one process per list of hosted groups. Process n leads group n. */
@@ -22,19 +22,21 @@ async function start(
 ): Promise<readonly number[]> {
   const groups = new MovingGroups(names, () => 0, systemClock());
   const ports: number[] = [];
-  for (const [at, own] of hosted.entries()) {
-    const port = groups.process(own, `s${at + 1}`);
+  for (const [index, hostedNames] of hosted.entries()) {
+    const port = groups.process(hostedNames, `s${index + 1}`);
     const server = redisServer({ port, tcpPort: 0, isForClusters });
     await new Promise<void>((resolve, reject) => {
       server.listen((error) => (error === undefined ? resolve() : reject(error)));
     });
-    closing.push(() => new Promise((resolve) => server.close(resolve)));
+    cleanups.push(() => new Promise((resolve) => server.close(resolve)));
     ports.push(server.tcpPort);
   }
-  for (const [at, group] of groups.groups.entries()) {
-    group.leader = `s${at + 1}`;
+  for (const [index, group] of groups.groups.entries()) {
+    group.leader = `s${index + 1}`;
     const fronts = ports.map((port, server) => [`s${server + 1}`, `127.0.0.1:${port}`] as const);
-    group.fronts = Object.fromEntries(fronts.filter((_, at) => hosted[at]!.includes(group.name)));
+    group.fronts = Object.fromEntries(
+      fronts.filter((_, index) => hosted[index]!.includes(group.name)),
+    );
   }
   groups.move('main', 'main/2', { first: 0, last: 5_000 });
   groups.move('main', 'main/3', { first: 5_001, last: 10_000 });
@@ -52,7 +54,7 @@ function keepMoving(groups: MovingGroups<Clock>): void {
     if (from !== undefined) groups.move(from, to, { first, last }, 3);
     first = (last + 1) % slotCount;
   }, 5);
-  closing.push(() => clearInterval(timer));
+  cleanups.push(() => clearInterval(timer));
 }
 
 clusterClientsContract('three processes that all serve three groups', () =>
@@ -70,7 +72,7 @@ it('lets cluster-aware clients merge the results of all processes, as with Redis
     defaults: { socket: { connectTimeout: patienceMs } },
   });
   await cluster.connect();
-  closing.push(() => cluster.destroy());
+  cleanups.push(() => cluster.destroy());
   const keys = Array.from({ length: 100 }, (_, n) => `key ${n}`);
   await Promise.all(keys.map((key) => cluster.set(key, key)));
   expect(cluster.masters.length).toBe(3);

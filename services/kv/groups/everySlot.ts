@@ -13,25 +13,25 @@ import { replyBytesMax } from '../store/operations/operation.js';
 import { FieldReader } from '../store/pieces.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
-import type { SlotWhereabouts } from './routingTable.js';
-import type { GroupAsker, SlotRequest } from './shardRouter.js';
+import type { RoutingTable } from './routingTable.js';
+import type { ShardRouter, SlotRequest } from './shardRouter.js';
 
-type Done = (outcome: PortOutcome) => void;
+type OnOutcome = (outcome: PortOutcome) => void;
 
 type Slots = readonly number[];
 
-interface Gathered {
+interface ScatterRequest {
   readonly kind: SlotRequest['kind'];
   readonly slots: Slots;
   /** Encodes the command for a subset of the slots. */
-  readonly make: (ranges: readonly Shards[]) => Uint8Array;
+  readonly encodeFor: (ranges: readonly Shards[]) => Uint8Array;
   /** Receives the reply of each successful part. */
-  readonly take: (reply: Reply) => void;
+  readonly onPartReply: (reply: Reply) => void;
   /** Builds the final reply. */
-  readonly whole: () => Reply;
+  readonly finalReply: () => Reply;
 }
 
-const ofSlots = new Set<number>([
+const scatteredOpcodes = new Set<number>([
   operation.clear,
   operation.clearSlots,
   operation.count,
@@ -42,24 +42,24 @@ const ofSlots = new Set<number>([
 
 const tooManyKeys = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
-export class EverySlot {
-  readonly #asker: GroupAsker;
-  readonly #whereabouts: SlotWhereabouts;
+export class ScatterGather {
+  readonly #router: ShardRouter;
+  readonly #routingTable: RoutingTable;
 
-  constructor(asker: GroupAsker, whereabouts: SlotWhereabouts) {
-    this.#asker = asker;
-    this.#whereabouts = whereabouts;
+  constructor(router: ShardRouter, routingTable: RoutingTable) {
+    this.#router = router;
+    this.#routingTable = routingTable;
   }
 
   /** Whether `run` supports the command. */
-  static takes(command: Uint8Array): boolean {
-    return ofSlots.has(command[0]!);
+  static supports(command: Uint8Array): boolean {
+    return scatteredOpcodes.has(command[0]!);
   }
 
   /** Runs the command on the slots that it names, or on all slots. */
-  run(command: Uint8Array, done: Done): void {
-    const named = slotsOf(command);
-    const slots = named === 'all' || named.length === 0 ? everySlot : named;
+  run(command: Uint8Array, done: OnOutcome): void {
+    const namedSlots = slotsOf(command);
+    const slots = namedSlots === 'all' || namedSlots.length === 0 ? allSlots : namedSlots;
     const reader = new CommandReader(command);
     switch (reader.opcode) {
       case operation.keys:
@@ -75,101 +75,111 @@ export class EverySlot {
   }
 
   /** FLUSHALL. It is not atomic across groups. */
-  #clear(slots: Slots, done: Done): void {
-    const make = (ranges: readonly Shards[]) =>
+  #clear(slots: Slots, done: OnOutcome): void {
+    const encodeFor = (ranges: readonly Shards[]) =>
       encodeCommand(operation.clearSlots, 0, ...rangeArguments(ranges));
-    this.#gather({ kind: 'execute', slots, make, take: () => {}, whole: () => ok }, done);
+    this.#scatterGather(
+      { kind: 'execute', slots, encodeFor, onPartReply: () => {}, finalReply: () => ok },
+      done,
+    );
   }
 
   /** DBSIZE. */
-  #count(slots: Slots, done: Done): void {
+  #count(slots: Slots, done: OnOutcome): void {
     let count = 0;
-    const make = (ranges: readonly Shards[]) =>
+    const encodeFor = (ranges: readonly Shards[]) =>
       encodeCommand(operation.countSlots, 0, ...rangeArguments(ranges));
-    const take = (reply: Reply) => {
+    const onPartReply = (reply: Reply) => {
       count += Number(latin1(reply, 1));
     };
-    this.#gather({ kind: 'query', slots, make, take, whole: () => integer(count) }, done);
+    this.#scatterGather(
+      { kind: 'query', slots, encodeFor, onPartReply, finalReply: () => integer(count) },
+      done,
+    );
   }
 
   /** KEYS. */
-  #keys(pattern: Uint8Array, slots: Slots, done: Done): void {
-    const found: Reply[] = [];
+  #keys(pattern: Uint8Array, slots: Slots, done: OnOutcome): void {
+    const keys: Reply[] = [];
     let bytes = 0;
-    const make = (ranges: readonly Shards[]) =>
+    const encodeFor = (ranges: readonly Shards[]) =>
       encodeCommand(operation.keys, 0, pattern, ...rangeArguments(ranges));
-    const take = (reply: Reply) => {
+    const onPartReply = (reply: Reply) => {
       bytes += reply.length;
-      if (bytes <= replyBytesMax) found.push(...piecesOf(reply));
+      if (bytes <= replyBytesMax) keys.push(...elementsOf(reply));
     };
-    const whole = () => (bytes <= replyBytesMax ? array(found) : tooManyKeys);
-    this.#gather({ kind: 'query', slots, make, take, whole }, done);
+    const finalReply = () => (bytes <= replyBytesMax ? array(keys) : tooManyKeys);
+    this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
   }
 
   /** RANDOMKEY: gets one key from each group, and picks one of those by `position / 2^32`. */
-  #randomKey(part: Uint8Array, slots: Slots, done: Done): void {
-    const found: Reply[] = [];
-    const make = (ranges: readonly Shards[]) =>
-      encodeCommand(operation.randomKey, 0, part, ...rangeArguments(ranges));
-    const take = (reply: Reply) => {
-      if (reply[0] !== replyType.nil) found.push(reply);
+  #randomKey(position: Uint8Array, slots: Slots, done: OnOutcome): void {
+    const keys: Reply[] = [];
+    const encodeFor = (ranges: readonly Shards[]) =>
+      encodeCommand(operation.randomKey, 0, position, ...rangeArguments(ranges));
+    const onPartReply = (reply: Reply) => {
+      if (reply[0] !== replyType.nil) keys.push(reply);
     };
-    const whole = () => found[Math.floor((Number(latin1(part)) / 2 ** 32) * found.length)] ?? nil;
-    this.#gather({ kind: 'query', slots, make, take, whole }, done);
+    const finalReply = () =>
+      keys[Math.floor((Number(latin1(position)) / 2 ** 32) * keys.length)] ?? nil;
+    this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
   }
 
   /** Sends the parts, and calls `done` once every slot has a result or an error. */
-  #gather({ kind, slots: all, make, take, whole }: Gathered, done: Done): void {
-    let open = 1;
-    let hasBegun = false;
-    let flaw: PortOutcome | undefined;
-    const leave = () => {
-      if (--open > 0) return;
-      if (flaw === undefined) done({ type: 'done', index: 0, value: whole() });
-      else if (kind === 'execute' && hasBegun) done(doneInPart);
-      else done(flaw);
+  #scatterGather(
+    { kind, slots: requestedSlots, encodeFor, onPartReply, finalReply }: ScatterRequest,
+    done: OnOutcome,
+  ): void {
+    let pendingCount = 1;
+    let mayHaveTakenEffect = false;
+    let firstFailure: PortOutcome | undefined;
+    const finishPart = () => {
+      if (--pendingCount > 0) return;
+      if (firstFailure === undefined) done({ type: 'done', index: 0, value: finalReply() });
+      else if (kind === 'execute' && mayHaveTakenEffect) done(partialOutcome);
+      else done(firstFailure);
     };
-    const answered = (outcome: PortOutcome) => {
+    const onPartOutcome = (outcome: PortOutcome) => {
       const isDone = outcome.type === 'done' && outcome.value[0] !== replyType.error;
-      if (isDone) take(outcome.value);
-      else flaw ??= outcome;
-      hasBegun ||= isDone || outcome.type === 'unknown';
-      leave();
+      if (isDone) onPartReply(outcome.value);
+      else firstFailure ??= outcome;
+      mayHaveTakenEffect ||= isDone || outcome.type === 'unknown';
+      finishPart();
     };
-    const ask = (slots: readonly number[]): void => {
-      for (const own of this.#byGroup(slots)) {
-        open++;
-        const half = own.length >> 1;
-        const inHalves = () => {
-          ask(own.slice(0, half));
-          ask(own.slice(half));
-          leave();
+    const scatter = (slots: readonly number[]): void => {
+      for (const groupSlots of this.#byGroup(slots)) {
+        pendingCount++;
+        const half = groupSlots.length >> 1;
+        const retryInHalves = () => {
+          scatter(groupSlots.slice(0, half));
+          scatter(groupSlots.slice(half));
+          finishPart();
         };
-        const refused = half === 0 ? undefined : inHalves;
-        const bytes = make(rangesOf(own));
-        this.#asker.ask({ kind, bytes, slots: own, done: answered, refused });
+        const onRedirect = half === 0 ? undefined : retryInHalves;
+        const bytes = encodeFor(rangesOf(groupSlots));
+        this.#router.route({ kind, bytes, slots: groupSlots, done: onPartOutcome, onRedirect });
       }
     };
-    ask(all);
-    leave();
+    scatter(requestedSlots);
+    finishPart();
   }
 
   #byGroup(slots: readonly number[]): Iterable<readonly number[]> {
     const byGroup = new Map<string, number[]>();
     for (const slot of slots) {
-      const group = this.#whereabouts.groupOf(slot);
-      const own = byGroup.get(group);
-      if (own === undefined) byGroup.set(group, [slot]);
-      else own.push(slot);
+      const group = this.#routingTable.groupOf(slot);
+      const groupSlots = byGroup.get(group);
+      if (groupSlots === undefined) byGroup.set(group, [slot]);
+      else groupSlots.push(slot);
     }
     return byGroup.values();
   }
 }
 
-const everySlot = Array.from({ length: slotCount }, (_, slot) => slot);
+const allSlots = Array.from({ length: slotCount }, (_, slot) => slot);
 
 /** A partial write must not get an error reply, which would promise that it had no effect. */
-const doneInPart: PortOutcome = {
+const partialOutcome: PortOutcome = {
   type: 'unknown',
   reason: 'some slots were reached, and others were not',
 };
@@ -178,16 +188,16 @@ const doneInPart: PortOutcome = {
 function rangesOf(slots: readonly number[]): readonly Shards[] {
   const ranges: { first: number; last: number }[] = [];
   for (const slot of slots) {
-    const before = ranges.at(-1);
-    if (before?.last === slot - 1) before.last = slot;
+    const previous = ranges.at(-1);
+    if (previous?.last === slot - 1) previous.last = slot;
     else ranges.push({ first: slot, last: slot });
   }
   return ranges;
 }
 
-function piecesOf(reply: Reply): readonly Reply[] {
+function elementsOf(reply: Reply): readonly Reply[] {
   const reader = new FieldReader(reply, 1);
-  const pieces: Reply[] = [];
-  while (reader.hasMore) pieces.push(reader.field());
-  return pieces;
+  const elements: Reply[] = [];
+  while (reader.hasMore) elements.push(reader.field());
+  return elements;
 }

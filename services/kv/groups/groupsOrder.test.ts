@@ -15,7 +15,7 @@ const keys = ['a', 'b', 'c'];
 
 const process = fc.nat(2);
 const key = fc.constantFrom(...keys);
-const wish = fc.oneof(
+const actionArbitrary = fc.oneof(
   { weight: 4, arbitrary: fc.record({ process, key, appends: fc.integer({ min: 1, max: 5 }) }) },
   { weight: 2, arbitrary: fc.record({ process, key }) },
   { weight: 3, arbitrary: fc.record({ passMs: fc.nat(6) }) },
@@ -29,28 +29,29 @@ const wish = fc.oneof(
     }),
   },
 );
-type Wish = typeof wish extends fc.Arbitrary<infer T> ? T : never;
+type Action = typeof actionArbitrary extends fc.Arbitrary<infer T> ? T : never;
 
-class Run {
+class Scenario {
   readonly #groups: MovingGroups;
   readonly #processes;
   /** The length of each key's value at its latest acknowledged write. */
   readonly #lengths = new Map<string, number>();
-  readonly #reads: { key: string; least: number; value: string }[] = [];
-  #given = 0;
-  #open = 0;
+  readonly #reads: { key: string; lengthMin: number; value: string }[] = [];
+  #appendCount = 0;
+  #pendingCount = 0;
 
   constructor(delays: readonly number[]) {
-    let drawn = 0;
-    this.#groups = new MovingGroups(names, () => delays[drawn++ % delays.length]!);
+    let delayIndex = 0;
+    this.#groups = new MovingGroups(names, () => delays[delayIndex++ % delays.length]!);
     this.#processes = [names, ['main'], ['main/2']].map((hosted) => this.#groups.process(hosted));
   }
 
-  do(one: Wish): void {
-    if ('passMs' in one) return this.#groups.clock.advance(one.passMs);
-    if ('to' in one) return this.#move(one.key, one);
-    if (!('appends' in one)) return this.#read(one.process, one.key);
-    for (let left = one.appends; left > 0; left--) this.#append(one.process, one.key);
+  perform(action: Action): void {
+    if ('passMs' in action) return this.#groups.clock.advance(action.passMs);
+    if ('to' in action) return this.#move(action.key, action);
+    if (!('appends' in action)) return this.#read(action.process, action.key);
+    for (let remaining = action.appends; remaining > 0; remaining--)
+      this.#append(action.process, action.key);
   }
 
   /**
@@ -58,33 +59,35 @@ class Run {
    */
   check(): void {
     this.#groups.clock.advance(2_000);
-    for (const one of keys) this.#read(0, one);
+    for (const name of keys) this.#read(0, name);
     this.#groups.clock.advance(2_000);
-    expect(this.#open).toBe(0);
-    const last = new Map(this.#reads.slice(-keys.length).map(({ key, value }) => [key, value]));
-    for (const { key, least, value } of this.#reads) {
-      expect(last.get(key)!.startsWith(value)).toBe(true);
-      expect(value.length).toBeGreaterThanOrEqual(least);
+    expect(this.#pendingCount).toBe(0);
+    const finalValues = new Map(
+      this.#reads.slice(-keys.length).map(({ key, value }) => [key, value]),
+    );
+    for (const { key, lengthMin, value } of this.#reads) {
+      expect(finalValues.get(key)!.startsWith(value)).toBe(true);
+      expect(value.length).toBeGreaterThanOrEqual(lengthMin);
     }
-    const found = [...last.values()].flatMap((value) => {
+    const allTokens = [...finalValues.values()].flatMap((value) => {
       const tokens = value.split(' ').slice(0, -1);
       for (const process of this.#processes.keys()) {
-        const own = tokens.filter((token) => token.startsWith(`${process}.`));
-        const numbers = own.map((token) => Number(token.slice(2)));
+        const processTokens = tokens.filter((token) => token.startsWith(`${process}.`));
+        const numbers = processTokens.map((token) => Number(token.slice(2)));
         expect(numbers).toEqual(numbers.toSorted((a, b) => a - b));
       }
       return tokens;
     });
-    expect(new Set(found).size).toBe(this.#given);
-    expect(found.length).toBe(this.#given);
+    expect(new Set(allTokens).size).toBe(this.#appendCount);
+    expect(allTokens.length).toBe(this.#appendCount);
   }
 
   #append(process: number, key: string): void {
-    const token = latin1Bytes(`${process}.${this.#given++} `);
-    this.#open++;
+    const token = latin1Bytes(`${process}.${this.#appendCount++} `);
+    this.#pendingCount++;
     const command = encodeCommand(operation.append, 0, latin1Bytes(key), token);
     this.#processes[process]!.execute(command, (outcome) => {
-      this.#open--;
+      this.#pendingCount--;
       const reply = outcome.type === 'done' ? latin1(outcome.value) : outcome.reason;
       expect(reply).toMatch(/^:\d+$/u);
       this.#lengths.set(key, Math.max(this.#lengths.get(key) ?? 0, Number(reply.slice(1))));
@@ -92,18 +95,18 @@ class Run {
   }
 
   #read(process: number, key: string): void {
-    const least = this.#lengths.get(key) ?? 0;
-    this.#open++;
+    const lengthMin = this.#lengths.get(key) ?? 0;
+    this.#pendingCount++;
     const query = encodeCommand(operation.get, 0, latin1Bytes(key));
     this.#processes[process]!.query(query, (outcome) => {
-      this.#open--;
+      this.#pendingCount--;
       const reply = outcome.type === 'done' ? latin1(outcome.value) : outcome.reason;
       expect(reply).toMatch(/^[$_]/u);
-      this.#reads.push({ key, least, value: reply.slice(1) });
+      this.#reads.push({ key, lengthMin, value: reply.slice(1) });
     });
   }
 
-  #move(key: string, { to, takesMs, isTaken }: Extract<Wish, { to: string }>): void {
+  #move(key: string, { to, takesMs, isTaken }: Extract<Action, { to: string }>): void {
     const slot = keySlot(latin1Bytes(key));
     const from = this.#groups.ownerOf(slot);
     if (from === undefined || from === to) return;
@@ -114,11 +117,15 @@ class Run {
 it('runs commands exactly once and in order while slots migrate', () => {
   const delays = fc.array(fc.nat(5), { minLength: 1, maxLength: 20 });
   fc.assert(
-    fc.property(fc.array(wish, { minLength: 5, maxLength: 60 }), delays, (wishes, late) => {
-      const run = new Run(late);
-      for (const one of wishes) run.do(one);
-      run.check();
-    }),
+    fc.property(
+      fc.array(actionArbitrary, { minLength: 5, maxLength: 60 }),
+      delays,
+      (actions, delaysMs) => {
+        const scenario = new Scenario(delaysMs);
+        for (const action of actions) scenario.perform(action);
+        scenario.check();
+      },
+    ),
     { seed: 18, numRuns: 150 },
   );
 });

@@ -27,16 +27,16 @@ import { crossSlot } from '../redis/errors.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { operation } from '../store/kvCommand.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';
-import { EverySlot } from './everySlot.js';
+import { ScatterGather } from './everySlot.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
-import { SlotWhereabouts } from './routingTable.js';
-import { GroupAsker } from './shardRouter.js';
-import { SlotOrder } from './slotOrder.js';
+import { RoutingTable } from './routingTable.js';
+import { ShardRouter } from './shardRouter.js';
+import { SlotSequencer } from './slotOrder.js';
 import { SlotScan } from './slotScan.js';
-import { isRefused, SoleGroup } from './soleGroup.js';
+import { isRedirect, SingleGroupPath } from './soleGroup.js';
 
-type Done = (outcome: PortOutcome) => void;
+type OnOutcome = (outcome: PortOutcome) => void;
 
 export interface GroupsPortOptions {
   /**
@@ -47,7 +47,7 @@ export interface GroupsPortOptions {
   /** Returns the connection to a group that is not hosted here, always the same one. */
   readonly remote: (name: string) => GroupAccess;
   /** The members of `CommandPort` that describe this process and need no routing. */
-  readonly rest: Omit<CommandPort, 'execute' | 'query' | 'slots'>;
+  readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'slots'>;
   readonly clock: Clock;
   /** How long a command waits for slots that no group currently serves, in ms. Default 5,000. */
   readonly timeoutMs?: number;
@@ -56,96 +56,98 @@ export interface GroupsPortOptions {
 export class GroupsPort implements CommandPort {
   readonly slots: SlotMap;
   readonly #options: GroupsPortOptions;
-  readonly #sole: SoleGroup;
-  readonly #asker: GroupAsker;
-  readonly #order: SlotOrder;
-  readonly #every: EverySlot;
+  readonly #singleGroup: SingleGroupPath;
+  readonly #router: ShardRouter;
+  readonly #sequencer: SlotSequencer;
+  readonly #scatterGather: ScatterGather;
   readonly #scan: SlotScan;
 
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, clock, timeoutMs = 5_000 } = options;
-    const whereabouts = new SlotWhereabouts(hosted);
+    const routingTable = new RoutingTable(hosted);
     const access = (name: string) =>
       hosted.find((group) => group.name === name)?.port ?? remote(name);
-    const asker = new GroupAsker({ whereabouts, access, clock, timeoutMs });
+    const router = new ShardRouter({ routingTable, access, clock, timeoutMs });
     this.#options = options;
-    this.#sole = new SoleGroup(hosted, (command, done) => this.#execute(command, done));
-    this.#asker = asker;
-    this.#order = new SlotOrder({
-      ask: (request) => asker.ask(request),
+    this.#singleGroup = new SingleGroupPath(hosted, (command, done) =>
+      this.#execute(command, done),
+    );
+    this.#router = router;
+    this.#sequencer = new SlotSequencer({
+      route: (request) => router.route(request),
       flush: () => hosted.forEach(({ port }) => port.flush?.()),
-      groupOf: (slot) => (whereabouts.isMoving(slot) ? undefined : whereabouts.groupOf(slot)),
+      groupOf: (slot) => (routingTable.isMoving(slot) ? undefined : routingTable.groupOf(slot)),
       clock,
     });
-    this.#every = new EverySlot(asker, whereabouts);
-    this.#scan = new SlotScan(asker, whereabouts);
-    this.slots = new GroupsSlotMap({ hosted, whereabouts, access, clock });
+    this.#scatterGather = new ScatterGather(router, routingTable);
+    this.#scan = new SlotScan(router, routingTable);
+    this.slots = new GroupsSlotMap({ hosted, routingTable, access, clock });
   }
 
-  execute(command: Uint8Array, done: Done): void {
-    this.#sole.execute(command, done);
+  execute(command: Uint8Array, done: OnOutcome): void {
+    this.#singleGroup.execute(command, done);
   }
 
-  query(query: Uint8Array, done: Done, whenRoom?: (run: () => void) => void): void {
-    if (!this.#sole.isAlone) return this.#query(query, done, whenRoom);
-    const answered = (outcome: PortOutcome) => {
-      if (isRefused(outcome)) this.#query(query, done, whenRoom);
+  query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
+    if (!this.#singleGroup.isActive) return this.#query(query, done, whenRoom);
+    const onOutcome = (outcome: PortOutcome) => {
+      if (isRedirect(outcome)) this.#query(query, done, whenRoom);
       else done(outcome);
     };
-    this.#options.hosted[0]!.port.query(query, answered, whenRoom);
+    this.#options.hosted[0]!.port.query(query, onOutcome, whenRoom);
   }
 
   status(): Readonly<Record<string, string | number>> {
-    return this.#options.rest.status();
+    return this.#options.processInfo.status();
   }
 
   wallMs(): number {
-    return this.#options.rest.wallMs();
+    return this.#options.processInfo.wallMs();
   }
 
   sendOverdueHeartbeats(): void {
-    this.#options.rest.sendOverdueHeartbeats?.();
+    this.#options.processInfo.sendOverdueHeartbeats?.();
   }
 
   get memory() {
-    return this.#options.rest.memory;
+    return this.#options.processInfo.memory;
   }
 
   get admin() {
-    return this.#options.rest.admin;
+    return this.#options.processInfo.admin;
   }
 
-  #execute(command: Uint8Array, done: Done): void {
-    const run = this.#ofAllKeys(command);
+  #execute(command: Uint8Array, done: OnOutcome): void {
+    const run = this.#keyspaceHandlerFor(command);
     if (run !== undefined) return run(done);
     const slots = slotsOf(command);
-    if (slots === 'all' || slots.length === 0) this.#anywhere('execute', command, done);
-    else this.#order.give(command, slots, done);
+    if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('execute', command, done);
+    else this.#sequencer.submit(command, slots, done);
   }
 
-  #query(query: Uint8Array, done: Done, whenRoom = atOnce): void {
-    const run = this.#ofAllKeys(query);
+  #query(query: Uint8Array, done: OnOutcome, whenRoom = runImmediately): void {
+    const run = this.#keyspaceHandlerFor(query);
     if (run !== undefined) return whenRoom(() => run(done));
     const slots = slotsOf(query);
-    if (slots === 'all' || slots.length === 0) this.#anywhere('query', query, done);
-    else this.#asker.ask({ kind: 'query', bytes: query, slots, done, whenRoom });
+    if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('query', query, done);
+    else this.#router.route({ kind: 'query', bytes: query, slots, done, whenRoom });
   }
 
   /** Returns the handler of a command on the whole keyspace, or undefined for other commands. */
-  #ofAllKeys(command: Uint8Array): ((done: Done) => void) | undefined {
-    if (EverySlot.takes(command)) return (done) => this.#every.run(command, done);
-    const code = command[0];
-    const mayBe = code === operation.scan || code === operation.transaction;
-    if (!mayBe || !coversAllKeys(command)) return undefined;
-    if (code === operation.scan) return (done) => this.#scan.begin(command, done);
+  #keyspaceHandlerFor(command: Uint8Array): ((done: OnOutcome) => void) | undefined {
+    if (ScatterGather.supports(command)) return (done) => this.#scatterGather.run(command, done);
+    const opcode = command[0];
+    const mayCoverAllKeys = opcode === operation.scan || opcode === operation.transaction;
+    if (!mayCoverAllKeys || !coversAllKeys(command)) return undefined;
+    if (opcode === operation.scan) return (done) => this.#scan.run(command, done);
     // An EXEC that contains such a command cannot run atomically across groups.
     return (done) => done({ type: 'done', index: 0, value: crossSlot });
   }
 
   /** Any group can run a command without keys, such as a malformed one. */
-  #anywhere(kind: 'execute' | 'query', command: Uint8Array, done: Done): void {
+  #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
     this.#options.hosted[0]!.port[kind](command, done);
   }
 }
 
-const atOnce = (run: () => void) => run();
+const runImmediately = (run: () => void) => run();

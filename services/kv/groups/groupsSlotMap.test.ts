@@ -7,36 +7,36 @@ import { MovingGroups } from './movingGroups.fixture.js';
 const fronts = { s1: '10.0.0.1:7001', s2: '10.0.0.2:7001' };
 
 /** Two groups. `secondFronts` has the Redis addresses of the second group's servers. */
-function cluster(elsewhere: Readonly<Record<string, string>>) {
+function cluster(secondFronts: Readonly<Record<string, string>>) {
   const groups = new MovingGroups(['main', 'main/2'], () => 1);
   Object.assign(groups.group('main'), { fronts, leader: 's1' });
-  Object.assign(groups.group('main/2'), { fronts: elsewhere, leader: 's2' });
+  Object.assign(groups.group('main/2'), { fronts: secondFronts, leader: 's2' });
   const ranges = [
     { first: 0, last: 8_000, group: 'main/2' },
     { first: 8_001, last: 16_383, group: 'main' },
   ];
   groups.plan = { ...groups.plan, number: 2, ranges };
   groups.move('main', 'main/2', { first: 0, last: 8_000 });
-  const known = (slots: ReturnType<typeof groups.process>['slots']) => {
-    let answer: readonly SlotGroup[] | undefined;
+  const fetchGroups = (slots: ReturnType<typeof groups.process>['slots']) => {
+    let result: readonly SlotGroup[] | undefined;
     slots.groups((all) => {
-      answer = all;
+      result = all;
     });
     groups.clock.advance(2_000);
-    return answer;
+    return result;
   };
-  return { groups, known };
+  return { groups, fetchGroups };
 }
 
 it('gives the same map and the same process ids on every process', () => {
-  const { groups, known } = cluster(fronts);
+  const { groups, fetchGroups } = cluster(fronts);
   const [all, first, second] = [['main', 'main/2'], ['main'], ['main/2']].map(
     (hosted) => groups.process(hosted, 's2').slots,
   );
-  const told = known(all!);
-  expect(known(first!)).toEqual(told);
-  expect(known(second!)).toEqual(told);
-  const [main, other] = told!;
+  const slotGroups = fetchGroups(all!);
+  expect(fetchGroups(first!)).toEqual(slotGroups);
+  expect(fetchGroups(second!)).toEqual(slotGroups);
+  const [main, other] = slotGroups!;
   expect(main!.slots).toEqual([{ first: 8_001, last: 16_383 }]);
   expect(other!.slots).toEqual([{ first: 0, last: 8_000 }]);
   expect(main!.processes.map(({ address }) => address)).toEqual([fronts.s1, fronts.s2]);
@@ -46,10 +46,10 @@ it('gives the same map and the same process ids on every process', () => {
 });
 
 it('names this process for a group with no known address', () => {
-  const { groups, known } = cluster({});
+  const { groups, fetchGroups } = cluster({});
   const { slots } = groups.process(['main']);
   groups.group('main/2').isUp = false;
-  const [main, other] = known(slots)!;
+  const [main, other] = fetchGroups(slots)!;
   expect([main!.isServed, other!.isServed]).toEqual([true, false]);
   expect(other!.slots).toEqual([{ first: 0, last: 8_000 }]);
   expect(other!.processes).toEqual([{ id: slots.id, address: undefined }]);

@@ -9,14 +9,14 @@ import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { TransactionEncoder } from '../store/transactionBytes.js';
-import { KeyReads } from './keyReads.js';
-import { shownReply } from './shownReply.fixture.js';
+import { CrossGroupReads } from './keyReads.js';
+import { formatReply } from './shownReply.fixture.js';
 
 /** The second group's first slot. Key `a` is in the second group, `b` and `c` in the first. */
-const border = 8_192;
+const boundarySlot = 8_192;
 const bytes = (text: string) => new TextEncoder().encode(text);
-const command = (code: number, ...words: readonly string[]) =>
-  encodeCommand(code, 0, ...words.map(bytes));
+const command = (opcode: number, ...words: readonly string[]) =>
+  encodeCommand(opcode, 0, ...words.map(bytes));
 
 /** A leader and a follower, which lags while `isBehind` is set. */
 class Group {
@@ -72,30 +72,30 @@ class Group {
 
 function twoGroups() {
   const [first, second] = [new Group('main', 1), new Group('main/2', 2)];
-  const half = { first: border, last: 16_383 };
+  const half = { first: boundarySlot, last: 16_383 };
   first.order({ order: 'begin', ...half, to: 'main/2' });
-  const known = { from: 'main', move: 1, floor: 1, attempt: 1, pieces: 1 };
-  second.order({ order: 'decide', ...known, ...half, bytes: new Uint8Array(0) });
+  const moveFields = { from: 'main', move: 1, floor: 1, attempt: 1, pieces: 1 };
+  second.order({ order: 'decide', ...moveFields, ...half, bytes: new Uint8Array(0) });
   first.order({ order: 'end', move: 1, isTaken: true });
   for (const group of [first, second]) group.execute(command(operation.set, 'none', ''));
   const clock = new ManualClock();
   const transacted: Uint8Array[] = [];
-  const reads = new KeyReads({
+  const reads = new CrossGroupReads({
     access: (name) => (name === 'main' ? first : second) as never,
-    groupOf: (slot) => (slot < border ? 'main' : 'main/2'),
-    moved: () => {},
+    groupOf: (slot) => (slot < boundarySlot ? 'main' : 'main/2'),
+    onRedirect: () => {},
     clock,
-    transact: (one) => void transacted.push(one),
+    transact: (query) => void transacted.push(query),
   });
-  const read = (one: Uint8Array) => {
-    let seen: PortOutcome | undefined;
-    reads.run(one, (outcome) => void (seen = outcome));
+  const read = (query: Uint8Array) => {
+    let result: PortOutcome | undefined;
+    reads.run(query, (outcome) => void (result = outcome));
     return () => {
       for (let ms = 0; ms < 20; ms++) {
         clock.settle();
         clock.advance(1);
       }
-      return seen?.type === 'done' ? shownReply(seen.value) : seen?.reason;
+      return result?.type === 'done' ? formatReply(result.value) : result?.reason;
     };
   };
   return { first, second, read, transacted };
@@ -111,14 +111,14 @@ describe('reads of keys in two groups', () => {
     expect(read(command(getAll, 'c', 'a', 'b', 'a', 'nothing'))()).toBe('[_ $1 $2 $1 _]');
     expect(read(command(exists, 'a', 'b', 'b', 'c'))()).toBe(':3');
     const exec = new TransactionEncoder();
-    for (const one of [command(get, 'b'), command(getAll, 'a', 'b')]) exec.add(one);
+    for (const queued of [command(get, 'b'), command(getAll, 'a', 'b')]) exec.add(queued);
     expect(read(exec.encode([]).command)()).toBe('[$2 [$1 $2]]');
   });
 
   it('share one validation query per group', () => {
     const { first, second, read } = twoGroups();
-    const all = Array.from({ length: 10 }, () => read(command(getAll, 'a', 'b')));
-    expect(all.map((answer) => answer())).toEqual(all.map(() => '[_ _]'));
+    const results = Array.from({ length: 10 }, () => read(command(getAll, 'a', 'b')));
+    expect(results.map((result) => result())).toEqual(results.map(() => '[_ _]'));
     expect([first.queries, second.queries]).toEqual([1, 1]);
   });
 
@@ -126,7 +126,7 @@ describe('reads of keys in two groups', () => {
     const { first, second, read } = twoGroups();
     second.isBehind = true;
     second.execute(command(set, 'a', '1'));
-    expect(shownReply(second.peek(command(get, 'a')).value)).toBe('_');
+    expect(formatReply(second.peek(command(get, 'a')).value)).toBe('_');
     expect(read(command(getAll, 'a', 'b'))()).toBe('[$1 _]');
     expect([first.queries, second.queries]).toEqual([3, 3]);
   });
@@ -148,10 +148,10 @@ describe('reads of keys in two groups', () => {
 
   it('fall back to a transaction if slots stay unavailable', () => {
     const { first, read, transacted } = twoGroups();
-    first.order({ order: 'begin', first: 0, last: border - 1, to: 'main/2' });
-    const asked = command(getAll, 'a', 'b');
-    expect(read(asked)()).toBeUndefined();
-    expect(transacted).toEqual([asked]);
+    first.order({ order: 'begin', first: 0, last: boundarySlot - 1, to: 'main/2' });
+    const query = command(getAll, 'a', 'b');
+    expect(read(query)()).toBeUndefined();
+    expect(transacted).toEqual([query]);
   });
 
   it('fail if a group does not respond', () => {

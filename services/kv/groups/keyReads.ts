@@ -18,68 +18,71 @@ import type { PortOutcome } from '../redis/commandPort.js';
 import type { Reply } from '../redis/reply.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
-import { type GroupOf, type SplitCommand, splitCommand } from './splitCommand.js';
+import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
 
-type Done = (outcome: PortOutcome) => void;
+type OnOutcome = (outcome: PortOutcome) => void;
 
-export interface KeyReadsOptions {
+export interface CrossGroupReadsOptions {
   readonly access: (group: string) => GroupAccess;
   /** Returns the group that is believed to own a slot. */
-  readonly groupOf: GroupOf;
+  readonly groupOf: SlotOwnerLookup;
   /** Called when a group redirects a request. */
-  readonly moved: (objection: ShardObjection) => void;
+  readonly onRedirect: (redirect: ShardObjection) => void;
   readonly clock: Clock;
   /** Runs the read through the logs as a transaction, if the optimistic read fails. */
-  readonly transact: (command: Uint8Array, done: Done) => void;
+  readonly transact: (command: Uint8Array, done: OnOutcome) => void;
 }
 
 const { readings: codec } = slotCodec;
 
-export class KeyReads {
-  readonly #options: KeyReadsOptions;
+export class CrossGroupReads {
+  readonly #options: CrossGroupReadsOptions;
   readonly #readings: SharedReadings;
   readonly #slices: TurnSlices;
-  #repeated = 0;
+  #retryCount = 0;
 
-  constructor(options: KeyReadsOptions) {
+  constructor(options: CrossGroupReadsOptions) {
     this.#options = options;
     this.#slices = new TurnSlices(options.clock);
-    this.#readings = new SharedReadings((group, readings, heard) => {
+    this.#readings = new SharedReadings((group, readings, onResponse) => {
       options.access(group).query(codec!.query(readings), (outcome) => {
-        heard(outcome.type === 'done' ? (codec!.readAnswer(outcome.value) ?? []) : undefined);
+        onResponse(outcome.type === 'done' ? (codec!.readAnswer(outcome.value) ?? []) : undefined);
       });
     }, options.clock);
   }
 
   /** Runs a read-only command. */
-  run(command: Uint8Array, done: Done): void {
+  run(command: Uint8Array, done: OnOutcome): void {
     const split = splitCommand(command, this.#options.groupOf);
     if (split === undefined) return this.#options.transact(command, done);
     this.#slices.run(() => {
-      const read = new KeyRead(command, split, this.#options, this.#readings);
-      readTransaction(read, (outcome) => this.#end(command, outcome, done));
+      const read = new CrossGroupRead(command, split, this.#options, this.#readings);
+      readTransaction(read, (outcome) => this.#finish(command, outcome, done));
       return read.bytes;
     });
   }
 
-  #end(command: Uint8Array, outcome: ReadOutcome<Reply>, done: Done): void {
+  #finish(command: Uint8Array, outcome: ReadOutcome<Reply>, done: OnOutcome): void {
     if (outcome.type === 'changing') return this.#options.transact(command, done);
     if (outcome.type === 'silent') {
       return done({ type: 'notDone', reason: `group ${outcome.group} does not answer` });
     }
     const { whole: value, isRepeated } = outcome;
     // This read was retried, so later reads may have seen an older state.
-    const late = isRepeated && { log: `read ${++this.#repeated}`, hasMoved: true };
-    done({ type: 'done', index: 0, value, ...late });
+    const orderingInfo = isRepeated && {
+      logName: `read ${++this.#retryCount}`,
+      wasRedirected: true,
+    };
+    done({ type: 'done', index: 0, value, ...orderingInfo });
   }
 }
 
 /** One read in progress. */
-class KeyRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
+class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   /** Size of the results so far, in bytes. */
   bytes = 0;
   readonly #command: Uint8Array;
-  readonly #options: KeyReadsOptions;
+  readonly #options: CrossGroupReadsOptions;
   readonly #readings: SharedReadings;
   /** Released after use to save memory, because many reads can be pending. */
   #split: SplitCommand | undefined;
@@ -87,7 +90,7 @@ class KeyRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   constructor(
     command: Uint8Array,
     split: SplitCommand,
-    options: KeyReadsOptions,
+    options: CrossGroupReadsOptions,
     readings: SharedReadings,
   ) {
     this.#command = command;
@@ -112,32 +115,38 @@ class KeyRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   look(
     { group, query }: ReadPart<Uint8Array>,
     isFirst: boolean,
-    seen: (look: Look<Reply>) => void,
+    onResult: (look: Look<Reply>) => void,
   ): void {
     const access = this.#options.access(group);
-    const answered = (outcome: PortOutcome) => seen(this.#seen(outcome));
-    if (isFirst && access.peek !== undefined) answered(access.peek(query));
-    else access.query(query, answered);
+    const onOutcome = (outcome: PortOutcome) => onResult(this.#toReadResult(outcome));
+    if (isFirst && access.peek !== undefined) onOutcome(access.peek(query));
+    else access.query(query, onOutcome);
   }
 
-  #seen(outcome: PortOutcome): Look<Reply> {
+  #toReadResult(outcome: PortOutcome): Look<Reply> {
     if (outcome.type !== 'done') return 'silent';
     const { index, value: answer } = outcome;
     this.bytes += answer.length;
-    const refusal = decodeRedirect(answer);
-    if (refusal === undefined) return { index, answer };
+    const redirect = decodeRedirect(answer);
+    if (redirect === undefined) return { index, answer };
     this.#split = undefined;
-    if (refusal.why === 'moved') this.#options.moved(refusal);
+    if (redirect.why === 'moved') this.#options.onRedirect(redirect);
     return 'elsewhere';
   }
 
   join(answers: readonly Reply[]): Reply {
     const split = this.#split!;
     this.#split = undefined;
-    return split.join(new Map([...split.parts.keys()].map((group, i) => [group, [answers[i]!]])));
+    return split.mergeReplies(
+      new Map([...split.parts.keys()].map((group, i) => [group, [answers[i]!]])),
+    );
   }
 
-  isSame(group: string, reading: ShardReading, heard: (is: boolean | undefined) => void): void {
-    this.#readings.isSame(group, reading, heard);
+  isSame(
+    group: string,
+    reading: ShardReading,
+    onResponse: (isUnchanged: boolean | undefined) => void,
+  ): void {
+    this.#readings.isSame(group, reading, onResponse);
   }
 }

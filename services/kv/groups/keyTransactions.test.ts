@@ -9,8 +9,8 @@ import { encodeCommand, operation } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { TransactionEncoder } from '../store/transactionBytes.js';
-import { KeyTransactions } from './keyTransactions.js';
-import { shownReply } from './shownReply.fixture.js';
+import { CrossGroupWrites } from './keyTransactions.js';
+import { formatReply } from './shownReply.fixture.js';
 
 type Group = Cluster<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
 
@@ -19,18 +19,18 @@ const neighbours = {
   execute: (group: string, command: Uint8Array) => groups.get(group)!.execute(command),
 };
 /** The second group's first slot. */
-const border = 8_192;
-const transactions = new KeyTransactions({
+const boundarySlot = 8_192;
+const transactions = new CrossGroupWrites({
   access: (group) => ({
     execute(command, done) {
-      const answered = (value: Uint8Array) => done({ type: 'done', index: 0, value });
-      const failed = ({ message }: Error) => done({ type: 'unknown', reason: message });
-      groups.get(group)!.execute(command).then(answered, failed);
+      const onResult = (value: Uint8Array) => done({ type: 'done', index: 0, value });
+      const onError = ({ message }: Error) => done({ type: 'unknown', reason: message });
+      groups.get(group)!.execute(command).then(onResult, onError);
     },
     query: () => {},
   }),
-  groupOf: (slot) => (slot < border ? 'main' : 'main/2'),
-  moved: () => {},
+  groupOf: (slot) => (slot < boundarySlot ? 'main' : 'main/2'),
+  onRedirect: () => {},
   clock: systemClock(),
   timeoutMs: 60_000,
 });
@@ -42,7 +42,7 @@ beforeAll(async () => {
     const stateMachine = () => sharded(shardableKvStateMachine(), options);
     groups.set(group, await createCluster({ servers: 3, stateMachine, codec: bytesCodec }));
   }
-  const half = { first: border, last: 16_383, to: 'main/2' };
+  const half = { first: boundarySlot, last: 16_383, to: 'main/2' };
   await moveShards(groups.get('main')!, half, { codec: slotCodec });
 });
 afterAll(async () => {
@@ -54,25 +54,29 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 function run(command: Uint8Array): Promise<string> {
   return new Promise((resolve) => {
     transactions.run(command, (outcome) =>
-      resolve(outcome.type === 'done' ? shownReply(outcome.value) : outcome.reason),
+      resolve(outcome.type === 'done' ? formatReply(outcome.value) : outcome.reason),
     );
   });
 }
 
-const command = (code: number, ...words: readonly string[]) =>
-  encodeCommand(code, 0, ...words.map(bytes));
+const command = (opcode: number, ...words: readonly string[]) =>
+  encodeCommand(opcode, 0, ...words.map(bytes));
 
 /** Encodes an EXEC of `commands` that watches the given key versions. */
 function exec(watched: Record<string, number>, ...commands: readonly Uint8Array[]): Uint8Array {
-  const all = new TransactionEncoder();
-  for (const one of commands) all.add(one);
+  const encoder = new TransactionEncoder();
+  for (const queued of commands) encoder.add(queued);
   const keys = Object.entries(watched).map(([key, version]) => ({ key: bytes(key), version }));
-  return all.encode(keys).command;
+  return encoder.encode(keys).command;
 }
 
 describe('commands over two groups', () => {
   it('use test keys from both groups', () => {
-    expect(['a', 'b', 'c'].map((key) => keySlot(bytes(key)) < border)).toEqual([false, true, true]);
+    expect(['a', 'b', 'c'].map((key) => keySlot(bytes(key)) < boundarySlot)).toEqual([
+      false,
+      true,
+      true,
+    ]);
   });
 
   it('set, read, count and remove keys atomically', async () => {
@@ -116,7 +120,7 @@ describe('commands over two groups', () => {
 
   it('are rejected if they cannot be split', async () => {
     expect(await run(command(operation.rename, 'a', 'b'))).toMatch(/^-CROSSSLOT/u);
-    const inside = exec({}, command(operation.get, 'a'), command(operation.copy, 'a', 'b'));
-    expect(await run(inside)).toMatch(/^-CROSSSLOT/u);
+    const execWithCopy = exec({}, command(operation.get, 'a'), command(operation.copy, 'a', 'b'));
+    expect(await run(execWithCopy)).toMatch(/^-CROSSSLOT/u);
   });
 });

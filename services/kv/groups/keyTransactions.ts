@@ -17,14 +17,14 @@ import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../st
 import { latin1 } from '../store/latin1.js';
 import { slotCodec } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
-import { type GroupOf, type SplitCommand, splitCommand } from './splitCommand.js';
+import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
 
-export interface KeyTransactionsOptions {
+export interface CrossGroupWritesOptions {
   readonly access: (group: string) => GroupAccess;
   /** Returns the group that is believed to own a slot. */
-  readonly groupOf: GroupOf;
+  readonly groupOf: SlotOwnerLookup;
   /** Called when a group redirects a request. */
-  readonly moved: (objection: ShardObjection) => void;
+  readonly onRedirect: (redirect: ShardObjection) => void;
   readonly clock: Clock;
   /** Timeout for a transaction, including retries, in ms. */
   readonly timeoutMs: number;
@@ -32,87 +32,92 @@ export interface KeyTransactionsOptions {
 
 /** The first entry of a transaction holds the whole command; 64 KiB is left for overhead. */
 const bytesMax = defaultRedisLimits.commandBytesMax - 64 * 1024;
-const tooLong = errorReply(
+const commandTooLong = errorReply(
   `ERR a command over several groups takes at most ${bytesMax} bytes; it was not run`,
 );
 
 const { transactions } = slotCodec;
 
-export class KeyTransactions {
-  readonly #options: KeyTransactionsOptions;
-  readonly #signs: SignsOfLife<Uint8Array, Reply>;
-  readonly #joint = new JointTransactions<Uint8Array, Reply>();
-  #count = 0;
+export class CrossGroupWrites {
+  readonly #options: CrossGroupWritesOptions;
+  readonly #liveness: SignsOfLife<Uint8Array, Reply>;
+  readonly #batcher = new JointTransactions<Uint8Array, Reply>();
+  #transactionCount = 0;
 
-  constructor(options: KeyTransactionsOptions) {
+  constructor(options: CrossGroupWritesOptions) {
     this.#options = options;
-    const ask: AskGroup<Uint8Array, Reply> = (group, order, heard) =>
-      options.access(group).execute(transactions!.order(order), (outcome) => {
+    const sendToGroup: AskGroup<Uint8Array, Reply> = (group, controlCommand, onResponse) =>
+      options.access(group).execute(transactions!.order(controlCommand), (outcome) => {
         if (outcome.type !== 'done')
-          return heard({ verdict: outcome.type, reason: outcome.reason });
+          return onResponse({ verdict: outcome.type, reason: outcome.reason });
         const reason = latin1(outcome.value);
-        heard(transactions!.readAnswer(outcome.value) ?? { verdict: 'unknown', reason });
+        onResponse(transactions!.readAnswer(outcome.value) ?? { verdict: 'unknown', reason });
       });
-    this.#signs = new SignsOfLife(ask, options.clock);
+    this.#liveness = new SignsOfLife(sendToGroup, options.clock);
   }
 
   /** Runs a command or query whose keys are in several groups, or rejects it. */
   run(command: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    const { groupOf, moved, clock, timeoutMs } = this.#options;
-    const first = splitCommand(command, groupOf);
-    if (first === undefined) return done(answered(crossSlot));
-    if (command.length > bytesMax) return done(answered(tooLong));
-    let split = first;
-    let isKnown = true;
+    const { groupOf, onRedirect, clock, timeoutMs } = this.#options;
+    const initialSplit = splitCommand(command, groupOf);
+    if (initialSplit === undefined) return done(outcomeWithReply(crossSlot));
+    if (command.length > bytesMax) return done(outcomeWithReply(commandTooLong));
+    let split = initialSplit;
+    let isSplitFresh = true;
     const options: JoiningOptions<Uint8Array, Reply> = {
       parts: () => {
-        if (!isKnown) split = splitCommand(command, groupOf)!;
-        isKnown = false;
+        if (!isSplitFresh) split = splitCommand(command, groupOf)!;
+        isSplitFresh = false;
         return [...split.parts].map(([group, commands]) => ({ group, commands }));
       },
-      moved,
-      signs: this.#signs,
+      moved: onRedirect,
+      signs: this.#liveness,
       clock,
       timeoutMs,
-      isDecisionEnough: first.isAnswered,
-      groups: [...first.parts.keys()],
+      isDecisionEnough: initialSplit.hasConstantReply,
+      groups: [...initialSplit.parts.keys()],
       size: command.length,
-      ...(first.isAnswered && { merge: (all) => [mergeCommands(all)] }),
+      ...(initialSplit.hasConstantReply && { merge: (commands) => [mergeCommands(commands)] }),
     };
     // No single log index applies, and later reads may have seen an older state.
-    const own = { log: `transaction ${++this.#count}`, hasMoved: true };
-    const answer = (outcome: Transacted<Reply>) => done({ ...outcomeOf(outcome, split), ...own });
-    if (mayJoin(command)) this.#joint.transact(options, answer);
-    else transact(options, answer);
+    const orderingInfo = {
+      logName: `transaction ${++this.#transactionCount}`,
+      wasRedirected: true,
+    };
+    const onOutcome = (outcome: Transacted<Reply>) =>
+      done({ ...outcomeOf(outcome, split), ...orderingInfo });
+    if (mayBatch(command)) this.#batcher.transact(options, onOutcome);
+    else transact(options, onOutcome);
   }
 }
 
 /** Whether a command may be batched with others: it is unconditional and has a short reply. */
-function mayJoin(command: Uint8Array): boolean {
-  const [code] = command;
-  if (code !== operation.transaction) return code === operation.setAll || code === operation.remove;
+function mayBatch(command: Uint8Array): boolean {
+  const [opcode] = command;
+  if (opcode !== operation.transaction)
+    return opcode === operation.setAll || opcode === operation.remove;
   const reader = new CommandReader(command);
   if (reader.varint() > 0) return false;
   while (reader.hasMore) {
-    const one = reader.field();
-    if (one[0]! >= firstQueryOpcode || mayHaveLongReply(one)) return false;
+    const queued = reader.field();
+    if (queued[0]! >= firstQueryOpcode || mayHaveLongReply(queued)) return false;
   }
   return true;
 }
 
 function outcomeOf(outcome: Transacted<Reply>, split: SplitCommand): PortOutcome {
-  if (outcome.type === 'refused') return answered(outcome.refusal);
-  if (outcome.type === 'invalid') return answered(errorReply(`ERR ${outcome.reason}`));
+  if (outcome.type === 'refused') return outcomeWithReply(outcome.refusal);
+  if (outcome.type === 'invalid') return outcomeWithReply(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;
   if (type !== 'done') return { type, reason: outcome.reason };
   const replies = Object.entries(outcome.answers).map(([group, answers]) => {
-    const own = answers.map((one) =>
-      'result' in one ? one.result : errorReply(`ERR ${one.error}`),
+    const groupReplies = answers.map((result) =>
+      'result' in result ? result.result : errorReply(`ERR ${result.error}`),
     );
-    return [group, own] as const;
+    return [group, groupReplies] as const;
   });
-  return answered(split.join(new Map(replies)));
+  return outcomeWithReply(split.mergeReplies(new Map(replies)));
 }
 
 /** Wraps a reply that no single log entry produced. */
-const answered = (value: Reply): PortOutcome => ({ type: 'done', index: 0, value });
+const outcomeWithReply = (value: Reply): PortOutcome => ({ type: 'done', index: 0, value });

@@ -23,7 +23,7 @@ import { encodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsPort } from './groupsPort.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 
-type Done = (outcome: PortOutcome) => void;
+type OnOutcome = (outcome: PortOutcome) => void;
 
 export class MovingGroups<C extends Clock = ManualClock> {
   readonly clock: C;
@@ -56,7 +56,7 @@ export class MovingGroups<C extends Clock = ManualClock> {
 
   /** The group that serves all of these slots, if there is one. */
   soleOwnerOf({ first, last }: Shards): string | undefined {
-    const slots = Array.from({ length: last - first + 1 }, (_, at) => first + at);
+    const slots = Array.from({ length: last - first + 1 }, (_, index) => first + index);
     return this.groups.find((group) => slots.every((slot) => group.serves(slot)))?.name;
   }
 
@@ -64,13 +64,14 @@ export class MovingGroups<C extends Clock = ManualClock> {
    * Migrates slots in `takesMs`, or immediately. The migration is aborted if `shouldSucceed` is
    * false or the destination still owns some of the slots.
    */
-  move(from: string, to: string, slots: Shards, takesMs = 0, isWanted = true): void {
-    const [giver, taker] = [this.group(from), this.group(to)];
-    const give = giver.begin(slots, to);
+  move(from: string, to: string, slots: Shards, takesMs = 0, shouldSucceed = true): void {
+    const [source, destination] = [this.group(from), this.group(to)];
+    const exportChunk = source.begin(slots, to);
     const decide = () => {
-      const isTaken = isWanted && !taker.status().owned.some((own) => overlap(own, slots));
-      if (isTaken) taker.take(slots, give());
-      return () => giver.end(slots, isTaken);
+      const isTaken =
+        shouldSucceed && !destination.status().owned.some((range) => overlap(range, slots));
+      if (isTaken) destination.take(slots, exportChunk());
+      return () => source.end(slots, isTaken);
     };
     if (takesMs === 0) decide()();
     else this.clock.schedule(takesMs, () => this.clock.schedule(this.delayMs(), decide()));
@@ -78,11 +79,11 @@ export class MovingGroups<C extends Clock = ManualClock> {
 
   /** Creates the port of a process that hosts server `id` of the given groups. */
   process(hosted = this.groups.map(({ name }) => name) as readonly string[], id = 's1') {
-    const ways = new Map(this.groups.map((group) => [group.name, group.way()]));
+    const connections = new Map(this.groups.map((group) => [group.name, group.connect()]));
     return new GroupsPort({
-      hosted: hosted.map((name) => this.group(name).hosted(ways.get(name)!, id)),
-      remote: (name) => ways.get(name)!,
-      rest: { status: () => ({ id: 'process' }), wallMs: () => this.clock.wallMs() },
+      hosted: hosted.map((name) => this.group(name).hosted(connections.get(name)!, id)),
+      remote: (name) => connections.get(name)!,
+      processInfo: { status: () => ({ id: 'process' }), wallMs: () => this.clock.wallMs() },
       clock: this.clock,
     });
   }
@@ -90,12 +91,12 @@ export class MovingGroups<C extends Clock = ManualClock> {
 
 class MovingGroup {
   readonly name: string;
-  readonly #all: MovingGroups<Clock>;
+  readonly #cluster: MovingGroups<Clock>;
   readonly #store = shardableKvStateMachine();
   readonly #transactions: ShardTransactions<Uint8Array, Uint8Array>;
   #owned: readonly Shards[];
-  #open: readonly OpenMove[] = [];
-  #gone: readonly ShardRange[] = [];
+  #openMoves: readonly OpenMove[] = [];
+  #movedAway: readonly ShardRange[] = [];
   #index = 0;
   #status: ShardStatus | undefined;
   /** If false, every request fails after a second. */
@@ -104,63 +105,63 @@ class MovingGroup {
   /** The Redis address of each server. */
   fronts: Readonly<Record<ServerId, string>> = {};
 
-  constructor(name: string, all: MovingGroups<Clock>, hasAll: boolean) {
+  constructor(name: string, cluster: MovingGroups<Clock>, hasAll: boolean) {
     this.name = name;
-    this.#all = all;
+    this.#cluster = cluster;
     this.#owned = hasAll ? [{ first: 0, last: slotCount - 1 }] : [];
     this.#transactions = new ShardTransactions({
       group: name,
       machine: this.#store,
       codec: slotCodec.transactions,
       neighbours: { execute: () => Promise.reject(new Error('This group has no leader.')) },
-      objectionTo: (slot) => this.#objectionTo(slot),
+      objectionTo: (slot) => this.#redirectFor(slot),
       life: () => undefined,
     });
   }
 
-  get keys(): number {
+  get keyCount(): number {
     return this.#store.counts().keys;
   }
 
   serves(slot: number): boolean {
-    return this.#owned.some(has(slot)) && !this.#open.some(has(slot));
+    return this.#owned.some(containsSlot(slot)) && !this.#openMoves.some(containsSlot(slot));
   }
 
   begin(slots: Shards, to: string): () => Uint8Array {
-    const at = this.#all.clock.wallMs();
-    this.#open = [...this.#open, { ...slots, to, move: ++this.#index, at }];
+    const at = this.#cluster.clock.wallMs();
+    this.#openMoves = [...this.#openMoves, { ...slots, to, move: ++this.#index, at }];
     this.#status = undefined;
     return () => this.#store.give(slots, undefined, 2 ** 30).piece;
   }
 
-  take(slots: Shards, piece: Uint8Array): void {
-    this.#store.take(piece, ++this.#index);
+  take(slots: Shards, chunk: Uint8Array): void {
+    this.#store.take(chunk, ++this.#index);
     this.#owned = joined([...this.#owned, slots]);
-    this.#gone = without(this.#gone, slots);
+    this.#movedAway = without(this.#movedAway, slots);
     this.#status = undefined;
   }
 
   end(slots: Shards, isTaken: boolean): void {
-    const move = this.#open.find(has(slots.first))!;
-    this.#open = this.#open.filter((one) => one !== move);
+    const move = this.#openMoves.find(containsSlot(slots.first))!;
+    this.#openMoves = this.#openMoves.filter((one) => one !== move);
     this.#status = undefined;
     if (!isTaken) return;
     this.#store.drop(slots);
     this.#owned = without(this.#owned, slots);
-    this.#gone = [...without(this.#gone, slots), { ...slots, group: move.to }];
+    this.#movedAway = [...without(this.#movedAway, slots), { ...slots, group: move.to }];
   }
 
   status(): ShardStatus {
     const { fronts, leader } = this;
-    const [owned, open, { plan }] = [this.#owned, this.#open, this.#all];
+    const [owned, open, { plan }] = [this.#owned, this.#openMoves, this.#cluster];
     return (this.#status ??= { owned, open, plan, fronts, leader });
   }
 
   /** Opens a connection, on which requests arrive in order. */
-  way(): GroupAccess {
-    const { clock, delayMs } = this.#all;
+  connect(): GroupAccess {
+    const { clock, delayMs } = this.#cluster;
     let lastMs = 0;
-    const ask = (run: () => Uint8Array, done: Done): void => {
+    const deliver = (run: () => Uint8Array, done: OnOutcome): void => {
       if (!this.isUp) {
         clock.schedule(1000, () => done({ type: 'notDone', reason: 'no leader' }));
         return;
@@ -172,63 +173,71 @@ class MovingGroup {
       });
     };
     return {
-      execute: (command, done) => ask(() => this.#apply(command), done),
+      execute: (command, done) => deliver(() => this.#apply(command), done),
       query: (query, done, whenRoom = (run) => run()) =>
-        whenRoom(() => ask(() => this.#answer(query), done)),
+        whenRoom(() => deliver(() => this.#runQuery(query), done)),
     };
   }
 
   hosted(port: GroupAccess, serverId: ServerId): HostedGroup {
-    let seen = this.status();
-    const { clock, delayMs } = this.#all;
-    let isLooking = false;
-    const look = () => {
-      seen = this.status();
-      isLooking = false;
+    let visibleStatus = this.status();
+    const { clock, delayMs } = this.#cluster;
+    let isRefreshScheduled = false;
+    const refresh = () => {
+      visibleStatus = this.status();
+      isRefreshScheduled = false;
     };
     return {
       name: this.name,
       serverId,
       port,
       shardStatus: () => {
-        if (seen !== this.#status && !isLooking) clock.schedule(delayMs(), look);
-        isLooking ||= seen !== this.#status;
-        return seen;
+        if (visibleStatus !== this.#status && !isRefreshScheduled)
+          clock.schedule(delayMs(), refresh);
+        isRefreshScheduled ||= visibleStatus !== this.#status;
+        return visibleStatus;
       },
       leaderId: () => this.leader,
     };
   }
 
   #apply(command: Uint8Array): Uint8Array {
-    const entry = { index: ++this.#index, term: 1, at: this.#all.clock.wallMs(), random: () => 0 };
-    const verdict = this.#transactions.apply(command, entry);
-    return verdict ?? this.#refusal(command) ?? this.#store.apply(command, entry);
+    const entry = {
+      index: ++this.#index,
+      term: 1,
+      at: this.#cluster.clock.wallMs(),
+      random: () => 0,
+    };
+    const result = this.#transactions.apply(command, entry);
+    return result ?? this.#redirectReply(command) ?? this.#store.apply(command, entry);
   }
 
-  #answer(query: Uint8Array): Uint8Array {
+  #runQuery(query: Uint8Array): Uint8Array {
     if (slotCodec.isStatusQuery(query)) return slotCodec.answer(this.status());
-    const nowMs = this.#all.clock.wallMs();
+    const nowMs = this.#cluster.clock.wallMs();
     if ((this.#store.dueMs() ?? nowMs + 1) <= nowMs) this.#store.tick(nowMs);
-    return this.#refusal(query) ?? this.#store.query(query);
+    return this.#redirectReply(query) ?? this.#store.query(query);
   }
 
-  #refusal(command: Uint8Array): Uint8Array | undefined {
+  #redirectReply(command: Uint8Array): Uint8Array | undefined {
     const slots = slotsOf(command);
-    const held = this.#transactions.objectionTo(slots);
-    const objections = slots === 'all' ? [] : slots.map((slot) => this.#objectionTo(slot));
-    const objection = held ?? objections.find((one) => one !== undefined);
-    return objection && encodeRedirect(objection.why, objection.shard, objection.to);
+    const lockConflict = this.#transactions.objectionTo(slots);
+    const redirects = slots === 'all' ? [] : slots.map((slot) => this.#redirectFor(slot));
+    const firstRedirect = lockConflict ?? redirects.find((redirect) => redirect !== undefined);
+    return (
+      firstRedirect && encodeRedirect(firstRedirect.why, firstRedirect.shard, firstRedirect.to)
+    );
   }
 
-  #objectionTo(slot: number): ShardObjection | undefined {
-    const move = this.#open.find(has(slot));
+  #redirectFor(slot: number): ShardObjection | undefined {
+    const move = this.#openMoves.find(containsSlot(slot));
     if (move !== undefined) return { why: 'busy', shard: slot, to: move.to };
-    const to = this.#gone.find(has(slot))?.group ?? '';
-    return this.#owned.some(has(slot)) ? undefined : { why: 'moved', shard: slot, to };
+    const to = this.#movedAway.find(containsSlot(slot))?.group ?? '';
+    return this.#owned.some(containsSlot(slot)) ? undefined : { why: 'moved', shard: slot, to };
   }
 }
 
-const has =
+const containsSlot =
   (slot: number) =>
   ({ first, last }: Shards) =>
     first <= slot && slot <= last;

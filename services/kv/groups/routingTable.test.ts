@@ -1,18 +1,18 @@
 import { expect, it } from 'vitest';
 import { unplanned } from '../../shards/shardConfiguration.js';
 import type { HostedGroup } from './hostedGroup.js';
-import { SlotWhereabouts } from './routingTable.js';
+import { RoutingTable } from './routingTable.js';
 
 /** A group whose local server, s1, believes that it owns slot 7. */
-function owner(name: string, leader: string, givesTo?: string): HostedGroup {
+function owner(name: string, leader: string, migratesTo?: string): HostedGroup {
   const slots = { first: 7, last: 7 };
-  const open = givesTo === undefined ? [] : [{ ...slots, to: givesTo, move: 1, at: 0 }];
+  const open = migratesTo === undefined ? [] : [{ ...slots, to: migratesTo, move: 1, at: 0 }];
   const status = { owned: [slots], open, plan: unplanned, fronts: {} };
   const port = { execute() {}, query() {} };
   return { name, serverId: 's1', port, shardStatus: () => status, leaderId: () => leader };
 }
 
-const groupOf = (...hosted: HostedGroup[]) => new SlotWhereabouts(hosted).groupOf(7);
+const groupOf = (...hosted: HostedGroup[]) => new RoutingTable(hosted).groupOf(7);
 
 it('routes to the source group until the destination is known to own the slot', () => {
   expect(groupOf(owner('west', 's1', 'east'))).toBe('west');

@@ -14,17 +14,17 @@ import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { slotCount } from '../store/keySlot.js';
 import type { HostedGroup } from './hostedGroup.js';
 
-export class SlotWhereabouts {
+export class RoutingTable {
   readonly #hosted: readonly HostedGroup[];
   /** The statuses of the hosted groups at the last refresh. */
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
   /** Cached owner by slot. An entry is valid only if its generation is the current one. */
-  readonly #groups = Array.from<string>({ length: slotCount }).fill('');
+  readonly #owners = Array.from<string>({ length: slotCount }).fill('');
   readonly #generations = new Uint32Array(slotCount);
   #generation = 0;
   /** Owners learned from remote groups, by slot. */
-  readonly #told = new Map<number, string>();
+  readonly #learnedOwners = new Map<number, string>();
 
   constructor(hosted: readonly HostedGroup[]) {
     this.#hosted = hosted;
@@ -32,18 +32,18 @@ export class SlotWhereabouts {
 
   /** The newest plan known to this process. */
   get plan(): ShardConfiguration {
-    this.#look();
+    this.#refresh();
     return this.#plan;
   }
 
   groupOf(slot: number): string {
-    this.#look();
+    this.#refresh();
     return this.#groupOf(slot);
   }
 
   #groupOf(slot: number): string {
-    if (this.#generations[slot] !== this.#generation) this.#keep(slot, this.#find(slot));
-    return this.#groups[slot]!;
+    if (this.#generations[slot] !== this.#generation) this.#cache(slot, this.#resolve(slot));
+    return this.#owners[slot]!;
   }
 
   /** Whether a slot is known to be migrating away from a hosted group. */
@@ -53,7 +53,7 @@ export class SlotWhereabouts {
 
   /** Returns that migration, if any. */
   moveOf(slot: number): OpenMove | undefined {
-    this.#look();
+    this.#refresh();
     for (const { open } of this.#statuses) {
       const move = rangeWith(open, slot);
       if (move !== undefined) return move;
@@ -63,76 +63,76 @@ export class SlotWhereabouts {
 
   /** Records a redirect: `group` owns `slot`. */
   learn(slot: number, group: string): void {
-    this.#told.set(slot, group);
-    this.#keep(slot, group);
+    this.#learnedOwners.set(slot, group);
+    this.#cache(slot, group);
   }
 
   /** Records the slots that a remote group reports as its own. */
-  hear(group: string, { owned, open }: ShardStatus): void {
-    const staying = open.reduce((left, move) => without(left, move), owned);
+  learnStatus(group: string, { owned, open }: ShardStatus): void {
+    const staying = open.reduce((remaining, move) => without(remaining, move), owned);
     for (const { first, last } of staying) {
-      for (let slot = first; slot <= last; slot++) this.#told.set(slot, group);
+      for (let slot = first; slot <= last; slot++) this.#learnedOwners.set(slot, group);
     }
     this.#generation++;
   }
 
   /** Returns the slot ranges of every group. */
-  all(): ReadonlyMap<string, readonly Shards[]> {
-    this.#look();
+  rangesByGroup(): ReadonlyMap<string, readonly Shards[]> {
+    this.#refresh();
     const byGroup = new Map<string, Shards[]>();
     for (let slot = 0; slot < slotCount; slot++) {
       const group = this.#groupOf(slot);
       const ranges = byGroup.get(group) ?? [];
       byGroup.set(group, ranges);
-      const isNext = ranges.at(-1)?.last === slot - 1;
-      ranges.push({ first: isNext ? ranges.pop()!.first : slot, last: slot });
+      const isAdjacent = ranges.at(-1)?.last === slot - 1;
+      ranges.push({ first: isAdjacent ? ranges.pop()!.first : slot, last: slot });
     }
     return byGroup;
   }
 
   /** Invalidates the cache if a hosted group's status has changed. Cheap if none has. */
-  #look(): void {
+  #refresh(): void {
     const hosted = this.#hosted;
-    let isSame = this.#statuses.length === hosted.length;
-    for (let index = 0; isSame && index < hosted.length; index++) {
-      isSame = hosted[index]!.shardStatus() === this.#statuses[index];
+    let isUnchanged = this.#statuses.length === hosted.length;
+    for (let index = 0; isUnchanged && index < hosted.length; index++) {
+      isUnchanged = hosted[index]!.shardStatus() === this.#statuses[index];
     }
-    if (isSame) return;
+    if (isUnchanged) return;
     this.#statuses = hosted.map((group) => group.shardStatus());
     const plans = this.#statuses.map(({ plan }) => plan);
     this.#plan = plans.reduce((best, plan) => (replaces(plan, best) ? plan : best));
     this.#generation++;
   }
 
-  #find(slot: number): string {
-    const owner = this.#ownerHere(slot);
+  #resolve(slot: number): string {
+    const owner = this.#hostedOwner(slot);
     if (owner !== undefined) return owner;
     const plan = this.#plan;
-    const told = this.#told.get(slot);
-    const isThere = told !== undefined && (plan.number === 0 || isMember(plan, told));
-    return (isThere ? told : ownerOf(plan.ranges, slot)) ?? this.#hosted[0]!.name;
+    const learned = this.#learnedOwners.get(slot);
+    const isUsable = learned !== undefined && (plan.number === 0 || isMember(plan, learned));
+    return (isUsable ? learned : ownerOf(plan.ranges, slot)) ?? this.#hosted[0]!.name;
   }
 
   /**
    * During a migration, two hosted groups may both claim a slot. A group led by this process wins,
    * and a group that is migrating the slot away ranks last.
    */
-  #ownerHere(slot: number): string | undefined {
-    let keeper: string | undefined;
-    let giver: string | undefined;
+  #hostedOwner(slot: number): string | undefined {
+    let stableOwner: string | undefined;
+    let migratingOwner: string | undefined;
     for (let index = 0; index < this.#hosted.length; index++) {
       const { owned, open } = this.#statuses[index]!;
       if (rangeWith(owned, slot) === undefined) continue;
       const group = this.#hosted[index]!;
-      if (rangeWith(open, slot) !== undefined) giver ??= group.name;
+      if (rangeWith(open, slot) !== undefined) migratingOwner ??= group.name;
       else if (group.leaderId() === group.serverId) return group.name;
-      else keeper ??= group.name;
+      else stableOwner ??= group.name;
     }
-    return keeper ?? giver;
+    return stableOwner ?? migratingOwner;
   }
 
-  #keep(slot: number, group: string): void {
-    this.#groups[slot] = group;
+  #cache(slot: number, group: string): void {
+    this.#owners[slot] = group;
     this.#generations[slot] = this.#generation;
   }
 }

@@ -9,56 +9,64 @@ const append = encodeCommand(operation.append, 0, latin1Bytes('key'), latin1Byte
 const get = encodeCommand(operation.get, 0, latin1Bytes('key'));
 
 /** A key with the value `x`, whose slot has just started migrating. */
-function settingOut() {
+function startMigration() {
   const groups = new MovingGroups(['giver', 'taker'], () => 1);
-  const [giver, taker, { clock }] = [groups.group('giver'), groups.group('taker'), groups];
+  const [source, destination, { clock }] = [groups.group('giver'), groups.group('taker'), groups];
   const port = groups.process();
   port.execute(append, () => {});
   clock.advance(1_000);
-  const give = giver.begin(slots, 'taker');
-  const answers: string[] = [];
-  const note = (outcome: PortOutcome) =>
-    void answers.push(outcome.type === 'done' ? latin1(outcome.value) : outcome.type);
-  return { giver, taker, clock, port, answers, note, arrive: () => taker.take(slots, give()) };
+  const exportChunk = source.begin(slots, 'taker');
+  const results: string[] = [];
+  const record = (outcome: PortOutcome) =>
+    void results.push(outcome.type === 'done' ? latin1(outcome.value) : outcome.type);
+  return {
+    source,
+    destination,
+    clock,
+    port,
+    results,
+    record,
+    arrive: () => destination.take(slots, exportChunk()),
+  };
 }
 
 describe('a request for a migrating slot', () => {
   it('is served by the destination before the source has finished the move', () => {
-    const { clock, port, answers, note, arrive } = settingOut();
+    const { clock, port, results, record, arrive } = startMigration();
     arrive();
-    port.execute(append, note);
+    port.execute(append, record);
     clock.advance(4);
-    expect(answers).toEqual([':2']);
-    port.query(get, note);
+    expect(results).toEqual([':2']);
+    port.query(get, record);
     clock.advance(2);
-    expect(answers).toEqual([':2', '$xx']);
+    expect(results).toEqual([':2', '$xx']);
   });
 
   it('runs exactly once if it reaches the destination before the slot does', () => {
-    const { clock, port, answers, note, arrive } = settingOut();
-    port.execute(append, note);
+    const { clock, port, results, record, arrive } = startMigration();
+    port.execute(append, record);
     clock.advance(10);
-    expect(answers).toEqual([]);
+    expect(results).toEqual([]);
     arrive();
     clock.advance(8);
-    expect(answers).toEqual([':2']);
+    expect(results).toEqual([':2']);
   });
 
   it('returns to the source if the migration is aborted', () => {
-    const { giver, taker, clock, port, answers, note } = settingOut();
-    port.execute(append, note);
+    const { source, destination, clock, port, results, record } = startMigration();
+    port.execute(append, record);
     clock.advance(10);
-    giver.end(slots, false);
+    source.end(slots, false);
     clock.advance(15);
-    expect([answers, giver.keys, taker.keys]).toEqual([[':2'], 1, 0]);
+    expect([results, source.keyCount, destination.keyCount]).toEqual([[':2'], 1, 0]);
   });
 
   it('is not sent to the destination once the move has taken too long', () => {
-    const { taker, clock, port, answers, note } = settingOut();
-    taker.isUp = false;
+    const { destination, clock, port, results, record } = startMigration();
+    destination.isUp = false;
     clock.advance(100);
-    port.execute(append, note);
+    port.execute(append, record);
     clock.advance(6_000);
-    expect(answers).toEqual(['-TRYAGAIN slot 12539 is on its way; nothing was done, try again']);
+    expect(results).toEqual(['-TRYAGAIN slot 12539 is on its way; nothing was done, try again']);
   });
 });

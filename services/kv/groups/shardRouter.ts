@@ -13,33 +13,33 @@ import { errorReply } from '../redis/reply.js';
 import { onlyReads } from '../store/operations/runOperation.js';
 import { decodeRedirect } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
-import { KeyReads } from './keyReads.js';
-import { KeyTransactions } from './keyTransactions.js';
-import type { SlotWhereabouts } from './routingTable.js';
+import { CrossGroupReads } from './keyReads.js';
+import { CrossGroupWrites } from './keyTransactions.js';
+import type { RoutingTable } from './routingTable.js';
 
 /** Poll interval for requests that wait to be retried, in ms. */
-const lookMs = 2;
+const pollIntervalMs = 2;
 
 /** Maximum backoff before a retry, in ms. */
-const pauseMaxMs = 50;
+const backoffMaxMs = 50;
 
 /**
  * A request for a migrating slot is retried after this time even if the local status still shows
  * the migration, because the local server may lag behind its leader. In ms.
  */
-const trustMs = 20;
+const localStatusTrustMs = 20;
 
 /**
  * Requests go to the destination only this long after a move began, in ms. A slower move suggests
  * that the destination is down, and a command sent there would have an unknown outcome.
  */
-const followMs = 100;
+const followMoveMs = 100;
 
 /** A request backs off after every this many redirects. */
 const hopsMax = 4;
 
-export interface GroupAskerOptions {
-  readonly whereabouts: SlotWhereabouts;
+export interface ShardRouterOptions {
+  readonly routingTable: RoutingTable;
   readonly access: (group: string) => GroupAccess;
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -56,80 +56,81 @@ export interface SlotRequest {
    * If set, it is called instead of retrying and instead of `done`, so the caller can split the
    * request.
    */
-  readonly refused?: (() => void) | undefined;
+  readonly onRedirect?: (() => void) | undefined;
 }
 
-interface Asked {
+interface RoutedRequest {
   readonly request: SlotRequest;
   /** Time of the first redirect, or of the first send to a migration's destination, if any. */
-  sinceMs: number | undefined;
+  firstRedirectMs: number | undefined;
   /** Number of redirects to another group. */
   hops: number;
   /** Time of the latest rejection, and earliest time of the next retry. */
-  refusedMs: number;
-  againMs: number;
+  rejectedMs: number;
+  retryAtMs: number;
 }
 
-export class GroupAsker {
-  readonly #options: GroupAskerOptions;
-  readonly #transactions: KeyTransactions;
-  readonly #reads: KeyReads;
+export class ShardRouter {
+  readonly #options: ShardRouterOptions;
+  readonly #writes: CrossGroupWrites;
+  readonly #reads: CrossGroupReads;
   /** Were refused, and are to be tried again. */
-  #waiting: Asked[] = [];
+  #retryQueue: RoutedRequest[] = [];
 
-  constructor(options: GroupAskerOptions) {
-    const { whereabouts } = options;
+  constructor(options: ShardRouterOptions) {
+    const { routingTable } = options;
     this.#options = options;
-    const ways = {
+    const crossGroupOptions = {
       ...options,
-      groupOf: (slot: number) => whereabouts.groupOf(slot),
-      moved: ({ shard, to }: ShardObjection) => {
-        if (to !== '') whereabouts.learn(shard, to);
+      groupOf: (slot: number) => routingTable.groupOf(slot),
+      onRedirect: ({ shard, to }: ShardObjection) => {
+        if (to !== '') routingTable.learn(shard, to);
       },
     };
-    const transactions = new KeyTransactions(ways);
-    this.#transactions = transactions;
-    this.#reads = new KeyReads({
-      ...ways,
-      transact: (command, done) => transactions.run(command, done),
+    const writes = new CrossGroupWrites(crossGroupOptions);
+    this.#writes = writes;
+    this.#reads = new CrossGroupReads({
+      ...crossGroupOptions,
+      transact: (command, done) => writes.run(command, done),
     });
   }
 
-  ask(request: SlotRequest): void {
-    this.#attempt({ request, sinceMs: undefined, hops: 0, refusedMs: 0, againMs: 0 });
+  route(request: SlotRequest): void {
+    this.#attempt({ request, firstRedirectMs: undefined, hops: 0, rejectedMs: 0, retryAtMs: 0 });
   }
 
-  #attempt(asked: Asked): void {
-    if (this.#follow(asked)) return;
-    const { slots } = asked.request;
-    const { whereabouts } = this.#options;
-    const group = whereabouts.groupOf(slots[0]!);
-    for (let at = 1; at < slots.length; at++) {
-      if (whereabouts.groupOf(slots[at]!) !== group) return this.#inSeveralGroups(asked.request);
+  #attempt(routed: RoutedRequest): void {
+    if (this.#tryDestination(routed)) return;
+    const { slots } = routed.request;
+    const { routingTable } = this.#options;
+    const group = routingTable.groupOf(slots[0]!);
+    for (let index = 1; index < slots.length; index++) {
+      if (routingTable.groupOf(slots[index]!) !== group)
+        return this.#runAcrossGroups(routed.request);
     }
-    this.#send(asked.request, group, (outcome) => this.#answered(asked, group, outcome));
+    this.#send(routed.request, group, (outcome) => this.#onOutcome(routed, group, outcome));
   }
 
   /**
    * Sends the request to the destination of a migration that just began. Returns whether it did.
    */
-  #follow(asked: Asked): boolean {
-    const taker = this.#takerOf(asked.request);
-    if (taker === undefined) return false;
-    asked.sinceMs ??= this.#options.clock.monotonicMs();
-    this.#send(asked.request, taker, (outcome) => {
-      const refusal = outcome.type === 'done' ? decodeRedirect(outcome.value) : undefined;
-      if (refusal === undefined) this.#answered(asked, taker, outcome);
-      else this.#wait(asked, onItsWay(refusal.shard));
+  #tryDestination(routed: RoutedRequest): boolean {
+    const destination = this.#destinationOf(routed.request);
+    if (destination === undefined) return false;
+    routed.firstRedirectMs ??= this.#options.clock.monotonicMs();
+    this.#send(routed.request, destination, (outcome) => {
+      const redirect = outcome.type === 'done' ? decodeRedirect(outcome.value) : undefined;
+      if (redirect === undefined) this.#onOutcome(routed, destination, outcome);
+      else this.#retryLater(routed, migratingError(redirect.shard));
     });
     return true;
   }
 
-  #takerOf({ slots, refused }: SlotRequest): string | undefined {
-    const { whereabouts, clock } = this.#options;
-    const move = refused === undefined ? whereabouts.moveOf(slots[0]!) : undefined;
+  #destinationOf({ slots, onRedirect }: SlotRequest): string | undefined {
+    const { routingTable, clock } = this.#options;
+    const move = onRedirect === undefined ? routingTable.moveOf(slots[0]!) : undefined;
     // `move.at` comes from the leader's clock, which may be ahead.
-    if (move === undefined || Math.abs(clock.wallMs() - move.at) >= followMs) return undefined;
+    if (move === undefined || Math.abs(clock.wallMs() - move.at) >= followMoveMs) return undefined;
     return slots.every((slot) => move.first <= slot && slot <= move.last) ? move.to : undefined;
   }
 
@@ -140,65 +141,67 @@ export class GroupAsker {
   }
 
   /** Handles a request whose slots belong to several groups. */
-  #inSeveralGroups({ bytes, done, refused, whenRoom = atOnce }: SlotRequest): void {
-    if (refused !== undefined) refused();
+  #runAcrossGroups({ bytes, done, onRedirect, whenRoom = runImmediately }: SlotRequest): void {
+    if (onRedirect !== undefined) onRedirect();
     else if (onlyReads(bytes)) whenRoom(() => this.#reads.run(bytes, done));
-    else whenRoom(() => this.#transactions.run(bytes, done));
+    else whenRoom(() => this.#writes.run(bytes, done));
   }
 
-  #answered(asked: Asked, log: string, outcome: PortOutcome): void {
-    if (outcome.type !== 'done') return asked.request.done(outcome);
-    const refusal = decodeRedirect(outcome.value);
-    if (refusal === undefined) {
+  #onOutcome(routed: RoutedRequest, logName: string, outcome: PortOutcome): void {
+    if (outcome.type !== 'done') return routed.request.done(outcome);
+    const redirect = decodeRedirect(outcome.value);
+    if (redirect === undefined) {
       const { index, value } = outcome;
-      const hasMoved = asked.sinceMs !== undefined;
-      return asked.request.done({
+      const wasRedirected = routed.firstRedirectMs !== undefined;
+      return routed.request.done({
         type: 'done',
         index,
         value,
-        logName: log,
-        wasRedirected: hasMoved,
+        logName,
+        wasRedirected,
       });
     }
-    asked.sinceMs ??= this.#options.clock.monotonicMs();
-    const { why, shard, to } = refusal;
-    if (why === 'moved' && to !== '') this.#options.whereabouts.learn(shard, to);
-    if (asked.request.refused !== undefined) return asked.request.refused();
+    routed.firstRedirectMs ??= this.#options.clock.monotonicMs();
+    const { why, shard, to } = redirect;
+    if (why === 'moved' && to !== '') this.#options.routingTable.learn(shard, to);
+    if (routed.request.onRedirect !== undefined) return routed.request.onRedirect();
     if (why === 'busy') {
-      if (!this.#follow(asked)) this.#wait(asked, onItsWay(shard));
-    } else if (to !== '' && ++asked.hops % hopsMax !== 0) this.#attempt(asked);
-    else this.#wait(asked, `CLUSTERDOWN no group was found that has slot ${shard}`);
+      if (!this.#tryDestination(routed)) this.#retryLater(routed, migratingError(shard));
+    } else if (to !== '' && ++routed.hops % hopsMax !== 0) this.#attempt(routed);
+    else this.#retryLater(routed, `CLUSTERDOWN no group was found that has slot ${shard}`);
   }
 
-  #wait(asked: Asked, why: string): void {
+  #retryLater(routed: RoutedRequest, timeoutError: string): void {
     const { clock, timeoutMs } = this.#options;
     const nowMs = clock.monotonicMs();
-    const waitedMs = nowMs - asked.sinceMs!;
+    const waitedMs = nowMs - routed.firstRedirectMs!;
     if (waitedMs >= timeoutMs) {
-      return asked.request.done(answered(errorReply(`${why}; nothing was done, try again`)));
+      return routed.request.done(
+        outcomeWithReply(errorReply(`${timeoutError}; nothing was done, try again`)),
+      );
     }
-    asked.refusedMs = nowMs;
-    asked.againMs = nowMs + Math.min(waitedMs / 4, pauseMaxMs);
-    if (this.#waiting.push(asked) === 1) clock.schedule(lookMs, () => this.#look());
+    routed.rejectedMs = nowMs;
+    routed.retryAtMs = nowMs + Math.min(waitedMs / 4, backoffMaxMs);
+    if (this.#retryQueue.push(routed) === 1) clock.schedule(pollIntervalMs, () => this.#retryDue());
   }
 
-  #look(): void {
-    const { clock, whereabouts } = this.#options;
+  #retryDue(): void {
+    const { clock, routingTable } = this.#options;
     const nowMs = clock.monotonicMs();
-    const [due, early]: [Asked[], Asked[]] = [[], []];
-    for (const asked of this.#waiting) {
-      const isInVain =
-        nowMs - asked.refusedMs < trustMs &&
-        this.#takerOf(asked.request) === undefined &&
-        asked.request.slots.some((s) => whereabouts.isMoving(s));
-      (isInVain || nowMs < asked.againMs ? early : due).push(asked);
+    const [due, notDue]: [RoutedRequest[], RoutedRequest[]] = [[], []];
+    for (const routed of this.#retryQueue) {
+      const isStillMigrating =
+        nowMs - routed.rejectedMs < localStatusTrustMs &&
+        this.#destinationOf(routed.request) === undefined &&
+        routed.request.slots.some((s) => routingTable.isMoving(s));
+      (isStillMigrating || nowMs < routed.retryAtMs ? notDue : due).push(routed);
     }
-    this.#waiting = early;
-    if (early.length > 0) clock.schedule(lookMs, () => this.#look());
-    for (const asked of due) this.#attempt(asked);
+    this.#retryQueue = notDue;
+    if (notDue.length > 0) clock.schedule(pollIntervalMs, () => this.#retryDue());
+    for (const routed of due) this.#attempt(routed);
   }
 }
 
-const onItsWay = (slot: number) => `TRYAGAIN slot ${slot} is on its way`;
-const answered = (value: Uint8Array): PortOutcome => ({ type: 'done', index: 0, value });
-const atOnce = (run: () => void) => run();
+const migratingError = (slot: number) => `TRYAGAIN slot ${slot} is on its way`;
+const outcomeWithReply = (value: Uint8Array): PortOutcome => ({ type: 'done', index: 0, value });
+const runImmediately = (run: () => void) => run();

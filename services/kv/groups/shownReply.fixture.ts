@@ -3,10 +3,10 @@ import type { Reply } from '../redis/reply.js';
 import { FieldReader } from '../store/pieces.js';
 
 /** Returns a reply as text, with the elements of an array in brackets. */
-export function shownReply(reply: Reply): string {
+export function formatReply(reply: Reply): string {
   if (reply[0] !== 0x2a) return new TextDecoder().decode(reply);
   const reader = new FieldReader(reply, 1);
   const elements: string[] = [];
-  while (reader.hasMore) elements.push(shownReply(reader.field()));
+  while (reader.hasMore) elements.push(formatReply(reader.field()));
   return `[${elements.join(' ')}]`;
 }

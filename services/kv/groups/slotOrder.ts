@@ -20,16 +20,16 @@ import { FieldReader } from '../store/pieces.js';
 import type { SlotRequest } from './shardRouter.js';
 
 /** Limits of a batch, which servers apply without interruption. */
-const rowBytesMax = 256 * 1024;
-const rowLengthMax = 1000;
+const batchBytesMax = 256 * 1024;
+const batchLengthMax = 1000;
 /** Longer writes are not worth copying into a batch with other slots. */
 const sharedBytesMax = 4 * 1024;
 
-type Done = Parameters<CommandPort['execute']>[1];
+type OnOutcome = Parameters<CommandPort['execute']>[1];
 
-export interface SlotOrderOptions {
+export interface SlotSequencerOptions {
   /** Sends a request to the group that owns its slots. */
-  readonly ask: (request: SlotRequest) => void;
+  readonly route: (request: SlotRequest) => void;
   /** Called after all commands of an event-loop tick have been routed. */
   readonly flush: () => void;
   /** Returns the group that is expected to serve a slot, or undefined while the slot migrates. */
@@ -37,152 +37,157 @@ export interface SlotOrderOptions {
   readonly clock: Pick<Clock, 'defer'>;
 }
 
-interface Ordered {
+interface QueuedCommand {
   readonly command: Uint8Array;
   readonly slots: readonly number[];
-  readonly done: Done;
+  readonly done: OnOutcome;
   /** Number of its slots in which another command is ahead of it. */
-  behind: number;
-  isAnswered: boolean;
+  blockedCount: number;
+  isCompleted: boolean;
 }
 
 /** A future log entry: the commands at the head of some slots' queues, grouped by slot. */
-interface Row {
-  readonly commands: Ordered[];
+interface Batch {
+  readonly commands: QueuedCommand[];
   readonly slots: number[];
   bytes: number;
 }
 
-export class SlotOrder {
-  readonly #options: SlotOrderOptions;
+export class SlotSequencer {
+  readonly #options: SlotSequencerOptions;
   /** For each slot, the commands in flight followed by those that wait. */
-  readonly #queues = Array.from<Ordered[] | undefined>({ length: slotCount });
+  readonly #queues = Array.from<QueuedCommand[] | undefined>({ length: slotCount });
   /** Commands submitted in this event-loop tick that are not blocked. */
-  #fresh: Ordered[] = [];
+  #ready: QueuedCommand[] = [];
 
-  constructor(options: SlotOrderOptions) {
+  constructor(options: SlotSequencerOptions) {
     this.#options = options;
   }
 
   /** `slots` must be non-empty and free of duplicates. */
-  give(command: Uint8Array, slots: readonly number[], done: Done): void {
-    const ordered: Ordered = { command, slots, done, behind: 0, isAnswered: false };
+  submit(command: Uint8Array, slots: readonly number[], done: OnOutcome): void {
+    const queued: QueuedCommand = { command, slots, done, blockedCount: 0, isCompleted: false };
     for (const slot of slots) {
       const queue = this.#queues[slot];
-      if (queue === undefined) this.#queues[slot] = [ordered];
+      if (queue === undefined) this.#queues[slot] = [queued];
       else {
-        queue.push(ordered);
-        ordered.behind++;
+        queue.push(queued);
+        queued.blockedCount++;
       }
     }
-    if (ordered.behind === 0 && this.#fresh.push(ordered) === 1)
-      this.#options.clock.defer(this.#beginFresh);
+    if (queued.blockedCount === 0 && this.#ready.push(queued) === 1)
+      this.#options.clock.defer(this.#sendReady);
   }
 
-  readonly #beginFresh = (): void => {
-    const fresh = this.#fresh;
-    this.#fresh = [];
-    this.#begin(fresh);
+  readonly #sendReady = (): void => {
+    const ready = this.#ready;
+    this.#ready = [];
+    this.#sendHeads(ready);
     this.#options.flush();
   };
 
   /** Sends commands that head all of their queues, batched with those behind them. */
-  #begin(firsts: readonly Ordered[]): void {
-    const rows = new Map<string | undefined, Row>();
-    for (const first of firsts) {
-      const commands = this.#goingWith(first);
-      const group = this.#options.groupOf(first.slots[0]!);
+  #sendHeads(heads: readonly QueuedCommand[]): void {
+    const batches = new Map<string | undefined, Batch>();
+    for (const head of heads) {
+      const commands = this.#batchStartingAt(head);
+      const group = this.#options.groupOf(head.slots[0]!);
       const mayShare = group !== undefined && commands.every(isShortWrite);
-      const open = rows.get(group);
-      if (mayShare && open !== undefined && addTo(open, commands)) continue;
+      const openBatch = batches.get(group);
+      if (mayShare && openBatch !== undefined && tryAddToBatch(openBatch, commands)) continue;
       // Send the open batch first, to preserve submission order.
-      if (open !== undefined) this.#sendRow(open);
-      rows.delete(group);
+      if (openBatch !== undefined) this.#sendBatch(openBatch);
+      batches.delete(group);
       if (mayShare)
-        rows.set(group, { commands, slots: [...first.slots], bytes: bytesOf(commands) });
-      else this.#send(commands, first.slots);
+        batches.set(group, { commands, slots: [...head.slots], bytes: bytesOf(commands) });
+      else this.#send(commands, head.slots);
     }
-    for (const row of rows.values()) this.#sendRow(row);
+    for (const batch of batches.values()) this.#sendBatch(batch);
   }
 
-  #goingWith(first: Ordered): Ordered[] {
-    const queue = this.#queues[first.slots[0]!]!;
-    return queue.length === 1 ? [first] : joining(queue);
+  #batchStartingAt(head: QueuedCommand): QueuedCommand[] {
+    const queue = this.#queues[head.slots[0]!]!;
+    return queue.length === 1 ? [head] : batchablePrefix(queue);
   }
 
-  #sendRow({ commands, slots }: Row): void {
+  #sendBatch({ commands, slots }: Batch): void {
     if (slots.length === 1) return this.#send(commands, slots);
     this.#send(commands, slots, () => {
-      for (const slot of slots) this.#send(joining(this.#queues[slot]!), [slot]);
+      for (const slot of slots) this.#send(batchablePrefix(this.#queues[slot]!), [slot]);
     });
   }
 
-  #send(commands: readonly Ordered[], slots: readonly number[], refused?: () => void): void {
-    const isRow = commands.length > 1;
-    const bytes = isRow
-      ? encodeCommand(operation.batch, 0, ...commands.map((one) => one.command))
+  #send(
+    commands: readonly QueuedCommand[],
+    slots: readonly number[],
+    onRedirect?: () => void,
+  ): void {
+    const isBatch = commands.length > 1;
+    const bytes = isBatch
+      ? encodeCommand(operation.batch, 0, ...commands.map((queued) => queued.command))
       : commands[0]!.command;
-    const done: Done = (outcome) => {
-      const outcomes = isRow ? outcomesOf(outcome, commands.length) : [outcome];
-      for (let at = 0; at < outcomes.length; at++) commands[at]!.done(outcomes[at]!);
-      this.#end(commands.slice(0, outcomes.length), slots);
+    const done: OnOutcome = (outcome) => {
+      const outcomes = isBatch ? outcomesOf(outcome, commands.length) : [outcome];
+      for (let index = 0; index < outcomes.length; index++) commands[index]!.done(outcomes[index]!);
+      this.#complete(commands.slice(0, outcomes.length), slots);
     };
-    this.#options.ask({ kind: 'execute', bytes, slots, done, refused });
+    this.#options.route({ kind: 'execute', bytes, slots, done, onRedirect });
   }
 
   /**
    * Dequeues the completed commands of an entry and sends the next ones. Commands that their
    * callbacks submitted are already at the back of the queues.
    */
-  #end(answered: readonly Ordered[], slots: readonly number[]): void {
-    for (const one of answered) one.isAnswered = true;
-    const next: Ordered[] = [];
+  #complete(completed: readonly QueuedCommand[], slots: readonly number[]): void {
+    for (const queued of completed) queued.isCompleted = true;
+    const next: QueuedCommand[] = [];
     for (const slot of slots) {
       const queue = this.#queues[slot]!;
-      const count = queue.findIndex(isOpen);
-      if (count < 0) this.#queues[slot] = undefined;
+      const completedCount = queue.findIndex(isPending);
+      if (completedCount < 0) this.#queues[slot] = undefined;
       else {
-        queue.splice(0, count);
+        queue.splice(0, completedCount);
         // A batch may have been cut short before it reached this slot.
-        if (count === 0 || --queue[0]!.behind === 0) next.push(queue[0]!);
+        if (completedCount === 0 || --queue[0]!.blockedCount === 0) next.push(queue[0]!);
       }
     }
-    if (next.length > 0) this.#begin(next);
+    if (next.length > 0) this.#sendHeads(next);
   }
 }
 
-const isOpen = ({ isAnswered }: Ordered) => !isAnswered;
+const isPending = ({ isCompleted }: QueuedCommand) => !isCompleted;
 
 /** Excludes reads: their replies can be megabytes, which a batch would copy on every server. */
-function isShortWrite({ command, slots }: Ordered): boolean {
+function isShortWrite({ command, slots }: QueuedCommand): boolean {
   const isWrite = command[0]! < firstQueryOpcode && !mayHaveLongReply(command);
   return isWrite && slots.length === 1 && command.length <= sharedBytesMax;
 }
 
-function bytesOf(commands: readonly Ordered[]): number {
+function bytesOf(commands: readonly QueuedCommand[]): number {
   let bytes = 0;
   for (const { command } of commands) bytes += command.length;
   return bytes;
 }
 
 /** Adds the commands of one more slot to a batch. Returns false if they do not fit. */
-function addTo(row: Row, commands: readonly Ordered[]): boolean {
-  const bytes = row.bytes + bytesOf(commands);
-  if (bytes > rowBytesMax || row.commands.length + commands.length > rowLengthMax) return false;
-  row.bytes = bytes;
-  row.slots.push(commands[0]!.slots[0]!);
-  for (const one of commands) row.commands.push(one);
+function tryAddToBatch(batch: Batch, commands: readonly QueuedCommand[]): boolean {
+  const bytes = batch.bytes + bytesOf(commands);
+  if (bytes > batchBytesMax || batch.commands.length + commands.length > batchLengthMax)
+    return false;
+  batch.bytes = bytes;
+  batch.slots.push(commands[0]!.slots[0]!);
+  for (const queued of commands) batch.commands.push(queued);
   return true;
 }
 
 /** Returns the head of a queue, extended while commands have one slot and short replies. */
-function joining(queue: readonly Ordered[]): Ordered[] {
+function batchablePrefix(queue: readonly QueuedCommand[]): QueuedCommand[] {
   let length = 0;
   let bytes = 0;
   for (const { command, slots } of queue) {
     bytes += command.length;
-    const isFit = slots.length === 1 && !mayHaveLongReply(command) && bytes <= rowBytesMax;
-    if (!isFit || length === rowLengthMax) break;
+    const fits = slots.length === 1 && !mayHaveLongReply(command) && bytes <= batchBytesMax;
+    if (!fits || length === batchLengthMax) break;
     length++;
   }
   return queue.slice(0, Math.max(1, length));

@@ -11,10 +11,10 @@ import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import { FieldReader } from '../store/pieces.js';
 import { hashRangeOf, readRanges, slotOfHash } from '../store/slotRanges.js';
-import type { SlotWhereabouts } from './routingTable.js';
-import type { GroupAsker } from './shardRouter.js';
+import type { RoutingTable } from './routingTable.js';
+import type { ShardRouter } from './shardRouter.js';
 
-type Done = (outcome: PortOutcome) => void;
+type OnOutcome = (outcome: PortOutcome) => void;
 
 interface Scan {
   readonly pattern: Uint8Array;
@@ -23,39 +23,39 @@ interface Scan {
   /** The slots to scan. */
   readonly ranges: readonly Shards[];
   readonly found: Reply[];
-  readonly done: Done;
+  readonly done: OnOutcome;
 }
 
 export class SlotScan {
-  readonly #asker: GroupAsker;
-  readonly #whereabouts: SlotWhereabouts;
+  readonly #router: ShardRouter;
+  readonly #routingTable: RoutingTable;
   /** Number of slots per query, adapted so that they hold about COUNT keys. */
-  #span = 64;
+  #slotSpan = 64;
 
-  constructor(asker: GroupAsker, whereabouts: SlotWhereabouts) {
-    this.#asker = asker;
-    this.#whereabouts = whereabouts;
+  constructor(router: ShardRouter, routingTable: RoutingTable) {
+    this.#router = router;
+    this.#routingTable = routingTable;
   }
 
   /** Runs a SCAN query, with the same reply format as a single store. */
-  begin(command: Uint8Array, done: Done): void {
+  run(command: Uint8Array, done: OnOutcome): void {
     const reader = new CommandReader(command);
-    const place = Number(reader.integer());
+    const cursor = Number(reader.integer());
     const count = Number(reader.integer());
     const pattern = reader.field();
     const ranges = readRanges(reader) ?? [{ first: 0, last: slotCount - 1 }];
-    this.#goOn({ pattern, count, ranges, found: [], done }, place, this.#span);
+    this.#scanFrom({ pattern, count, ranges, found: [], done }, cursor, this.#slotSpan);
   }
 
   /** Continues a scan at hash `from`, over at most `span` slots of one group. */
-  #goOn(scan: Scan, from: number, span: number): void {
+  #scanFrom(scan: Scan, from: number, span: number): void {
     const range = scan.ranges.find(({ last }) => last >= slotOfHash(from));
-    if (range === undefined) return end(scan, 0);
-    const place = Math.max(from, hashRangeOf(range).begin);
-    const first = slotOfHash(place);
-    const slots = this.#neighbours(first, Math.min(span, range.last - first + 1));
+    if (range === undefined) return finishScan(scan, 0);
+    const cursor = Math.max(from, hashRangeOf(range).begin);
+    const first = slotOfHash(cursor);
+    const slots = this.#slotsWithSameOwner(first, Math.min(span, range.last - first + 1));
     const last = first + slots.length - 1;
-    const numbers = [place, scan.count].map((number) => latin1Bytes(String(number)));
+    const numbers = [cursor, scan.count].map((number) => latin1Bytes(String(number)));
     const bytes = encodeCommand(
       operation.scan,
       0,
@@ -63,12 +63,13 @@ export class SlotScan {
       scan.pattern,
       latin1Bytes(String(last)),
     );
-    const refused = last === first ? undefined : () => this.#goOn(scan, place, slots.length >> 1);
-    const done = (outcome: PortOutcome) => this.#looked(scan, { first, last }, outcome);
-    this.#asker.ask({ kind: 'query', bytes, slots, done, refused });
+    const onRedirect =
+      last === first ? undefined : () => this.#scanFrom(scan, cursor, slots.length >> 1);
+    const done = (outcome: PortOutcome) => this.#onPage(scan, { first, last }, outcome);
+    this.#router.route({ kind: 'query', bytes, slots, done, onRedirect });
   }
 
-  #looked(
+  #onPage(
     scan: Scan,
     { first, last }: { readonly first: number; readonly last: number },
     outcome: PortOutcome,
@@ -79,27 +80,27 @@ export class SlotScan {
     const keys = new FieldReader(reader.field(), 1);
     while (keys.hasMore) scan.found.push(keys.field());
     if (next > 0) {
-      this.#span = 2 * (slotOfHash(next) - first + 1);
-      return end(scan, next);
+      this.#slotSpan = 2 * (slotOfHash(next) - first + 1);
+      return finishScan(scan, next);
     }
-    this.#span = Math.min(slotCount, 4 * (last - first + 1));
-    const { end: behind } = hashRangeOf({ first, last });
-    if (scan.found.length < scan.count) this.#goOn(scan, behind, this.#span);
-    else end(scan, last + 1 < slotCount ? behind : 0);
+    this.#slotSpan = Math.min(slotCount, 4 * (last - first + 1));
+    const { end: nextHash } = hashRangeOf({ first, last });
+    if (scan.found.length < scan.count) this.#scanFrom(scan, nextHash, this.#slotSpan);
+    else finishScan(scan, last + 1 < slotCount ? nextHash : 0);
   }
 
   /** Returns up to `span` consecutive slots from `first` on that have the same owner. */
-  #neighbours(first: number, span: number): readonly number[] {
-    const group = this.#whereabouts.groupOf(first);
+  #slotsWithSameOwner(first: number, span: number): readonly number[] {
+    const group = this.#routingTable.groupOf(first);
     const slots = [first];
     for (let slot = first + 1; slot < Math.min(first + span, slotCount); slot++) {
-      if (this.#whereabouts.groupOf(slot) !== group) break;
+      if (this.#routingTable.groupOf(slot) !== group) break;
       slots.push(slot);
     }
     return slots;
   }
 }
 
-function end({ found, done }: Scan, next: number): void {
+function finishScan({ found, done }: Scan, next: number): void {
   done({ type: 'done', index: 0, value: array([bulkText(String(next)), array(found)]) });
 }

@@ -3,60 +3,63 @@ import type { PortOutcome } from '../redis/commandPort.js';
 import { decodeRedirect } from '../store/slots.js';
 import type { HostedGroup } from './hostedGroup.js';
 
-type Done = (outcome: PortOutcome) => void;
-type Given = readonly [command: Uint8Array, done: Done];
+type OnOutcome = (outcome: PortOutcome) => void;
+type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
 
 /**
  * Passes commands straight to the group while the cluster has only one. Once there are more, it
  * waits for the commands in flight, and then hands the redirected ones to `fallback`, ahead of all
  * later ones.
  */
-export class SoleGroup {
+export class SingleGroupPath {
   readonly #hosted: readonly HostedGroup[];
-  readonly #goOn: (command: Uint8Array, done: Done) => void;
-  #hasOthers = false;
-  #inFlight = 0;
-  #refused: Given[] = [];
-  #behind: Given[] = [];
+  readonly #fallback: (command: Uint8Array, done: OnOutcome) => void;
+  #hasOtherGroups = false;
+  #inFlightCount = 0;
+  #redirected: PendingCommand[] = [];
+  #queued: PendingCommand[] = [];
 
   /** `fallback` receives commands once the cluster has several groups. */
-  constructor(hosted: readonly HostedGroup[], goOn: (command: Uint8Array, done: Done) => void) {
+  constructor(
+    hosted: readonly HostedGroup[],
+    fallback: (command: Uint8Array, done: OnOutcome) => void,
+  ) {
     this.#hosted = hosted;
-    this.#goOn = goOn;
+    this.#fallback = fallback;
   }
 
   /** Whether the cluster has one group, as far as this process knows. */
-  get isAlone(): boolean {
-    if (this.#hasOthers) return false;
+  get isActive(): boolean {
+    if (this.#hasOtherGroups) return false;
     const [group] = this.#hosted;
-    this.#hasOthers = this.#hosted.length > 1 || group!.shardStatus().plan.number > 0;
-    return !this.#hasOthers;
+    this.#hasOtherGroups = this.#hosted.length > 1 || group!.shardStatus().plan.number > 0;
+    return !this.#hasOtherGroups;
   }
 
-  execute(command: Uint8Array, done: Done): void {
-    if (!this.isAlone) {
-      if (this.#inFlight === 0) this.#goOn(command, done);
-      else this.#behind.push([command, done]);
+  execute(command: Uint8Array, done: OnOutcome): void {
+    if (!this.isActive) {
+      if (this.#inFlightCount === 0) this.#fallback(command, done);
+      else this.#queued.push([command, done]);
       return;
     }
-    this.#inFlight++;
+    this.#inFlightCount++;
     this.#hosted[0]!.port.execute(command, (outcome) => {
-      this.#inFlight--;
-      if (isRefused(outcome)) {
-        this.#hasOthers = true;
-        this.#refused.push([command, done]);
+      this.#inFlightCount--;
+      if (isRedirect(outcome)) {
+        this.#hasOtherGroups = true;
+        this.#redirected.push([command, done]);
       } else done(outcome);
-      if (this.#inFlight === 0 && this.#hasOthers) this.#giveBack();
+      if (this.#inFlightCount === 0 && this.#hasOtherGroups) this.#drainToFallback();
     });
   }
 
-  #giveBack(): void {
-    const given = [...this.#refused.splice(0), ...this.#behind.splice(0)];
-    for (const [command, done] of given) this.#goOn(command, done);
+  #drainToFallback(): void {
+    const pending = [...this.#redirected.splice(0), ...this.#queued.splice(0)];
+    for (const [command, done] of pending) this.#fallback(command, done);
   }
 }
 
 /** Whether a group rejected a request because its slots have moved or are migrating. */
-export function isRefused(outcome: PortOutcome): boolean {
+export function isRedirect(outcome: PortOutcome): boolean {
   return outcome.type === 'done' && decodeRedirect(outcome.value) !== undefined;
 }

@@ -22,22 +22,29 @@ function requestOf(...words: readonly string[]): Request {
 
 it('lists in the manual which commands become transactions and which are rejected', () => {
   const groupOf = (slot: number) => (slot < 8_192 ? 'main' : 'main/2');
-  const found: Record<string, string[]> = { 'one transaction': [], '`-CROSSSLOT`': [] };
+  const namesByCategory: Record<string, string[]> = { 'one transaction': [], '`-CROSSSLOT`': [] };
   for (const { name, keys, run } of redisCommands) {
     const [first, last, step] = keys;
     if (first === 0 || first === last) continue;
     // `a` and `b` are in different groups.
     const request = requestOf(name, ...(step === 2 ? ['a', '1', 'b', '2'] : ['a', 'b']));
-    const tell = (command: Uint8Array) => {
+    const classify = (command: Uint8Array) => {
       const isSplit = splitCommand(command, groupOf) !== undefined;
-      found[isSplit ? 'one transaction' : '`-CROSSSLOT`']!.push(`\`${name.toUpperCase()}\``);
+      namesByCategory[isSplit ? 'one transaction' : '`-CROSSSLOT`']!.push(
+        `\`${name.toUpperCase()}\``,
+      );
     };
-    const client = { transaction: undefined, watching: undefined };
-    const front = { limits: { commandBytesMax: 1_000 } };
-    run!(request, { client, front, execute: tell, query: tell } as unknown as RedisSession);
+    const client = { transaction: undefined, watchedKeys: undefined };
+    const frontEnd = { limits: { commandBytesMax: 1_000 } };
+    run!(request, {
+      client,
+      frontEnd,
+      execute: classify,
+      query: classify,
+    } as unknown as RedisSession);
   }
-  for (const [what, names] of Object.entries(found)) {
-    const [, listed = ''] = manual.split(`\n| ${what}`)[1]!.split('\n')[0]!.split('|');
-    expect(listed.trim().split(' ').toSorted(), what).toEqual(names.toSorted());
+  for (const [category, names] of Object.entries(namesByCategory)) {
+    const [, listed = ''] = manual.split(`\n| ${category}`)[1]!.split('\n')[0]!.split('|');
+    expect(listed.trim().split(' ').toSorted(), category).toEqual(names.toSorted());
   }
 });

@@ -11,38 +11,41 @@ import { slotsOf } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionBytes.js';
 
 /** Returns the group that owns a slot. */
-export type GroupOf = (slot: number) => string;
+export type SlotOwnerLookup = (slot: number) => string;
 
 export interface SplitCommand {
   /** For each group, the commands that it runs in sequence. */
   readonly parts: ReadonlyMap<string, readonly Uint8Array[]>;
   /** Whether the reply is known in advance, independent of the groups' replies. */
-  readonly isAnswered: boolean;
+  readonly hasConstantReply: boolean;
   /** Merges the groups' replies into the client's reply. */
-  readonly join: (replies: ReadonlyMap<string, readonly Reply[]>) => Reply;
+  readonly mergeReplies: (replies: ReadonlyMap<string, readonly Reply[]>) => Reply;
 }
 
 /** A single command split into one command per group. */
-interface Shares {
+interface CommandParts {
   readonly commands: ReadonlyMap<string, Uint8Array>;
-  join(replies: ReadonlyMap<string, Reply>): Reply;
+  mergeReplies(replies: ReadonlyMap<string, Reply>): Reply;
 }
 
 /** Returns undefined if the command cannot be split. */
-export function splitCommand(command: Uint8Array, groupOf: GroupOf): SplitCommand | undefined {
+export function splitCommand(
+  command: Uint8Array,
+  groupOf: SlotOwnerLookup,
+): SplitCommand | undefined {
   if (command[0] === operation.transaction) return splitTransaction(command, groupOf);
-  const shares = sharesOf(command, groupOf);
-  if (shares === undefined) return undefined;
+  const parts = splitByKeys(command, groupOf);
+  if (parts === undefined) return undefined;
   return {
-    parts: new Map([...shares.commands].map(([group, own]) => [group, [own]])),
-    isAnswered: command[0] === operation.setAll,
-    join: (replies) =>
-      shares.join(new Map([...replies].map(([group, [reply]]) => [group, reply!]))),
+    parts: new Map([...parts.commands].map(([group, groupItems]) => [group, [groupItems]])),
+    hasConstantReply: command[0] === operation.setAll,
+    mergeReplies: (replies) =>
+      parts.mergeReplies(new Map([...replies].map(([group, [reply]]) => [group, reply!]))),
   };
 }
 
 /** Number of arguments per key, for the opcodes that can be split. */
-const argumentsByKey: Readonly<Record<number, number>> = {
+const argumentsPerKey: Readonly<Record<number, number>> = {
   [operation.remove]: 1,
   [operation.exists]: 1,
   [operation.getAll]: 1,
@@ -52,54 +55,58 @@ const argumentsByKey: Readonly<Record<number, number>> = {
 };
 
 /** Splits a command other than EXEC. Returns undefined if it cannot be split. */
-function sharesOf(command: Uint8Array, groupOf: GroupOf): Shares | undefined {
+function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandParts | undefined {
   const slots = slotsOf(command);
   if (slots === 'all' || slots.length === 0) return undefined;
   const groups = new Set(slots.map(groupOf));
   if (groups.size === 1) {
     const [group] = groups as Set<string> & Iterable<string>;
-    return { commands: new Map([[group!, command]]), join: (replies) => replies.get(group!)! };
+    return {
+      commands: new Map([[group!, command]]),
+      mergeReplies: (replies) => replies.get(group!)!,
+    };
   }
   const reader = new CommandReader(command);
-  const { opcode: code, flags } = reader;
-  const step = argumentsByKey[code];
-  if (step === undefined) return undefined;
-  const pieces = new Map<string, Uint8Array[]>();
+  const { opcode, flags } = reader;
+  const argumentCount = argumentsPerKey[opcode];
+  if (argumentCount === undefined) return undefined;
+  const argumentsByGroup = new Map<string, Uint8Array[]>();
   /** The group of each key, in argument order. */
-  const order: string[] = [];
+  const keyGroups: string[] = [];
   while (reader.hasMore) {
     const key = reader.field();
     const group = groupOf(keySlot(key));
-    order.push(group);
-    const own = pieces.get(group) ?? [];
-    pieces.set(group, own);
-    own.push(key);
-    if (step === 2) own.push(reader.field());
+    keyGroups.push(group);
+    const groupItems = argumentsByGroup.get(group) ?? [];
+    argumentsByGroup.set(group, groupItems);
+    groupItems.push(key);
+    if (argumentCount === 2) groupItems.push(reader.field());
   }
   const commands = new Map<string, Uint8Array>();
-  for (const [group, own] of pieces) {
+  for (const [group, groupItems] of argumentsByGroup) {
     // A single value is fetched with GET, which avoids copying it into an array.
-    const ownCode = code === operation.getAll && own.length === 1 ? operation.get : code;
-    commands.set(group, encodeCommand(ownCode, flags, ...own));
+    const groupOpcode =
+      opcode === operation.getAll && groupItems.length === 1 ? operation.get : opcode;
+    commands.set(group, encodeCommand(groupOpcode, flags, ...groupItems));
   }
-  return { commands, join: (replies) => joined(code, order, replies) };
+  return { commands, mergeReplies: (replies) => mergeKeyReplies(opcode, keyGroups, replies) };
 }
 
-function joined(
-  code: number,
-  order: readonly string[],
+function mergeKeyReplies(
+  opcode: number,
+  keyGroups: readonly string[],
   replies: ReadonlyMap<string, Reply>,
 ): Reply {
-  const failed = [...replies.values()].find(([type]) => type === replyType.error);
-  if (failed !== undefined) return failed;
-  if (code === operation.setAll) return ok;
-  if (code === operation.setAllIfAbsent) return integer(1);
-  if (code === operation.remove || code === operation.exists) {
+  const errorReply = [...replies.values()].find(([type]) => type === replyType.error);
+  if (errorReply !== undefined) return errorReply;
+  if (opcode === operation.setAll) return ok;
+  if (opcode === operation.setAllIfAbsent) return integer(1);
+  if (opcode === operation.remove || opcode === operation.exists) {
     return integer([...replies.values()].reduce((sum, reply) => sum + numberOf(reply), 0));
   }
   const readers = new Map<string, FieldReader>();
   return array(
-    order.map((group) => {
+    keyGroups.map((group) => {
       const reply = replies.get(group)!;
       if (reply[0] !== replyType.array) return reply;
       const reader = readers.get(group) ?? new FieldReader(reply, 1);
@@ -112,64 +119,64 @@ function joined(
 const numberOf = (reply: Reply) => Number(latin1(reply, 1, reply.length));
 
 /** One group's part of an EXEC. */
-class Share {
+class TransactionPart {
   readonly watched: WatchedKey[] = [];
   readonly commands = new TransactionEncoder();
 
   /** Watched keys get their own command, so that they are checked before anything runs. */
   encode(): readonly Uint8Array[] {
-    const checks = new TransactionEncoder().encode(this.watched).command;
-    const runs = this.commands.encode([]).command;
-    return this.watched.length === 0 ? [runs] : [checks, runs];
+    const watchCheck = new TransactionEncoder().encode(this.watched).command;
+    const body = this.commands.encode([]).command;
+    return this.watched.length === 0 ? [body] : [watchCheck, body];
   }
 }
 
-function splitTransaction(command: Uint8Array, groupOf: GroupOf): SplitCommand | undefined {
-  const byGroup = new Map<string, Share>();
-  const shareOf = (group: string) => {
-    const share = byGroup.get(group) ?? new Share();
-    byGroup.set(group, share);
-    return share;
+function splitTransaction(command: Uint8Array, groupOf: SlotOwnerLookup): SplitCommand | undefined {
+  const byGroup = new Map<string, TransactionPart>();
+  const partOf = (group: string) => {
+    const part = byGroup.get(group) ?? new TransactionPart();
+    byGroup.set(group, part);
+    return part;
   };
   const reader = new CommandReader(command);
-  for (let left = reader.varint(); left > 0; left--) {
+  for (let remaining = reader.varint(); remaining > 0; remaining--) {
     const key = reader.field();
-    shareOf(groupOf(keySlot(key))).watched.push({ key, version: reader.varint() });
+    partOf(groupOf(keySlot(key))).watched.push({ key, version: reader.varint() });
   }
-  const all: Shares[] = [];
+  const splitCommands: CommandParts[] = [];
   while (reader.hasMore) {
-    const one = reader.field();
-    const shares = sharesOf(one, groupOf);
+    const queued = reader.field();
+    const parts = splitByKeys(queued, groupOf);
     // MSETNX may fail while the rest of the EXEC succeeds, so its groups would need their own vote.
-    const isAlone =
-      one[0] === operation.setAllIfAbsent && shares !== undefined && shares.commands.size > 1;
-    if (shares === undefined || isAlone) return undefined;
-    all.push(shares);
-    for (const [group, own] of shares.commands) shareOf(group).commands.add(own);
+    const needsOwnVote =
+      queued[0] === operation.setAllIfAbsent && parts !== undefined && parts.commands.size > 1;
+    if (parts === undefined || needsOwnVote) return undefined;
+    splitCommands.push(parts);
+    for (const [group, groupItems] of parts.commands) partOf(group).commands.add(groupItems);
   }
   return {
-    parts: new Map([...byGroup].map(([group, share]) => [group, share.encode()])),
-    isAnswered: false,
-    join: (replies) => joinedTransaction(all, replies),
+    parts: new Map([...byGroup].map(([group, part]) => [group, part.encode()])),
+    hasConstantReply: false,
+    mergeReplies: (replies) => mergeTransactionReplies(splitCommands, replies),
   };
 }
 
 /** Builds the reply to EXEC by merging, for each command, the replies of its groups. */
-function joinedTransaction(
-  all: readonly Shares[],
+function mergeTransactionReplies(
+  splitCommands: readonly CommandParts[],
   replies: ReadonlyMap<string, readonly Reply[]>,
 ): Reply {
   const readers = new Map<string, FieldReader>();
-  for (const [group, own] of replies) {
-    const reply = own.at(-1)!;
+  for (const [group, groupItems] of replies) {
+    const reply = groupItems.at(-1)!;
     // A reply other than an array means that the EXEC did not run.
     if (reply[0] !== replyType.array) return reply;
     readers.set(group, new FieldReader(reply, 1));
   }
   const next = (group: string) => readers.get(group)!.field();
   return array(
-    all.map((shares) =>
-      shares.join(new Map([...shares.commands.keys()].map((group) => [group, next(group)]))),
+    splitCommands.map((parts) =>
+      parts.mergeReplies(new Map([...parts.commands.keys()].map((group) => [group, next(group)]))),
     ),
   );
 }

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { firstGroup, groupName, groupNumber, groupsMax } from './groupName.js';
+import { firstGroup, groupName, groupNumber, groupNumberMax } from './groupName.js';
 
 it('names the first group after the cluster and numbers the others', () => {
-  const names = [1, 2, groupsMax].map((number) => groupName('main', number));
+  const names = [1, 2, groupNumberMax].map((number) => groupName('main', number));
   expect(names).toEqual(['main', 'main/2', 'main/100']);
-  expect(names.map(groupNumber)).toEqual([1, 2, groupsMax]);
+  expect(names.map(groupNumber)).toEqual([1, 2, groupNumberMax]);
   expect(names.map(firstGroup)).toEqual(['main', 'main', 'main']);
 });
 

@@ -4,18 +4,18 @@
  */
 
 /** Maximum number of groups in a cluster. */
-export const groupsMax = 100;
+export const groupNumberMax = 100;
 
-const laterGroup = /^(.+)\/([2-9]|[1-9]\d|100)$/su;
+const numberedGroupPattern = /^(.+)\/([2-9]|[1-9]\d|100)$/su;
 
 /** Returns a group's number within its cluster, starting at 1. */
 export function groupNumber(name: string): number {
-  return Number(laterGroup.exec(name)?.[2] ?? 1);
+  return Number(numberedGroupPattern.exec(name)?.[2] ?? 1);
 }
 
 /** Returns the name of the first group of a group's cluster, which is also the cluster's name. */
 export function firstGroup(name: string): string {
-  return laterGroup.exec(name)?.[1] ?? name;
+  return numberedGroupPattern.exec(name)?.[1] ?? name;
 }
 
 /** Returns the name of the group with this number. */

@@ -6,9 +6,9 @@ import { ManualClock } from '../../../properties/support/manualClock.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { GroupUpkeep, type KeptGroup } from './groupReconciler.js';
+import { GroupReconciler, type ReconciledGroup } from './groupReconciler.js';
 
-const front = '127.0.0.1:7001';
+const redisAddress = '127.0.0.1:7001';
 
 /** The process s1. It leads each of its groups that is not leaderless. */
 function host(...names: readonly string[]) {
@@ -17,7 +17,7 @@ function host(...names: readonly string[]) {
     plan: unplanned as ShardConfiguration,
     leaderless: new Set<string>(),
     addresses: ['a:1', 'b:1'],
-    refusal: undefined as string | undefined,
+    error: undefined as string | undefined,
     /** Another server that has announced itself as leader. */
     rival: undefined as string | undefined,
   };
@@ -26,7 +26,7 @@ function host(...names: readonly string[]) {
   const changes: ShardsEvent[] = [];
   const announced: string[] = [];
   const lines: string[] = [];
-  const groups = names.map((name): KeptGroup => {
+  const groups = names.map((name): ReconciledGroup => {
     const fronts = frontsOf[name]!;
     let leader: string | undefined;
     return {
@@ -54,32 +54,32 @@ function host(...names: readonly string[]) {
         fronts,
         leader: state.rival ?? leader,
       }),
-      order(order, done) {
-        if (order.order !== 'announce') return;
-        if (order.front === '') delete fronts[order.server];
-        else fronts[order.server] = order.front;
-        if (order.isLeader) [leader, state.rival] = [order.server, undefined];
+      submitControl(command, done) {
+        if (command.order !== 'announce') return;
+        if (command.front === '') delete fronts[command.server];
+        else fronts[command.server] = command.front;
+        if (command.isLeader) [leader, state.rival] = [command.server, undefined];
         announced.push(name);
         done(undefined);
       },
     };
   });
-  const upkeep = new GroupUpkeep({
+  const reconciler = new GroupReconciler({
     id: 's1',
-    front,
+    redisAddress,
     groups,
     clock,
     plan: () => state.plan,
-    change(event, done) {
+    changePlan(event, done) {
       changes.push(event);
-      done(state.refusal);
+      done(state.error);
     },
-    tell: (line) => lines.push(line),
+    log: (line) => lines.push(line),
   });
-  return { clock, state, changes, announced, lines, upkeep, frontsOf };
+  return { clock, state, changes, announced, lines, reconciler, frontsOf };
 }
 
-const planned = (...names: readonly string[]): ShardConfiguration => ({
+const planWith = (...names: readonly string[]): ShardConfiguration => ({
   number: 1,
   groups: Object.fromEntries(names.map((name) => [name, ['a:1', 'b:1']])),
   ranges: [],
@@ -87,9 +87,9 @@ const planned = (...names: readonly string[]): ShardConfiguration => ({
 
 describe('a process with servers of several groups', () => {
   it('joins the groups together, once each has a leader', () => {
-    const { clock, state, changes, upkeep } = host('main', 'main/2');
+    const { clock, state, changes, reconciler } = host('main', 'main/2');
     state.leaderless.add('main/2');
-    upkeep.start();
+    reconciler.start();
     clock.advance(5_000);
     expect(changes).toEqual([]);
     state.leaderless.clear();
@@ -99,27 +99,27 @@ describe('a process with servers of several groups', () => {
   });
 
   it('does not wait forever for a group without a majority', () => {
-    const { clock, state, changes, upkeep } = host('main', 'main/2', 'main/3');
+    const { clock, state, changes, reconciler } = host('main', 'main/2', 'main/3');
     state.leaderless.add('main/3');
-    upkeep.start();
+    reconciler.start();
     clock.advance(11_000);
     expect(Object.keys((changes[0] as { groups: object }).groups)).toEqual(['main', 'main/2']);
   });
 
   it('requests no join without a second group, or without the first', () => {
-    const { clock, state, changes, upkeep } = host('main', 'main/2');
+    const { clock, state, changes, reconciler } = host('main', 'main/2');
     state.leaderless.add('main/2');
-    upkeep.start();
-    const elsewhere = host('main/2', 'main/3');
-    elsewhere.upkeep.start();
-    for (const one of [clock, elsewhere.clock]) one.advance(20_000);
-    expect([changes, elsewhere.changes]).toEqual([[], []]);
+    reconciler.start();
+    const otherHost = host('main/2', 'main/3');
+    otherHost.reconciler.start();
+    for (const hostClock of [clock, otherHost.clock]) hostClock.advance(20_000);
+    expect([changes, otherHost.changes]).toEqual([[], []]);
   });
 
   it('logs a failing join once, and keeps retrying', () => {
-    const { clock, state, changes, lines, upkeep } = host('main', 'main/2');
-    state.refusal = 'server s2 runs an earlier release';
-    upkeep.start();
+    const { clock, state, changes, lines, reconciler } = host('main', 'main/2');
+    state.error = 'server s2 runs an earlier release';
+    reconciler.start();
     clock.advance(10_000);
     expect(changes.length).toBeGreaterThan(2);
     expect(lines).toEqual([
@@ -128,18 +128,18 @@ describe('a process with servers of several groups', () => {
   });
 
   it('announces its Redis address once there is a plan', () => {
-    const { clock, state, announced, changes, upkeep } = host('main', 'main/2');
-    state.plan = planned('main', 'main/2');
-    upkeep.start();
+    const { clock, state, announced, changes, reconciler } = host('main', 'main/2');
+    state.plan = planWith('main', 'main/2');
+    reconciler.start();
     clock.advance(5_000);
     expect(announced).toEqual(['main', 'main/2']);
     expect(changes).toEqual([]);
   });
 
   it('announces its leadership again after another server has led', () => {
-    const { clock, state, announced, upkeep } = host('main');
-    state.plan = planned('main', 'main/2');
-    upkeep.start();
+    const { clock, state, announced, reconciler } = host('main');
+    state.plan = planWith('main', 'main/2');
+    reconciler.start();
     clock.advance(5_000);
     state.rival = 's2';
     clock.advance(5_000);
@@ -147,18 +147,18 @@ describe('a process with servers of several groups', () => {
   });
 
   it('deletes the Redis address of a removed server', () => {
-    const { clock, state, upkeep, frontsOf } = host('main', 'main/2');
-    state.plan = planned('main', 'main/2');
-    Object.assign(frontsOf['main/2']!, { s1: front, s2: 'b:7001', s9: 'gone:7001' });
-    upkeep.start();
+    const { clock, state, reconciler, frontsOf } = host('main', 'main/2');
+    state.plan = planWith('main', 'main/2');
+    Object.assign(frontsOf['main/2']!, { s1: redisAddress, s2: 'b:7001', s9: 'gone:7001' });
+    reconciler.start();
     clock.advance(1_000);
-    expect(frontsOf['main/2']).toEqual({ s1: front, s2: 'b:7001' });
+    expect(frontsOf['main/2']).toEqual({ s1: redisAddress, s2: 'b:7001' });
   });
 
   it('updates the plan when the addresses of a group change', () => {
-    const { clock, state, changes, upkeep } = host('main/2');
-    state.plan = planned('main', 'main/2');
-    upkeep.start();
+    const { clock, state, changes, reconciler } = host('main/2');
+    state.plan = planWith('main', 'main/2');
+    reconciler.start();
     state.addresses = ['b:1', 'c:1'];
     clock.advance(300);
     expect(changes[0]).toEqual({ type: 'locate', groups: { 'main/2': ['b:1', 'c:1'] } });
@@ -166,10 +166,10 @@ describe('a process with servers of several groups', () => {
 });
 
 it('does nothing in a cluster of one group, and leaves no timer behind', () => {
-  const { clock, changes, announced, upkeep } = host('main');
-  upkeep.start();
+  const { clock, changes, announced, reconciler } = host('main');
+  reconciler.start();
   clock.advance(5_000);
   expect([changes, announced]).toEqual([[], []]);
-  upkeep.stop();
+  reconciler.stop();
   expect(clock.timers).toBe(0);
 });

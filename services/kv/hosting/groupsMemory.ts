@@ -6,7 +6,7 @@ import type { DataMemory } from '../redis/commandPort.js';
 /** The memory state of a process: one limit for the data of all its groups. */
 export class GroupsMemory implements DataMemory {
   readonly #groups: readonly { readonly memory: MemoryLimit }[];
-  readonly #elsewhere: () => readonly ServerId[];
+  readonly #remoteFullServers: () => readonly ServerId[];
 
   /**
    * All groups count the same bytes against the same limit. `remoteFullServers` returns the full
@@ -14,10 +14,10 @@ export class GroupsMemory implements DataMemory {
    */
   constructor(
     groups: readonly { readonly memory: MemoryLimit }[],
-    elsewhere: () => readonly ServerId[],
+    remoteFullServers: () => readonly ServerId[],
   ) {
     this.#groups = groups;
-    this.#elsewhere = elsewhere;
+    this.#remoteFullServers = remoteFullServers;
   }
 
   get usedBytes(): number {
@@ -30,11 +30,11 @@ export class GroupsMemory implements DataMemory {
 
   /** A client may write to any group, so one full server anywhere is enough. */
   get isFull(): boolean {
-    return this.#groups.some(({ memory }) => memory.isFull) || this.#elsewhere().length > 0;
+    return this.#groups.some(({ memory }) => memory.isFull) || this.#remoteFullServers().length > 0;
   }
 
   get fullServers(): readonly ServerId[] {
-    const here = this.#groups.flatMap(({ memory }) => memory.fullServers);
-    return [...new Set([...here, ...this.#elsewhere()])];
+    const local = this.#groups.flatMap(({ memory }) => memory.fullServers);
+    return [...new Set([...local, ...this.#remoteFullServers()])];
   }
 }

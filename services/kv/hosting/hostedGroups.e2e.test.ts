@@ -31,10 +31,10 @@ async function stop(): Promise<void> {
 
 beforeAll(async () => {
   const [redisPort, ...ports] = await freePorts(3);
-  const groups = names.map((cluster, at) => ({
+  const groups = names.map((cluster, index) => ({
     cluster,
-    servers: { s1: `127.0.0.1:${ports[at]}` },
-    folder: groupFolder(folder, at + 1),
+    servers: { s1: `127.0.0.1:${ports[index]}` },
+    folder: groupFolder(folder, index + 1),
   }));
   for (const group of groups) await promisify(foundKvServer)({ id: 's1', ...group });
   const dataBytesMax = 1_000_000;
@@ -54,11 +54,13 @@ afterAll(async () => {
 });
 
 const plan = async () => JSON.parse(String(await client.call('RAFTCHART', 'SHARDS'))) as object;
-const half = { slots: 8_192, slotsPlanned: 8_192, leaderId: 's1' };
+const halfOfSlots = { slots: 8_192, slotsPlanned: 8_192, leaderId: 's1' };
 
 describe('a process with servers of two groups', () => {
   it('distributes the keys over the groups automatically', async () => {
-    await eventually(async () => expect(await plan()).toMatchObject({ groups: [half, half] }));
+    await eventually(async () =>
+      expect(await plan()).toMatchObject({ groups: [halfOfSlots, halfOfSlots] }),
+    );
     for (let i = 0; i < 50; i++) expect(await client.set(`key:${i}`, i)).toBe('OK');
     expect(await client.dbsize()).toBe(50);
   });
@@ -82,7 +84,9 @@ describe('a process with servers of two groups', () => {
     await stop();
     await start();
     await eventually(async () => expect(await client.get('key:7')).toBe('7'));
-    await eventually(async () => expect(await plan()).toMatchObject({ groups: [half, half] }));
+    await eventually(async () =>
+      expect(await plan()).toMatchObject({ groups: [halfOfSlots, halfOfSlots] }),
+    );
   });
 
   it('counts the memory of all groups against one limit', async () => {

@@ -3,7 +3,7 @@ import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
 import { Subject } from '../../../actors/observing/subject.js';
 import { ManualClock } from '../../../properties/support/manualClock.js';
-import { LeaderSpread, type SpreadGroup } from './leaderSpread.js';
+import { type BalancedGroup, LeaderBalancer } from './leaderSpread.js';
 
 /** Three processes, each with a server of every group. */
 function cluster(leaders: string[]) {
@@ -14,35 +14,35 @@ function cluster(leaders: string[]) {
   const silentMs = (id: string) => clock.monotonicMs() - (down.get(id) ?? clock.monotonicMs());
   const events = leaders.map(() => new Subject<RaftEvent>());
   const processes = ids.map((id) => {
-    const groups = leaders.map((_, at): SpreadGroup => {
+    const groups = leaders.map((_, index): BalancedGroup => {
       return {
-        name: `main/${at + 1}`,
+        name: `main/${index + 1}`,
         get isLeader() {
-          return leaders[at] === id;
+          return leaders[index] === id;
         },
-        leaderId: () => leaders[at],
+        leaderId: () => leaders[index],
         status: () => statusOf(ids, silentMs),
-        events$: id === 's1' ? events[at]! : new Subject<RaftEvent>(),
-        transfer: (to) => void (leaders[at] = to),
+        events$: id === 's1' ? events[index]! : new Subject<RaftEvent>(),
+        transfer: (to) => void (leaders[index] = to),
       };
     });
-    return new LeaderSpread({ id, groups, clock });
+    return new LeaderBalancer({ id, groups, clock });
   });
-  const look = (seconds = 10) => {
+  const runBalancers = (seconds = 10) => {
     for (let i = 0; i < seconds; i++) {
-      for (const one of processes) one.look();
+      for (const balancer of processes) balancer.balance();
       clock.advance(1_000);
     }
     return [...leaders];
   };
   /** Emits a won election for every group on s1, with the given reason. */
   const elect = (reason: 'leaderSilent' | 'transfer') => {
-    for (const one of events) {
-      one.next({ type: 'electionStarted', term: 2, reason });
-      one.next({ type: 'electionWon', term: 2 });
+    for (const subject of events) {
+      subject.next({ type: 'electionStarted', term: 2, reason });
+      subject.next({ type: 'electionWon', term: 2 });
     }
   };
-  return { look, elect, down, clock };
+  return { runBalancers, elect, down, clock };
 }
 
 function statusOf(ids: readonly string[], silentMs: (id: string) => number): Status {
@@ -59,29 +59,29 @@ function statusOf(ids: readonly string[], silentMs: (id: string) => number): Sta
 
 describe('leaders of several groups', () => {
   it('are balanced across the processes after elections', () => {
-    const { look, elect } = cluster(['s1', 's1', 's1']);
+    const { runBalancers, elect } = cluster(['s1', 's1', 's1']);
     elect('leaderSilent');
-    expect(look().toSorted()).toEqual(['s1', 's2', 's3']);
+    expect(runBalancers().toSorted()).toEqual(['s1', 's2', 's3']);
   });
 
   it('stay where an operator has transferred them', () => {
-    const { look, elect } = cluster(['s1', 's1', 's1']);
+    const { runBalancers, elect } = cluster(['s1', 's1', 's1']);
     elect('transfer');
-    expect(look()).toEqual(['s1', 's1', 's1']);
+    expect(runBalancers()).toEqual(['s1', 's1', 's1']);
   });
 
   it('are rebalanced when a server returns', () => {
-    const { look, down } = cluster(['s1', 's2', 's1']);
+    const { runBalancers, down } = cluster(['s1', 's2', 's1']);
     down.set('s3', -5_000);
-    expect(look()).toEqual(['s1', 's2', 's1']);
+    expect(runBalancers()).toEqual(['s1', 's2', 's1']);
     down.delete('s3');
-    expect(look().toSorted()).toEqual(['s1', 's2', 's3']);
+    expect(runBalancers().toSorted()).toEqual(['s1', 's2', 's3']);
   });
 
   it('are not transferred to a server whose failure caused the election', () => {
-    const { look, elect, down, clock } = cluster(['s1', 's1', 's1']);
+    const { runBalancers, elect, down, clock } = cluster(['s1', 's1', 's1']);
     for (const id of ['s2', 's3']) down.set(id, clock.monotonicMs());
     elect('leaderSilent');
-    expect(look()).toEqual(['s1', 's1', 's1']);
+    expect(runBalancers()).toEqual(['s1', 's1', 's1']);
   });
 });

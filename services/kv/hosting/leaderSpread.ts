@@ -12,7 +12,7 @@ import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 
 /** What the balancer needs from a hosted group. */
-export interface SpreadGroup {
+export interface BalancedGroup {
   readonly name: string;
   readonly isLeader: boolean;
   leaderId(): ServerId | undefined;
@@ -22,79 +22,84 @@ export interface SpreadGroup {
   transfer(to: ServerId): void;
 }
 
-interface SpreadOptions {
+interface LeaderBalancerOptions {
   readonly id: ServerId;
-  readonly groups: readonly SpreadGroup[];
+  readonly groups: readonly BalancedGroup[];
   readonly clock: Clock;
 }
 
 /** A follower that has been silent for this long counts as down, in ms. */
-const silentMs = 1_000;
+const silenceMaxMs = 1_000;
 /** A follower that lags by this many entries would stall clients during a transfer. */
 const lagEntriesMax = 1_000;
 /** Delay after an election, in ms, so that followers that are down can be recognized. */
-const restMs = 1_500;
+const settleDelayMs = 1_500;
 
-export class LeaderSpread {
-  readonly #options: SpreadOptions;
+export class LeaderBalancer {
+  readonly #options: LeaderBalancerOptions;
   /**
    * When the latest trigger for balancing occurred, in monotonic ms; undefined if none is pending.
    */
-  #unsettledMs: number | undefined;
+  #triggeredMs: number | undefined;
   /** The available followers at the last pass, if this process led a group then. */
-  #present: ReadonlySet<ServerId> | undefined;
+  #available: ReadonlySet<ServerId> | undefined;
 
-  constructor(options: SpreadOptions) {
+  constructor(options: LeaderBalancerOptions) {
     this.#options = options;
     for (const { events$ } of options.groups) {
-      let isByChance = false;
+      let isSpontaneous = false;
       events$.subscribe((event) => {
-        if (event.type === 'electionStarted') isByChance = event.reason !== 'transfer';
-        if (event.type === 'electionWon' && isByChance) this.#unsettle();
+        if (event.type === 'electionStarted') isSpontaneous = event.reason !== 'transfer';
+        if (event.type === 'electionWon' && isSpontaneous) this.#trigger();
       });
     }
   }
 
   /** Transfers one leadership if another server leads at least two groups fewer than this one. */
-  look(): void {
+  balance(): void {
     const { id, groups, clock } = this.#options;
-    const led = groups.filter(({ isLeader }) => isLeader);
-    const present = presentFor(led);
-    const before = this.#present ?? present;
-    if ([...present].some((one) => !before.has(one))) this.#unsettle();
-    this.#present = led.length === 0 ? undefined : present;
-    const isSettled = clock.monotonicMs() < (this.#unsettledMs ?? Infinity) + restMs;
-    if (isSettled || led.length < 2) return;
+    const ledGroups = groups.filter(({ isLeader }) => isLeader);
+    const available = availableFollowers(ledGroups);
+    const previouslyAvailable = this.#available ?? available;
+    if ([...available].some((server) => !previouslyAvailable.has(server))) this.#trigger();
+    this.#available = ledGroups.length === 0 ? undefined : available;
+    const isNotDue = clock.monotonicMs() < (this.#triggeredMs ?? Infinity) + settleDelayMs;
+    if (isNotDue || ledGroups.length < 2) return;
     const leaders = groups.map((group) => group.leaderId());
     // The counts are not final while a group has no leader.
     if (leaders.includes(undefined)) return;
-    const countOf = (server: ServerId) => leaders.filter((leader) => leader === server).length;
-    const [least] = [...present].sort((a, b) => countOf(a) - countOf(b) || (a < b ? -1 : 1));
-    this.#unsettledMs = undefined;
-    if (least === undefined || countOf(id) - countOf(least) < 2) return;
+    const leaderCountOf = (server: ServerId) =>
+      leaders.filter((leader) => leader === server).length;
+    const [leastLoaded] = [...available].sort(
+      (a, b) => leaderCountOf(a) - leaderCountOf(b) || (a < b ? -1 : 1),
+    );
+    this.#triggeredMs = undefined;
+    if (leastLoaded === undefined || leaderCountOf(id) - leaderCountOf(leastLoaded) < 2) return;
     // Check again after the transfer, since more may be needed.
-    this.#unsettle();
-    led.findLast((group) => group.status().followers[least] !== undefined)?.transfer(least);
+    this.#trigger();
+    ledGroups
+      .findLast((group) => group.status().followers[leastLoaded] !== undefined)
+      ?.transfer(leastLoaded);
   }
 
-  #unsettle(): void {
-    this.#unsettledMs = this.#options.clock.monotonicMs();
+  #trigger(): void {
+    this.#triggeredMs = this.#options.clock.monotonicMs();
   }
 }
 
 /** The servers that are up and caught up in every led group of which they are voters. */
-function presentFor(led: readonly SpreadGroup[]): ReadonlySet<ServerId> {
-  const [present, absent] = [new Set<ServerId>(), new Set<ServerId>()];
-  for (const group of led) {
+function availableFollowers(ledGroups: readonly BalancedGroup[]): ReadonlySet<ServerId> {
+  const [available, unavailable] = [new Set<ServerId>(), new Set<ServerId>()];
+  for (const group of ledGroups) {
     const { members, followers } = group.status();
     for (const { id, role } of members) {
       const follower = followers[id];
       if (role !== 'voter' || follower === undefined) continue;
       // `silentMs` alone is not enough: it starts at 0 for a follower that has never responded.
-      const isThere = follower.state === 'replicating' && follower.silentMs < silentMs;
-      if (isThere && follower.lagEntries < lagEntriesMax) present.add(id);
-      else absent.add(id);
+      const isResponsive = follower.state === 'replicating' && follower.silentMs < silenceMaxMs;
+      if (isResponsive && follower.lagEntries < lagEntriesMax) available.add(id);
+      else unavailable.add(id);
     }
   }
-  return new Set([...present].filter((id) => !absent.has(id)));
+  return new Set([...available].filter((id) => !unavailable.has(id)));
 }

@@ -20,7 +20,7 @@ import type { ShardNeighbours } from '../../shards/planExchange.js';
 import { sharded } from '../../shards/sharded.js';
 import type { ShardOrder } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { ServerOrders } from '../adminCommands.js';
+import { AdminCommands } from '../adminCommands.js';
 import { EventNotices } from '../eventNotices.js';
 import type { HostedGroup } from '../groups/hostedGroup.js';
 import { type KvReport, kvReport } from '../kvReport.js';
@@ -32,11 +32,11 @@ import { isNewerCommand } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { groupNumber } from './groupName.js';
-import type { KeptGroup } from './groupReconciler.js';
-import { errorIn, outcomeOf } from './portOutcome.js';
-import type { GroupWay } from './shardsOperator.js';
+import type { ReconciledGroup } from './groupReconciler.js';
+import { errorTextOf, toPortOutcome } from './portOutcome.js';
+import type { GroupClient } from './shardsOperator.js';
 
-type Done = (error: Error | undefined) => void;
+type OnDone = (error: Error | undefined) => void;
 
 /** The options that all groups of a process share. */
 export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>;
@@ -45,7 +45,7 @@ export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>
 export interface GroupHost {
   readonly clock: Clock;
   /** Whether the process hosts several groups, which then have smaller batches and share a CPU. */
-  readonly isShared: boolean;
+  readonly hasSeveralGroups: boolean;
   /** The memory limit for the data of all hosted groups, and their current use. */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
@@ -53,11 +53,11 @@ export interface GroupHost {
   /** Whether this is the process's first group, which alone logs process-wide events. */
   readonly isFirst: boolean;
   /** Logs a one-line notice for the operator; `about` names its subject. */
-  readonly tell: (about: string, line: string) => void;
+  readonly log: (about: string, line: string) => void;
 }
 
 /** Opens no file, socket or timer before `start`. */
-export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
+export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient {
   /** The group's name, which is also its Raft cluster id. */
   readonly name: string;
   readonly serverId: ServerId;
@@ -65,52 +65,52 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
   readonly port = this;
   readonly #sharded: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;
-  readonly orders: ServerOrders;
+  readonly adminCommands: AdminCommands;
   readonly memory: MemoryLimit;
   readonly #router: Router;
   readonly #store: ReturnType<typeof shardableKvStateMachine>;
 
   constructor(options: HostOptions & KvGroupOptions, host: GroupHost) {
     const { id, settings, cluster, folder, servers } = options;
-    const { clock, tell } = host;
+    const { clock, log } = host;
     this.name = cluster;
     this.serverId = id;
     this.#store = shardableKvStateMachine(groupNumber(cluster));
-    this.memory = this.#memoryOf(id, host);
+    this.memory = this.#createMemoryLimit(id, host);
     const transport = transportOf(options);
     this.#sharded = shardedStore(this.#store, cluster, host.neighbours);
     this.actor = new ServerActor({
       id,
       clusterId: cluster,
       servers,
-      stateMachine: this.memory.beside(this.#sharded),
+      stateMachine: this.memory.wrap(this.#sharded),
       transport,
-      store: walStore({ disk: nodeDisk(folder, (line) => tell(id, line)) }),
+      store: walStore({ disk: nodeDisk(folder, (line) => log(id, line)) }),
       clock,
       random: systemRandom(),
-      settings: { thrifty: host.isShared, ...settings },
+      settings: { thrifty: host.hasSeveralGroups, ...settings },
     });
     const { actor } = this;
     const encodeValue = (value: unknown) => bytesCodec.encode(value);
     this.#router = new Router({ actor, transport, clock, encodeValue });
     const { electionTimeoutMaxMs } = { ...defaultSettings, ...settings };
-    this.orders = new ServerOrders(actor, clock, electionTimeoutMaxMs);
+    this.adminCommands = new AdminCommands(actor, clock, electionTimeoutMaxMs);
     const notices = new EventNotices(
       () => clock.monotonicMs(),
-      (line) => tell(id, line),
+      (line) => log(id, line),
     );
-    const ofProcess = new Set<RaftEvent['type']>(['stalled', 'clockJumped', 'clockApart']);
+    const processWideEvents = new Set<RaftEvent['type']>(['stalled', 'clockJumped', 'clockApart']);
     actor.events$.subscribe((event) => {
-      if (host.isFirst || !ofProcess.has(event.type)) notices.hear(event);
+      if (host.isFirst || !processWideEvents.has(event.type)) notices.onEvent(event);
       // The server has stopped, so fail the pending requests immediately.
       if (event.type === 'failed' || event.type === 'removed') this.#router.stop();
     });
     transport.notices$.subscribe((notice) => {
-      if (notice.type === 'refused') tell(notice.peer, notice.reason);
+      if (notice.type === 'refused') log(notice.peer, notice.reason);
     });
   }
 
-  start(done: Done): void {
+  start(done: OnDone): void {
     this.actor.start(done);
   }
 
@@ -141,15 +141,15 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
   }
 
   transfer(to: ServerId): void {
-    this.orders.beginTransfer(to);
+    this.adminCommands.beginTransfer(to);
   }
 
-  order(order: ShardOrder, done: (refusal: string | undefined) => void): void {
-    this.execute(slotCodec.order(order), (outcome) => {
+  submitControl(command: ShardOrder, done: (error: string | undefined) => void): void {
+    this.execute(slotCodec.order(command), (outcome) => {
       if (outcome.type !== 'done') return done(outcome.reason);
-      const verdict = slotCodec.readAnswer(outcome.value);
-      if (verdict === undefined) return done(errorIn(outcome.value));
-      done('reason' in verdict ? verdict.reason : undefined);
+      const result = slotCodec.readAnswer(outcome.value);
+      if (result === undefined) return done(errorTextOf(outcome.value));
+      done('reason' in result ? result.reason : undefined);
     });
   }
 
@@ -160,11 +160,11 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
 
   /** See `CommandPort.execute`. */
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    this.#ask(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
+    this.#submit(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
   }
 
   query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: WhenRoom): void {
-    this.#ask('query', bytes, done, whenRoom);
+    this.#submit('query', bytes, done, whenRoom);
   }
 
   flush(): void {
@@ -186,64 +186,71 @@ export class GroupServer implements HostedGroup, KeptGroup, GroupWay {
 
   /** This server's fields for INFO. */
   statusLines(): Record<string, string | number> {
-    const { snapshotError: snapshot_error = '' } = this.orders;
+    const { snapshotError: snapshot_error = '' } = this.adminCommands;
     const full_servers = this.memory.fullServers.join(',');
     return { ...statusLines(this.status()), snapshot_error, full_servers, ...this.#store.counts() };
   }
 
   /** The RAFTCHART commands for this server. */
-  readonly operator: ServerAdmin = {
-    transfer: (to) => this.orders.beginTransfer(to),
-    snapshot: () => this.orders.beginSnapshot(),
+  readonly admin: ServerAdmin = {
+    transfer: (to) => this.adminCommands.beginTransfer(to),
+    snapshot: () => this.adminCommands.beginSnapshot(),
     report: () => this.report(),
     members: () => this.actor.members(),
     changeMembers: (change, done) => this.#changeMembers(change, done),
   };
 
   report(): KvReport {
-    return kvReport(this.status(), this.orders.snapshotError, this.memory, this.#store.counts());
+    return kvReport(
+      this.status(),
+      this.adminCommands.snapshotError,
+      this.memory,
+      this.#store.counts(),
+    );
   }
 
   #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {
-    this.#request('changeMembers', new TextEncoder().encode(change), (answer) => {
-      if (answer.type === 'done') return done(undefined, answer.index);
-      if (answer.type === 'threw') return done(answer.message);
-      const isOpen = answer.type === 'unknown';
-      done(isOpen ? `the change may or may not have started: ${answer.reason}` : answer.reason);
+    this.#request('changeMembers', new TextEncoder().encode(change), (response) => {
+      if (response.type === 'done') return done(undefined, response.index);
+      if (response.type === 'threw') return done(response.message);
+      const isUnknown = response.type === 'unknown';
+      done(
+        isUnknown ? `the change may or may not have started: ${response.reason}` : response.reason,
+      );
     });
   };
 
-  #memoryOf(id: ServerId, host: GroupHost) {
-    const { clock, dataBytesMax: maxBytes, heldBytes, isFirst, tell } = host;
+  #createMemoryLimit(id: ServerId, host: GroupHost) {
+    const { clock, dataBytesMax: maxBytes, heldBytes, isFirst, log } = host;
     return new MemoryLimit({
       id,
       maxBytes,
       usedBytes: heldBytes,
       clock,
-      ask: (query, done) =>
+      queryLeader: (query, done) =>
         this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),
       // All groups count the same bytes against the same limit, so one notice is enough.
-      report: (line) => isFirst && tell(id, line),
+      report: (line) => isFirst && log(id, line),
     });
   }
 
-  #ask(
+  #submit(
     kind: ForwardRequest['kind'],
     bytes: Uint8Array,
     done: (outcome: PortOutcome) => void,
     whenRoom?: WhenRoom,
   ): void {
-    this.#request(kind, bytes, (answer) => done(outcomeOf(answer)), whenRoom);
+    this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenRoom);
   }
 
   #request(
     kind: ForwardRequest['kind'],
     bytes: Uint8Array,
-    done: (answer: ForwardAnswer) => void,
+    done: (response: ForwardAnswer) => void,
     whenRoom?: WhenRoom,
   ): void {
-    const what = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
-    this.#router.request(what, done, whenRoom);
+    const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+    this.#router.request(request, done, whenRoom);
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { decodeEvent } from './planEvent.js';
+import { decodePlanEvent } from './planEvent.js';
 
 it('accepts the events that operators may send', () => {
   for (const event of [
@@ -9,7 +9,7 @@ it('accepts the events that operators may send', () => {
     { type: 'move', first: 0, last: 99, group: 'main/2' },
     { type: 'lose', groups: ['main/2'] },
   ]) {
-    expect(decodeEvent(JSON.stringify(event), 'main')).toEqual(event);
+    expect(decodePlanEvent(JSON.stringify(event), 'main')).toEqual(event);
   }
 });
 
@@ -27,5 +27,5 @@ it.each([
   ['{"type":"join"}', /^join: groups/u],
   ['{"type":"move","first":"0","last":1,"group":"main"}', /^move: first/u],
 ])('reports a one-line error for %s', (text, reason) => {
-  expect(decodeEvent(text, 'main')).toMatch(reason);
+  expect(decodePlanEvent(text, 'main')).toMatch(reason);
 });

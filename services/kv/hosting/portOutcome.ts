@@ -7,18 +7,18 @@ import { errorReply, type Reply } from '../redis/reply.js';
  * The store reports its errors as replies. `threw` therefore only comes from the router, for a
  * command that was not submitted, and becomes an error reply.
  */
-export function outcomeOf(answer: ForwardAnswer): PortOutcome {
-  switch (answer.type) {
+export function toPortOutcome(response: ForwardAnswer): PortOutcome {
+  switch (response.type) {
     case 'done':
-      return { type: 'done', index: answer.index, value: answer.bytes };
+      return { type: 'done', index: response.index, value: response.bytes };
     case 'threw':
-      return { type: 'done', index: 0, value: errorReply(`ERR ${answer.message}`) };
+      return { type: 'done', index: 0, value: errorReply(`ERR ${response.message}`) };
     default:
-      return { type: answer.type === 'notDone' ? 'notDone' : 'unknown', reason: answer.reason };
+      return { type: response.type === 'notDone' ? 'notDone' : 'unknown', reason: response.reason };
   }
 }
 
 /** Returns the text of an error reply without the `ERR` prefix. */
-export function errorIn(reply: Reply): string {
+export function errorTextOf(reply: Reply): string {
   return new TextDecoder().decode(reply.subarray(1)).replace(/^ERR /u, '');
 }

@@ -5,38 +5,42 @@ import type { PortOutcome } from '../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';
 
 /** A remote group whose requests the test completes. */
-function setUp({ isKnown = true } = {}) {
+function setUp({ hasAddresses = true } = {}) {
   const clock = new ManualClock();
-  const asked: { text: string; answer: (answer: ForwardAnswer) => void }[] = [];
+  const requests: { text: string; respond: (answer: ForwardAnswer) => void }[] = [];
   const log: string[] = [];
   let connections = 0;
   const connect = () => {
-    if (!isKnown) return undefined;
+    if (!hasAddresses) return undefined;
     const number = ++connections;
-    const open = new Set<(answer: ForwardAnswer) => void>();
+    const pending = new Set<(answer: ForwardAnswer) => void>();
     return {
       request({ kind, bytes }: ForwardRequest, done: (answer: ForwardAnswer) => void) {
-        open.add(done);
-        const answer = (a: ForwardAnswer) => open.delete(done) && done(a);
-        asked.push({ text: `${number} ${kind} ${String.fromCodePoint(bytes.at(-1)!)}`, answer });
+        pending.add(done);
+        const respond = (a: ForwardAnswer) => pending.delete(done) && done(a);
+        requests.push({
+          text: `${number} ${kind} ${String.fromCodePoint(bytes.at(-1)!)}`,
+          respond,
+        });
       },
       close(done = () => {}) {
-        for (const answer of open) answer({ type: 'unknown', reason: 'closed' });
-        open.clear();
+        for (const respond of pending) respond({ type: 'unknown', reason: 'closed' });
+        pending.clear();
         done();
       },
     };
   };
   const group = new RemoteGroup({ connect, clock, timeoutMs: 1_000 });
-  const told = (name: string) => (outcome: PortOutcome) => log.push(`${name} ${outcome.type}`);
+  const logOutcome = (name: string) => (outcome: PortOutcome) =>
+    log.push(`${name} ${outcome.type}`);
   const command = (name: string) => Uint8Array.of(1, 0, name.codePointAt(0)!);
   return {
     clock,
     log,
     group,
-    execute: (name: string) => group.execute(command(name), told(name)),
-    query: (name: string) => group.query(command(name), told(name)),
-    take: () => asked.splice(0),
+    execute: (name: string) => group.execute(command(name), logOutcome(name)),
+    query: (name: string) => group.query(command(name), logOutcome(name)),
+    takeRequests: () => requests.splice(0),
   };
 }
 
@@ -45,56 +49,56 @@ const notDone: ForwardAnswer = { type: 'notDone', reason: 'no leader' };
 
 describe('RemoteGroup', () => {
   it('sends requests immediately and in order', () => {
-    const { execute, query, take, log } = setUp();
+    const { execute, query, takeRequests, log } = setUp();
     execute('a');
     query('b');
-    const asked = take();
-    expect(asked.map(({ text }) => text)).toEqual(['1 command a', '1 query b']);
-    for (const { answer } of asked) answer(done);
+    const requests = takeRequests();
+    expect(requests.map(({ text }) => text)).toEqual(['1 command a', '1 query b']);
+    for (const { respond } of requests) respond(done);
     expect(log).toEqual(['a done', 'b done']);
   });
 
   it('retries rejected requests ahead of later ones', () => {
-    const { execute, take, log, clock } = setUp();
+    const { execute, takeRequests, log, clock } = setUp();
     execute('a');
     execute('b');
-    const [a, b] = take();
-    a!.answer(notDone);
+    const [a, b] = takeRequests();
+    a!.respond(notDone);
     execute('c');
-    expect(take()).toEqual([]);
-    b!.answer(notDone);
+    expect(takeRequests()).toEqual([]);
+    b!.respond(notDone);
     clock.advance(100);
-    const again = take();
-    expect(again.map(({ text }) => text.at(-1))).toEqual(['a', 'b', 'c']);
-    for (const { answer } of again) answer(done);
+    const retried = takeRequests();
+    expect(retried.map(({ text }) => text.at(-1))).toEqual(['a', 'b', 'c']);
+    for (const { respond } of retried) respond(done);
     expect(log).toEqual(['a done', 'b done', 'c done']);
   });
 
   it('closes a connection on a timeout, so that no request takes effect later', () => {
-    const { execute, query, take, log, clock } = setUp();
+    const { execute, query, takeRequests, log, clock } = setUp();
     execute('a');
     clock.advance(500);
     query('b');
-    take();
+    takeRequests();
     clock.advance(600);
     expect(log).toEqual(['a unknown']);
-    const [again] = take();
-    expect(again!.text).toBe('2 query b');
-    again!.answer(done);
+    const [retried] = takeRequests();
+    expect(retried!.text).toBe('2 query b');
+    retried!.respond(done);
     expect(log).toEqual(['a unknown', 'b done']);
   });
 
   it('reports not done if there is no leader in time, or no known address', () => {
-    const { execute, take, log, clock } = setUp();
+    const { execute, takeRequests, log, clock } = setUp();
     execute('a');
     for (let ms = 0; ms < 2_000; ms += 10) {
-      for (const { answer } of take()) answer(notDone);
+      for (const { respond } of takeRequests()) respond(notDone);
       clock.advance(10);
     }
     expect(log).toEqual(['a notDone']);
-    const unknown = setUp({ isKnown: false });
-    unknown.execute('a');
-    expect(unknown.log).toEqual(['a notDone']);
+    const withoutAddresses = setUp({ hasAddresses: false });
+    withoutAddresses.execute('a');
+    expect(withoutAddresses.log).toEqual(['a notDone']);
   });
 
   it('completes pending requests when it is closed, and rejects new ones', () => {

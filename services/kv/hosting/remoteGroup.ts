@@ -14,7 +14,7 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { isNewerCommand } from '../store/kvCommand.js';
-import { outcomeOf } from './portOutcome.js';
+import { toPortOutcome } from './portOutcome.js';
 
 /** A connection to the servers of a group. */
 export type GroupConnection = RequestPort & { close(done?: () => void): void };
@@ -27,8 +27,8 @@ export interface RemoteGroupOptions {
   readonly timeoutMs?: number;
 }
 
-interface Asked {
-  readonly number: number;
+interface RemoteRequest {
+  readonly sequence: number;
   readonly kind: ForwardRequest['kind'];
   readonly bytes: Uint8Array;
   readonly deadlineMs: number;
@@ -36,7 +36,7 @@ interface Asked {
 }
 
 /** Delay before rejected requests are retried, in ms. */
-const againMs = 20;
+const retryDelayMs = 20;
 
 const openingBrace = 0x7b;
 
@@ -44,12 +44,12 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   readonly #options: RemoteGroupOptions;
   readonly #timeoutMs: number;
   #connection: GroupConnection | undefined;
-  #number = 0;
-  #waiting: Asked[] = [];
-  readonly #inFlight = new Numbered<Asked>();
-  #refused: Asked[] = [];
-  #cancelAgain: Cancel | undefined;
-  #cancelSweep: Cancel | undefined;
+  #lastSequence = 0;
+  #queued: RemoteRequest[] = [];
+  readonly #inFlight = new Numbered<RemoteRequest>();
+  #rejected: RemoteRequest[] = [];
+  #cancelRetry: Cancel | undefined;
+  #cancelExpiry: Cancel | undefined;
   #isClosed = false;
 
   constructor(options: RemoteGroupOptions) {
@@ -58,7 +58,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   }
 
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    this.#ask(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
+    this.#enqueue(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
   }
 
   query(
@@ -66,12 +66,12 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     done: (outcome: PortOutcome) => void,
     whenRoom: (run: () => void) => void = (run) => run(),
   ): void {
-    whenRoom(() => this.#ask('query', bytes, done));
+    whenRoom(() => this.#enqueue('query', bytes, done));
   }
 
   /** Fetches the group's members; undefined if no server responds. */
   members(done: (report: MembersReport | undefined) => void): void {
-    this.#ask('members', new Uint8Array(0), (outcome) => {
+    this.#enqueue('members', new Uint8Array(0), (outcome) => {
       const isReport = outcome.type === 'done' && outcome.value[0] === openingBrace;
       done(isReport ? decodeReport(outcome.value) : undefined);
     });
@@ -80,80 +80,84 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   /** Fails all pending requests and releases the connection and timers. Idempotent. */
   close(done: () => void = () => {}): void {
     this.#isClosed = true;
-    this.#cancelAgain?.();
-    this.#cancelSweep?.();
+    this.#cancelRetry?.();
+    this.#cancelExpiry?.();
     const connection = this.#connection;
     this.#connection = undefined;
     if (connection === undefined) done();
     else connection.close(done);
-    this.#refuseWaiting('this server is stopping');
+    this.#failUnsent('this server is stopping');
   }
 
-  #ask(kind: Asked['kind'], bytes: Uint8Array, done: Asked['done']): void {
+  #enqueue(kind: RemoteRequest['kind'], bytes: Uint8Array, done: RemoteRequest['done']): void {
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
-    this.#waiting.push({ number: ++this.#number, kind, bytes, done, deadlineMs });
-    this.#cancelSweep ??= this.#options.clock.schedule(this.#timeoutMs, () => this.#sweep());
-    this.#pump();
+    this.#queued.push({ sequence: ++this.#lastSequence, kind, bytes, done, deadlineMs });
+    this.#cancelExpiry ??= this.#options.clock.schedule(this.#timeoutMs, () =>
+      this.#expireRequests(),
+    );
+    this.#sendQueued();
   }
 
   /** Sends the queued requests, unless an earlier one is waiting to be retried. */
-  #pump(): void {
-    if (this.#isClosed) return this.#refuseWaiting('this server is stopping');
-    if (this.#refused.length > 0 || this.#cancelAgain !== undefined) return;
-    if (this.#waiting.length === 0) return;
+  #sendQueued(): void {
+    if (this.#isClosed) return this.#failUnsent('this server is stopping');
+    if (this.#rejected.length > 0 || this.#cancelRetry !== undefined) return;
+    if (this.#queued.length === 0) return;
     this.#connection ??= this.#options.connect();
     const connection = this.#connection;
-    if (connection === undefined) return this.#refuseWaiting('its addresses are not known here');
-    for (const asked of this.#waiting.splice(0)) {
-      const { number, kind, bytes } = asked;
-      this.#inFlight.set(number, asked);
-      const what = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
-      connection.request(what, (answer) => this.#answered(asked, answer));
+    if (connection === undefined) return this.#failUnsent('its addresses are not known here');
+    for (const request of this.#queued.splice(0)) {
+      const { sequence, kind, bytes } = request;
+      this.#inFlight.set(sequence, request);
+      const message = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+      connection.request(message, (response) => this.#onResponse(request, response));
     }
   }
 
-  #answered(asked: Asked, answer: ForwardAnswer): void {
-    if (this.#inFlight.take(asked.number) === undefined) return;
-    const { kind, deadlineMs, done } = asked;
-    const isHarmless = answer.type === 'notDone' || (answer.type === 'unknown' && kind === 'query');
-    const isLate = deadlineMs <= this.#options.clock.monotonicMs();
-    if (isHarmless && !isLate && !this.#isClosed) this.#refused.push(asked);
-    else done(outcomeOf(answer));
-    if (this.#refused.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
-    this.#waiting = [...this.#refused.splice(0), ...this.#waiting];
-    this.#waiting.sort((a, b) => a.number - b.number);
-    this.#cancelAgain = this.#options.clock.schedule(againMs, () => {
-      this.#cancelAgain = undefined;
-      this.#pump();
+  #onResponse(request: RemoteRequest, response: ForwardAnswer): void {
+    if (this.#inFlight.take(request.sequence) === undefined) return;
+    const { kind, deadlineMs, done } = request;
+    const isSafeToRetry =
+      response.type === 'notDone' || (response.type === 'unknown' && kind === 'query');
+    const isExpired = deadlineMs <= this.#options.clock.monotonicMs();
+    if (isSafeToRetry && !isExpired && !this.#isClosed) this.#rejected.push(request);
+    else done(toPortOutcome(response));
+    if (this.#rejected.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
+    this.#queued = [...this.#rejected.splice(0), ...this.#queued];
+    this.#queued.sort((a, b) => a.sequence - b.sequence);
+    this.#cancelRetry = this.#options.clock.schedule(retryDelayMs, () => {
+      this.#cancelRetry = undefined;
+      this.#sendQueued();
     });
   }
 
   /** Fails expired requests, and schedules itself for the next deadline. */
-  #sweep(): void {
+  #expireRequests(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const isLate = ({ deadlineMs }: Asked) => deadlineMs <= nowMs;
+    const isExpired = ({ deadlineMs }: RemoteRequest) => deadlineMs <= nowMs;
     // Closing completes all of the connection's requests, and discards those not yet sent.
-    if (this.#inFlight.all().some(isLate)) {
+    if (this.#inFlight.all().some(isExpired)) {
       const connection = this.#connection;
       this.#connection = undefined;
       connection?.close();
     }
-    const late = [...this.#refused, ...this.#waiting].filter(isLate);
-    this.#refused = this.#refused.filter((asked) => !isLate(asked));
-    this.#waiting = this.#waiting.filter((asked) => !isLate(asked));
-    const open = [...this.#inFlight.all(), ...this.#refused, ...this.#waiting];
-    const nextMs = Math.min(...open.map(({ deadlineMs }) => deadlineMs));
+    const expired = [...this.#rejected, ...this.#queued].filter(isExpired);
+    this.#rejected = this.#rejected.filter((request) => !isExpired(request));
+    this.#queued = this.#queued.filter((request) => !isExpired(request));
+    const pending = [...this.#inFlight.all(), ...this.#rejected, ...this.#queued];
+    const nextMs = Math.min(...pending.map(({ deadlineMs }) => deadlineMs));
     const { clock } = this.#options;
-    this.#cancelSweep =
-      open.length === 0
+    this.#cancelExpiry =
+      pending.length === 0
         ? undefined
-        : clock.schedule(Math.max(againMs, nextMs - nowMs), () => this.#sweep());
-    for (const { done } of late) done({ type: 'notDone', reason: 'no leader was found in time' });
-    this.#pump();
+        : clock.schedule(Math.max(retryDelayMs, nextMs - nowMs), () => this.#expireRequests());
+    for (const { done } of expired)
+      done({ type: 'notDone', reason: 'no leader was found in time' });
+    this.#sendQueued();
   }
 
-  #refuseWaiting(reason: string): void {
-    for (const { done } of [...this.#refused.splice(0), ...this.#waiting.splice(0)]) {
+  #failUnsent(reason: string): void {
+    for (const { done } of [...this.#rejected.splice(0), ...this.#queued.splice(0)]) {
       done({ type: 'notDone', reason });
     }
   }

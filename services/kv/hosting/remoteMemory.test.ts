@@ -8,30 +8,37 @@ import { RemoteMemory } from './remoteMemory.js';
 it('is full while a remote server is, even if that server has the same id as the local one', () => {
   const clock = new ManualClock();
   const limitOf = (id: string, usedBytes: () => number) =>
-    new MemoryLimit({ id, maxBytes: 100, usedBytes, clock, ask: () => {}, report: () => {} });
+    new MemoryLimit({
+      id,
+      maxBytes: 100,
+      usedBytes,
+      clock,
+      queryLeader: () => {},
+      report: () => {},
+    });
   let bytes = 50;
-  const there = limitOf('s1', () => bytes);
-  const leader = there.beside(kvStateMachine());
-  const elsewhere = new RemoteMemory({
+  const remoteLimit = limitOf('s1', () => bytes);
+  const leader = remoteLimit.wrap(kvStateMachine());
+  const remoteMemory = new RemoteMemory({
     groups: () => ['main/2'],
-    to: () => ({
+    connectionTo: () => ({
       query: (query, done) => done({ type: 'done', index: 1, value: leader.query(query) }),
     }),
     clock,
   });
-  const here = limitOf('s1', () => 0);
-  const memory = new GroupsMemory([{ memory: here }], () => elsewhere.fullServers);
+  const localLimit = limitOf('s1', () => 0);
+  const memory = new GroupsMemory([{ memory: localLimit }], () => remoteMemory.fullServers);
   // The remote server reports to its leader, which is itself.
-  const tell = new MemoryLimit({
+  const reporter = new MemoryLimit({
     id: 's1',
     maxBytes: 100,
     usedBytes: () => bytes,
     clock,
-    ask: (query, done) => done(leader.query(query)),
+    queryLeader: (query, done) => done(leader.query(query)),
     report: () => {},
   });
-  tell.start();
-  elsewhere.start();
+  reporter.start();
+  remoteMemory.start();
   clock.advance(2_000);
   expect([memory.isFull, memory.usedBytes]).toEqual([false, 0]);
   bytes = 200;
@@ -40,7 +47,7 @@ it('is full while a remote server is, even if that server has the same id as the
   bytes = 50;
   clock.advance(2_000);
   expect(memory.isFull).toBe(false);
-  elsewhere.stop();
-  tell.stop();
+  remoteMemory.stop();
+  reporter.stop();
   expect(clock.timers).toBe(0);
 });

@@ -7,7 +7,7 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { errorReply, integer } from '../redis/reply.js';
 import { slotCodec } from '../store/slots.js';
-import { type GroupWay, ShardsOperator } from './shardsOperator.js';
+import { type GroupClient, ShardsAdmin } from './shardsOperator.js';
 
 const plan: ShardConfiguration = {
   number: 3,
@@ -18,60 +18,60 @@ const plan: ShardConfiguration = {
   ],
   planner: 'main',
 };
-const nothing: ShardStatus = { owned: [], open: [], plan, fronts: {} };
+const emptyStatus: ShardStatus = { owned: [], open: [], plan, fronts: {} };
 const done = (value: Uint8Array): PortOutcome => ({ type: 'done', index: 1, value });
 
 /** Groups that respond with a status or not at all, and a record of the planner's requests. */
-function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...verdicts: ShardVerdict[]) {
+function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...results: ShardVerdict[]) {
   const clock = new ManualClock();
   const planned: [group: string, event: ShardsEvent][] = [];
-  const way = (name: string): GroupWay & { close(): void } => ({
-    execute(command, answer) {
-      const order = slotCodec.readOrder(command) as { readonly event: ShardsEvent };
-      planned.push([name, order.event]);
-      const verdict = verdicts.shift();
-      answer(
-        done(verdict === undefined ? errorReply('ERR s2 is too old') : slotCodec.answer(verdict)),
+  const clientFor = (name: string): GroupClient & { close(): void } => ({
+    execute(command, respond) {
+      const control = slotCodec.readOrder(command) as { readonly event: ShardsEvent };
+      planned.push([name, control.event]);
+      const result = results.shift();
+      respond(
+        done(result === undefined ? errorReply('ERR s2 is too old') : slotCodec.answer(result)),
       );
     },
-    query(query, answer) {
+    query(query, respond) {
       const status = statuses[name];
       if (status === undefined) return;
-      answer(done(slotCodec.isStatusQuery(query) ? slotCodec.answer(status) : integer(5)));
+      respond(done(slotCodec.isStatusQuery(query) ? slotCodec.answer(status) : integer(5)));
     },
-    members: (answer) => answer(undefined),
+    members: (respond) => respond(undefined),
     close: () => {},
   });
-  const operator = new ShardsOperator({
+  const admin = new ShardsAdmin({
     plan: () => plan,
-    first: 'main',
-    own: 'main',
-    to: way,
-    at: way,
+    firstGroup: 'main',
+    ownGroup: 'main',
+    connectionTo: clientFor,
+    openAt: clientFor,
     clock,
   });
   /** Runs a change past all timeouts. Resolves with the plan's number or the error message. */
   const change = async (event: ShardsEvent) => {
-    const changing = operator.change(event).then(
+    const changing = admin.change(event).then(
       ({ number }) => number,
       (error: Error) => error.message,
     );
-    for (let turn = 0; turn < 10; turn++) await Promise.resolve();
+    for (let tick = 0; tick < 10; tick++) await Promise.resolve();
     clock.advance(10_000);
     return changing;
   };
-  return { planned, change, clock, operator };
+  return { planned, change, clock, admin };
 }
 
 const move = { type: 'move', first: 0, last: 9, group: 'main/2' } as const;
 
 describe('a change of the plan', () => {
-  const all = { main: nothing, 'main/2': nothing, 'main/3': nothing };
+  const allUp = { main: emptyStatus, 'main/2': emptyStatus, 'main/3': emptyStatus };
 
   it('is applied by the group that holds the plan', async () => {
-    const elsewhere = { verdict: 'notPlanned', reason: 'ask there', planner: 'main/3' } as const;
+    const redirect = { verdict: 'notPlanned', reason: 'ask there', planner: 'main/3' } as const;
     const configuration = { ...plan, number: 4 };
-    const { change, planned } = setUp(all, elsewhere, { verdict: 'planned', configuration });
+    const { change, planned } = setUp(allUp, redirect, { verdict: 'planned', configuration });
     expect(await change(move)).toBe(4);
     expect(planned).toEqual([
       ['main', move],
@@ -81,66 +81,77 @@ describe('a change of the plan', () => {
 
   it('is applied by another group if the planner is lost', async () => {
     const configuration = { ...plan, number: 4 };
-    const { change, planned } = setUp({ 'main/2': nothing }, { verdict: 'planned', configuration });
+    const { change, planned } = setUp(
+      { 'main/2': emptyStatus },
+      { verdict: 'planned', configuration },
+    );
     const lose = { type: 'lose', groups: ['main'] } as const;
     expect(await change(lose)).toBe(4);
     expect(planned).toEqual([['main/2', lose]]);
   });
 
   it("fails with the planner's reason, or with the error of an older server", async () => {
-    const refusal = { verdict: 'notPlanned', reason: 'main/9 is no group here' } as const;
-    const { change } = setUp(all, refusal);
+    const rejection = { verdict: 'notPlanned', reason: 'main/9 is no group here' } as const;
+    const { change } = setUp(allUp, rejection);
     expect(await change({ ...move, group: 'main/9' })).toBe('main/9 is no group here');
     expect(await change(move)).toBe('s2 is too old');
   });
 
-  it.each<[string, Partial<typeof all>, ShardsEvent, RegExp]>([
-    ['to a group without a majority', { main: nothing }, move, /^main\/2 does not answer: a majo/u],
+  it.each<[string, Partial<typeof allUp>, ShardsEvent, RegExp]>([
+    [
+      'to a group without a majority',
+      { main: emptyStatus },
+      move,
+      /^main\/2 does not answer: a majo/u,
+    ],
     [
       'that passes the plan on to a silent group',
-      { main: nothing },
+      { main: emptyStatus },
       { type: 'leave', groups: ['main'] },
       /^main\/2 does not answer: .*, since it would take over the plan$/u,
     ],
     [
       'of a migrating slot',
-      { ...all, main: { ...nothing, open: [{ move: 1, at: 0, to: 'main/3', first: 5, last: 7 }] } },
+      {
+        ...allUp,
+        main: { ...emptyStatus, open: [{ move: 1, at: 0, to: 'main/3', first: 5, last: 7 }] },
+      },
       move,
       /^slots 5 to 7 are on their way to main\/3; wait until they are there$/u,
     ],
     [
       'that takes slots from a silent group',
-      { main: nothing },
+      { main: emptyStatus },
       { type: 'leave', groups: ['main/2'] },
       /^main\/2 does not answer.* if it is lost for good, add --accept-loss/u,
     ],
     [
       'that declares a reachable group lost',
-      all,
+      allUp,
       { type: 'lose', groups: ['main/2'] },
       /^main\/2 answers: remove it without a loss$/u,
     ],
     [
       'by a group that does not run',
-      { main: nothing },
+      { main: emptyStatus },
       { type: 'join', groups: { 'main/4': ['d:1'] } },
       /^main\/4 at d:1 does not answer: start its servers first, under that name$/u,
     ],
     [
       'by a group that has slots',
-      { 'main/4': { ...nothing, owned: [{ first: 0, last: 9 }] } } as object,
+      { 'main/4': { ...emptyStatus, owned: [{ first: 0, last: 9 }] } } as object,
       { type: 'join', groups: { 'main/4': ['d:1'] } },
       /^main\/4 at d:1 has slots already/u,
     ],
   ])('fails validation: %s', async (_, statuses, event, reason) => {
-    const { change, planned } = setUp(statuses as typeof all);
+    const { change, planned } = setUp(statuses as typeof allUp);
     expect(await change(event)).toMatch(reason);
     expect(planned).toEqual([]);
   });
 
   it('leaves no timer behind', async () => {
-    const { operator, clock } = setUp(all);
-    expect((await operator.report()).groups.map(({ keys }) => keys)).toEqual([5, 5, 5]);
+    const { admin, clock } = setUp(allUp);
+    expect((await admin.report()).groups.map(({ keys }) => keys)).toEqual([5, 5, 5]);
     expect(clock.timers).toBe(0);
   });
 });

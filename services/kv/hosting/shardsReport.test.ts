@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { unplanned } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { type GroupAnswer, shardsReport } from './shardsReport.js';
+import { type GroupResponse, shardsReport } from './shardsReport.js';
 
 const plan = {
   number: 4,
@@ -14,25 +14,25 @@ const plan = {
   emptied: { 'main/4': 1 },
 };
 
-const has = (status: Partial<ShardStatus>): GroupAnswer => ({
+const responseWith = (status: Partial<ShardStatus>): GroupResponse => ({
   status: { owned: [], open: [], plan, fronts: {}, ...status },
   keys: 7,
 });
 
 describe('shardsReport', () => {
   it('counts the owned, planned and outgoing slots of each group', () => {
-    const answers = new Map([
+    const responses = new Map([
       [
         'main',
-        has({
+        responseWith({
           owned: [{ first: 0, last: 24 }],
           open: [{ move: 5, at: 0, to: 'main/2', first: 10, last: 13 }],
         }),
       ],
       ['main/2', { error: 'main/2 does not answer' }],
-      ['main/3', has({ owned: [{ first: 25, last: 29 }] })],
+      ['main/3', responseWith({ owned: [{ first: 25, last: 29 }] })],
     ]);
-    const { groups, ...rest } = shardsReport(plan, answers, 9_000);
+    const { groups, ...rest } = shardsReport(plan, responses, 9_000);
     expect(rest).toEqual({ plan: 4, left: ['main/4'] });
     expect(groups).toMatchObject([
       {
@@ -50,15 +50,19 @@ describe('shardsReport', () => {
   });
 
   it('shows one group with all slots while there is no plan', () => {
-    const all = has({ owned: [{ first: 0, last: 16_383 }], plan: unplanned });
+    const all = responseWith({ owned: [{ first: 0, last: 16_383 }], plan: unplanned });
     const { groups } = shardsReport(unplanned, new Map([['main', all]]), 0);
     expect(groups).toMatchObject([{ slots: 16_384, slotsPlanned: 16_384, leaving: [] }]);
   });
 
   it('lists transactions that have locked slots for at least a second', () => {
-    const held = { from: 'main', transaction: 7, shards: [1, 2], at: 4_000 };
-    const transactions = [held, { ...held, at: 8_900 }];
-    const { groups } = shardsReport(plan, new Map([['main/2', has({ transactions })]]), 9_000);
+    const lock = { from: 'main', transaction: 7, shards: [1, 2], at: 4_000 };
+    const transactions = [lock, { ...lock, at: 8_900 }];
+    const { groups } = shardsReport(
+      plan,
+      new Map([['main/2', responseWith({ transactions })]]),
+      9_000,
+    );
     expect(groups).toMatchObject([
       { waiting: [{ slots: 2, forMs: 5_000, groups: ['main', 'main/2'] }] },
     ]);

@@ -46,38 +46,38 @@ export interface ShardGroupReport {
 }
 
 /** Locks held for at least this long are reported, in ms. */
-const momentMs = 1_000;
+const longLockMs = 1_000;
 
 /** A group's state, or the reason why it could not be fetched. */
-export type GroupAnswer =
+export type GroupResponse =
   | { readonly status: ShardStatus; readonly keys: number; readonly members?: MembersReport }
   | { readonly error: string };
 
 /** `responses` is keyed by group name. `nowMs` is Unix time. */
 export function shardsReport(
   plan: ShardConfiguration,
-  answers: ReadonlyMap<string, GroupAnswer>,
+  responses: ReadonlyMap<string, GroupResponse>,
   nowMs: number,
 ): ShardsReport {
-  const groups = [...answers].map(([name, answer]) => groupReport(plan, name, answer, nowMs));
-  const gone = Object.keys({ ...plan.emptied, ...plan.lost });
-  return { plan: plan.number, groups, left: gone.filter((name) => !isMember(plan, name)) };
+  const groups = [...responses].map(([name, response]) => groupReport(plan, name, response, nowMs));
+  const removed = Object.keys({ ...plan.emptied, ...plan.lost });
+  return { plan: plan.number, groups, left: removed.filter((name) => !isMember(plan, name)) };
 }
 
 function groupReport(
   plan: ShardConfiguration,
   name: string,
-  answer: GroupAnswer,
+  response: GroupResponse,
   nowMs: number,
 ): ShardGroupReport {
   const planned = plan.ranges
     .filter(({ group }) => group === name)
     .map(({ first, last }) => ({ first, last }));
   const isLeaving = plan.number > 0 && !Object.hasOwn(plan.groups, name);
-  const wanted = { isLeaving, slotsPlanned: sizeOf(planned), rangesPlanned: planned };
-  const known = { name, servers: addressesOf(plan, name), ...wanted };
-  if ('error' in answer) {
-    const unknown = {
+  const plannedFields = { isLeaving, slotsPlanned: slotCountOf(planned), rangesPlanned: planned };
+  const commonFields = { name, servers: addressesOf(plan, name), ...plannedFields };
+  if ('error' in response) {
+    const unknownFields = {
       leaderId: null,
       slots: null,
       ranges: [],
@@ -85,14 +85,14 @@ function groupReport(
       leaving: [],
       waiting: [],
     };
-    return { ...known, ...unknown, error: answer.error };
+    return { ...commonFields, ...unknownFields, error: response.error };
   }
-  const { status, keys, members } = answer;
+  const { status, keys, members } = response;
   const { owned: ranges } = status;
-  const slots = sizeOf(ranges);
+  const slots = slotCountOf(ranges);
   const voters = members?.members.filter(({ role }) => role === 'voter');
   return {
-    ...known,
+    ...commonFields,
     ...(voters && { servers: voters.map(({ address }) => address) }),
     leaderId: members?.leaderId ?? null,
     error: null,
@@ -100,43 +100,43 @@ function groupReport(
     ranges,
     ...(plan.number === 0 && { slotsPlanned: slots, rangesPlanned: ranges }),
     keys,
-    leaving: leavingOf(status, plan, name),
+    leaving: outgoingSlots(status, plan, name),
     waiting: (status.transactions ?? []).flatMap(({ from, shards, at, groups = [from, name] }) => {
       const forMs = nowMs - at;
-      return forMs < momentMs ? [] : { slots: shards.length, forMs, groups };
+      return forMs < longLockMs ? [] : { slots: shards.length, forMs, groups };
     }),
   };
 }
 
-function leavingOf(
+function outgoingSlots(
   { owned, open }: ShardStatus,
   { ranges }: ShardConfiguration,
   name: string,
 ): ShardGroupReport['leaving'] {
-  const elsewhere = ranges.filter(({ group }) => group !== name);
-  const names = new Set([...open.map(({ to }) => to), ...elsewhere.map(({ group }) => group)]);
+  const foreignRanges = ranges.filter(({ group }) => group !== name);
+  const names = new Set([...open.map(({ to }) => to), ...foreignRanges.map(({ group }) => group)]);
   return [...names].flatMap((to) => {
     const moving = open.filter((move) => move.to === to);
-    const due = elsewhere.filter(({ group }) => group === to);
+    const plannedRanges = foreignRanges.filter(({ group }) => group === to);
     // Count migrating slots once, whether or not the plan assigns them to this destination.
-    const rest = moving.reduce<readonly Shards[]>(without, owned);
-    const slots = sizeOf(moving) + sizeOf(common(rest, due));
-    return slots === 0 ? [] : { to, slots, now: sizeOf(moving) };
+    const notMoving = moving.reduce<readonly Shards[]>(without, owned);
+    const slots = slotCountOf(moving) + slotCountOf(intersect(notMoving, plannedRanges));
+    return slots === 0 ? [] : { to, slots, now: slotCountOf(moving) };
   });
 }
 
 /** The intersection of two lists of ranges. */
-function common(some: readonly Shards[], others: readonly Shards[]): readonly Shards[] {
-  return some.flatMap((one) =>
-    others.flatMap((other) => {
-      const first = Math.max(one.first, other.first);
-      const last = Math.min(one.last, other.last);
+function intersect(left: readonly Shards[], right: readonly Shards[]): readonly Shards[] {
+  return left.flatMap((a) =>
+    right.flatMap((b) => {
+      const first = Math.max(a.first, b.first);
+      const last = Math.min(a.last, b.last);
       return first <= last ? { first, last } : [];
     }),
   );
 }
 
 /** The number of slots in the ranges. */
-function sizeOf(shards: readonly Shards[]): number {
+function slotCountOf(shards: readonly Shards[]): number {
   return shards.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

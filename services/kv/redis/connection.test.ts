@@ -117,7 +117,7 @@ describe('a connection', () => {
     );
   });
 
-  it('sends reads together with earlier writes, and holds a write until earlier reads finish', () => {
+  it('sends reads along with earlier writes, and makes a write wait for earlier reads', () => {
     const { client, calls } = setUp();
     client.sendRaw(get + get + set('1') + get + set('2') + get);
     expect(kinds(calls)).toBe('read read');

@@ -64,7 +64,7 @@ export class RedisConnection implements RedisSession {
     this.#pipeline = new Pipeline(frontEnd.port, () => this.#scheduleFlush(), unansweredBytesMax);
     const buffered = () => ({
       requestBytes: this.#parser.unparsedBytes,
-      answerBytes: output.unsentBytes(),
+      replyBytes: output.unsentBytes(),
     });
     this.client = newClient(frontEnd, options, { buffered, kill: () => this.#kill() });
   }

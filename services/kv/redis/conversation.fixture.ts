@@ -51,7 +51,7 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     random: () => 0.5,
     totals: { connections: 0, commands: 0 },
   };
-  return { front: frontEnd, connect: () => connect(frontEnd, clients) };
+  return { frontEnd, connect: () => connect(frontEnd, clients) };
 }
 
 function connect(frontEnd: FrontEnd, clients: Map<number, ClientState>): TestClient {
@@ -61,8 +61,8 @@ function connect(frontEnd: FrontEnd, clients: Map<number, ClientState>): TestCli
     isKilled: false,
     isPaused: false,
     isStalled: false,
-    unsent: 0,
-    isAwake: false,
+    unsentBytes: 0,
+    isFlushScheduled: false,
     written: '',
   };
   const id = clients.size + 1;
@@ -75,8 +75,8 @@ function connect(frontEnd: FrontEnd, clients: Map<number, ClientState>): TestCli
   clients.set(id, connection.client);
 
   const tick = (): string => {
-    while (state.isAwake) {
-      state.isAwake = false;
+    while (state.isFlushScheduled) {
+      state.isFlushScheduled = false;
       connection.flush(writer);
     }
     const written = state.written;
@@ -88,7 +88,7 @@ function connect(frontEnd: FrontEnd, clients: Map<number, ClientState>): TestCli
     return tick();
   };
   const send = (...words: readonly string[]) => sendRaw(encodeWords(words));
-  return Object.assign(state, { connection, turn: tick, say: sendRaw, ask: send });
+  return Object.assign(state, { connection, tick, sendRaw, send });
 }
 
 interface SocketState {

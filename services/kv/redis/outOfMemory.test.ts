@@ -30,7 +30,7 @@ function client(maxBytes: number) {
 
 describe('a front end over its memory limit', () => {
   it('rejects commands that may grow the data until memory is freed', () => {
-    const { ask: send, fill } = client(100_000);
+    const { send, fill } = client(100_000);
     expect([fill('a'), fill('b'), fill('c')]).toEqual(['+OK', '+OK', `-${oom}`]);
     for (const line of ['INCR n', 'APPEND a x', 'MSET c 1', 'SETRANGE a 0 x', 'COPY a c']) {
       expect(send(line), line).toBe(`-${oom}`);
@@ -40,7 +40,7 @@ describe('a front end over its memory limit', () => {
   });
 
   it('still allows reads, deletions and expiries', () => {
-    const { ask: send, fill } = client(0);
+    const { send, fill } = client(0);
     fill('a');
     for (const [line, expected] of [
       ['STRLEN a', ':60000'],
@@ -57,7 +57,7 @@ describe('a front end over its memory limit', () => {
   });
 
   it('aborts a transaction that may grow the data', () => {
-    const { ask: send, fill, fillFromSecondClient: other } = client(100_000);
+    const { send, fill, fillFromSecondClient: other } = client(100_000);
     fill('a');
     expect([send('MULTI'), send('SET n 1')]).toEqual(['+OK', '+QUEUED']);
     other('b');
@@ -69,7 +69,7 @@ describe('a front end over its memory limit', () => {
   });
 
   it('reports the limit in INFO', () => {
-    const { ask: send, fill } = client(1_572_864);
+    const { send, fill } = client(1_572_864);
     fill('a');
     const info = send('INFO memory');
     expect(info).toMatch(/\r\nused_memory:6\d{4}\r\nused_memory_human:\d\d\.\d\dK\r\n/u);

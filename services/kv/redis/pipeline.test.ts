@@ -37,7 +37,7 @@ function pipelineWithReads(names: readonly string[]) {
 
 describe('reads of one connection', () => {
   it('are retried if an earlier read saw a newer state', () => {
-    const { answer: complete, open: pendingNames, written } = pipelineWithReads(['a', 'b', 'c']);
+    const { complete, pendingNames, written } = pipelineWithReads(['a', 'b', 'c']);
     complete('b', 5);
     complete('c', 8);
     complete('a', 7);
@@ -51,7 +51,7 @@ describe('reads of one connection', () => {
   });
 
   it('are also retried if the earlier reply has already been written', () => {
-    const { answer: complete, open: pendingNames, written } = pipelineWithReads(['a', 'b']);
+    const { complete, pendingNames, written } = pipelineWithReads(['a', 'b']);
     complete('a', 7);
     expect(written()).toBe(':7\r\n');
     complete('b', 6);
@@ -61,7 +61,7 @@ describe('reads of one connection', () => {
   });
 
   it('are not retried if they complete in order', () => {
-    const { answer: complete, open: pendingNames } = pipelineWithReads(['a', 'b', 'c']);
+    const { complete, pendingNames } = pipelineWithReads(['a', 'b', 'c']);
     for (const name of ['a', 'b', 'c']) complete(name, 3);
     expect(pendingNames()).toEqual([]);
   });
@@ -88,7 +88,7 @@ describe('commands whose replies may be long', () => {
   }
 
   it('are submitted one at a time, and only with free capacity, while replies are long', () => {
-    const { pipeline, asked: pending, answerAll: completeAll } = pipelineWithGetDels(6);
+    const { pipeline, pending, completeAll } = pipelineWithGetDels(6);
     expect(pending.length).toBe(1);
     completeAll(600);
     expect(pending.length).toBe(1);
@@ -99,7 +99,7 @@ describe('commands whose replies may be long', () => {
   });
 
   it('are submitted together once their replies turn out to be short', () => {
-    const { asked: pending, answerAll: completeAll } = pipelineWithGetDels(100);
+    const { pending, completeAll } = pipelineWithGetDels(100);
     const batches: number[] = [];
     while (pending.length > 0) {
       batches.push(pending.length);

@@ -64,7 +64,7 @@ export class ReadOrder {
   #watermarksOf(logName: string | undefined): Watermarks {
     const existing = this.#watermarks.get(logName);
     if (existing !== undefined) return existing;
-    const watermarks = { place: 0, index: 0, writtenIndex: 0 };
+    const watermarks = { sequence: 0, index: 0, writtenIndex: 0 };
     this.#watermarks.set(logName, watermarks);
     return watermarks;
   }

@@ -23,7 +23,7 @@ describe('ConfigSettings', () => {
       ['other', '1'],
       ['maxclients', '20'],
     ]);
-    expect(error).toEqual({ name: 'maxclients', why: "can't set immutable config" });
+    expect(error).toEqual({ name: 'maxclients', reason: "can't set immutable config" });
     expect(settings.matching(['other'])).toEqual([]);
   });
 

@@ -14,7 +14,7 @@ describe('ExpiryQueue', () => {
         const members: Expiring[] = [];
         for (const action of steps) {
           if ('add' in action) {
-            const member = { expiresAt: action.add, place: 0 };
+            const member = { expiresAt: action.add, heapIndex: 0 };
             members.push(member);
             queue.add(member);
           } else if (members.length > 0) {
@@ -37,10 +37,10 @@ describe('ExpiryQueue', () => {
 
   it('replaces a member with another of the same expiry', () => {
     const queue = new ExpiryQueue<Expiring>();
-    const members = [5, 3, 9, 3, 7].map((expiresAt) => ({ expiresAt, place: 0 }));
+    const members = [5, 3, 9, 3, 7].map((expiresAt) => ({ expiresAt, heapIndex: 0 }));
     for (const member of members) queue.add(member);
     const replacements = members.map((member) => {
-      const other = { expiresAt: member.expiresAt, place: 0 };
+      const other = { expiresAt: member.expiresAt, heapIndex: 0 };
       queue.replace(member, other);
       return other;
     });

@@ -23,7 +23,7 @@ describe('memory accounting of a keyspace', () => {
     const step = fc.record({
       what: fc.constantFrom(
         ...(['put', 'put', 'put', 'remove', 'advance', 'freeze', 'clear'] as const),
-        'removePlaces' as const,
+        'removeHashRange' as const,
       ),
       key: fc.nat(2_000),
       size: fc.constantFrom(1, 200, 5_000),
@@ -38,7 +38,7 @@ describe('memory accounting of a keyspace', () => {
           if (what === 'freeze') keyspace.freeze();
           if (what === 'clear') keyspace.clear();
           const from = (hashCount / 2_000) * key;
-          if (what === 'removePlaces') keyspace.removeHashRange(from, from + count * 1_000_000);
+          if (what === 'removeHashRange') keyspace.removeHashRange(from, from + count * 1_000_000);
           if (what === 'advance') keyspace.advance(version);
           for (let n = key; n < key + count; n++) {
             // Half of the keys share a hash tag, so that leaves are split.

@@ -21,7 +21,7 @@ function filledStore() {
     latin1(store.apply(bytes, { index: ++index, term: 1, at: 0, random: () => 0 }));
   for (const name of names) apply(command(operation.set, name, name));
   const query = (...args: Parameters<typeof command>) => latin1(store.query(command(...args)));
-  return { store, apply, ask: query };
+  return { store, apply, query };
 }
 
 const keysInSlots = (first: number, last: number) =>
@@ -29,7 +29,7 @@ const keysInSlots = (first: number, last: number) =>
 
 describe('operations restricted to slot ranges', () => {
   it('count, list and scan only the keys in the ranges', () => {
-    const { ask: query } = filledStore();
+    const { query } = filledStore();
     const { countSlots, keys, scan } = operation;
     expect(query(countSlots, 0, 99, 16_000, 16_383)).toBe(
       `:${keysInSlots(0, 99).length + keysInSlots(16_000, 16_383).length}`,
@@ -46,7 +46,7 @@ describe('operations restricted to slot ranges', () => {
   });
 
   it('pick a random key from anywhere in the ranges', () => {
-    const { ask: query } = filledStore();
+    const { query } = filledStore();
     const keysInRange = keysInSlots(3_000, 3_100);
     const chosen = [0, 0.3, 0.6, 0.999].map((fraction) =>
       query(operation.randomKey, Math.floor(fraction * 2 ** 32), 3_000, 3_100).slice(1),
@@ -60,7 +60,7 @@ describe('operations restricted to slot ranges', () => {
   });
 
   it('clear only the given ranges', () => {
-    const { apply, ask: query, store } = filledStore();
+    const { apply, query, store } = filledStore();
     expect(apply(command(operation.clearSlots, 0, 8_000))).toBe('+OK');
     expect(store.counts().keys).toBe(keysInSlots(8_001, 16_383).length);
     expect(query(operation.countSlots, 0, 8_000)).toBe(':0');
@@ -105,7 +105,7 @@ describe('a batch of commands', () => {
   });
 
   it('stops before the command whose reply would make it too long', () => {
-    const { store, ask: query } = filledStore();
+    const { store, query } = filledStore();
     const entry = { index: 10_000, term: 1, at: 0, random: () => 0 };
     const long = new Uint8Array(7 * 1024 * 1024);
     store.apply(encodeCommand(operation.set, 0, latin1Bytes('long'), long), entry);

@@ -87,7 +87,7 @@ const setReplyMode: CommandHandler = (request, session) => {
 
 /** CLIENT NO-EVICT and NO-TOUCH. The flags are stored but have no effect. */
 const setClientFlag =
-  (flag: 'isNotEvicted' | 'isNotTouching'): CommandHandler =>
+  (flag: 'isNoEvict' | 'isNoTouch'): CommandHandler =>
   (request, session) => {
     const word = keyword(request, 2);
     if (word !== 'on' && word !== 'off') return session.reply(syntaxError);
@@ -125,7 +125,7 @@ export const clientCommands: readonly RedisCommand[] = [
     subcommand('setinfo', 4, 'Sets the name or version of the client library.', setLibrary),
     subcommand('kill', -3, 'Closes connections.', killClients),
     subcommand('reply', 3, 'Turns replies ON or OFF, or SKIPs the next one.', setReplyMode),
-    subcommand('no-evict', 3, 'Accepted, but has no effect.', setClientFlag('isNotEvicted')),
-    subcommand('no-touch', 3, 'Accepted, but has no effect.', setClientFlag('isNotTouching')),
+    subcommand('no-evict', 3, 'Accepted, but has no effect.', setClientFlag('isNoEvict')),
+    subcommand('no-touch', 3, 'Accepted, but has no effect.', setClientFlag('isNoTouch')),
   ]),
 ];

@@ -101,7 +101,7 @@ describe('CLUSTER', () => {
   });
 
   it('uses maps and verbatim strings in RESP3', () => {
-    const { ask: send } = client({});
+    const { send } = client({});
     expect(send('HELLO 3')).toContain('\r\n$4\r\nmode\r\n$7\r\ncluster\r\n');
     const slots = send('CLUSTER SLOTS');
     expect(slots.startsWith('*3\r\n*3\r\n:0\r\n:99\r\n*4\r\n$8\r\n10.0.0.1\r\n:7001\r\n')).toBe(
@@ -113,13 +113,13 @@ describe('CLUSTER', () => {
   });
 
   it('reports the cluster state', () => {
-    const info = client({}).ask('CLUSTER INFO');
+    const info = client({}).send('CLUSTER INFO');
     for (const line of ['state:ok', 'slots_assigned:16384', 'known_nodes:2', 'size:2']) {
       expect(info).toContain(`cluster_${line}\r\n`);
     }
     const [main, ...rest] = groups;
     const withUnservedGroup = [{ ...main!, isServed: false }, ...rest];
-    const degradedInfo = client({ groups: (done) => done(withUnservedGroup) }).ask('CLUSTER INFO');
+    const degradedInfo = client({ groups: (done) => done(withUnservedGroup) }).send('CLUSTER INFO');
     for (const line of ['state:fail', 'slots_ok:7900', 'slots_fail:8484', 'size:2']) {
       expect(degradedInfo).toContain(`cluster_${line}\r\n`);
     }
@@ -127,7 +127,7 @@ describe('CLUSTER', () => {
 
   it('holds back later replies while it fetches the topology', () => {
     let complete = () => {};
-    const { conversation: testClient, ask: send } = client({
+    const { testClient, send } = client({
       groups(done) {
         complete = () => done([]);
       },
@@ -138,7 +138,7 @@ describe('CLUSTER', () => {
   });
 
   it('works on a standalone server', () => {
-    const { ask: send, values } = client();
+    const { send, values } = client();
     const id = '0'.repeat(40);
     expect(values('CLUSTER SLOTS')).toBe(`:0 :16383 server :6379 ${id}`);
     expect(values('CLUSTER NODES')).toBe(
@@ -148,7 +148,7 @@ describe('CLUSTER', () => {
   });
 
   it('computes slots, and counts and lists their keys', () => {
-    const { ask: send, values } = client();
+    const { send, values } = client();
     send('MSET {a}1 x {a}2 y {b}1 z');
     const slot = keySlot(latin1Bytes('a'));
     expect(send('CLUSTER KEYSLOT {a}1')).toBe(`:${slot}`);
@@ -163,7 +163,7 @@ describe('CLUSTER', () => {
   });
 
   it('returns the same errors as Redis', () => {
-    const { ask: send } = client();
+    const { send } = client();
     const notAnInteger = '-ERR value is not an integer or out of range';
     for (const [command, expected] of [
       ['CLUSTER', "-ERR wrong number of arguments for 'cluster' command"],
@@ -192,7 +192,7 @@ describe('a client that asks for a slot of another process', () => {
 
   it('is redirected once it has shown that it is cluster-aware', () => {
     for (const command of ['READONLY', 'READWRITE', 'ASKING', 'CLUSTER SLOTS', 'CLUSTER NODES']) {
-      const { ask: send } = client({ redirectFor: redirection });
+      const { send } = client({ redirectFor: redirection });
       expect(send('SET a 1')).toBe('+OK');
       send(command);
       expect(send('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
@@ -203,14 +203,14 @@ describe('a client that asks for a slot of another process', () => {
   });
 
   it('is redirected from the start if all clients are treated as cluster-aware', () => {
-    const { ask: send } = client({ redirectFor: redirection }, { isForClusters: true });
+    const { send } = client({ redirectFor: redirection }, { isForClusters: true });
     expect(send('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
     send('RESET');
     expect(send('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
   });
 
   it('is not redirected after CLUSTER INFO or MYID, nor in a transaction', () => {
-    const { ask: send } = client({ redirectFor: redirection });
+    const { send } = client({ redirectFor: redirection });
     send('CLUSTER INFO');
     send('CLUSTER MYID');
     expect(send('SET a 1')).toBe('+OK');
@@ -224,7 +224,7 @@ describe('commands on the whole keyspace', () => {
   const own = [{ first: 0, last: 8_000 }];
 
   it("cover only this process's slots for a cluster-aware client", () => {
-    const { ask: send, values } = client({ ownSlots: () => own });
+    const { send, values } = client({ ownSlots: () => own });
     // Their slots are 15495, 3300, 7365 and 11298.
     expect(send('MSET a 1 b 2 c 3 d 4')).toBe('+OK');
     expect(send('DBSIZE')).toBe(':4');
@@ -239,7 +239,7 @@ describe('commands on the whole keyspace', () => {
   });
 
   it('cover no keys on a process that leads no group', () => {
-    const { ask: send } = client({ ownSlots: () => [] }, { isForClusters: true });
+    const { send } = client({ ownSlots: () => [] }, { isForClusters: true });
     send('SET a 1');
     const replies = ['DBSIZE', 'KEYS *', 'RANDOMKEY', 'SCAN 0', 'FLUSHALL'].map((line) =>
       send(line),

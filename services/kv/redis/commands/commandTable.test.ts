@@ -7,10 +7,10 @@ import { findCommand, redisCommands } from './commandTable.js';
 /** A client on a local port. `send` strips the final line end from replies. */
 function client(options: FrontEndOptions = {}) {
   const port = localPort();
-  const { front: frontEnd, connect } = testFrontEnd(port, options);
+  const { frontEnd, connect } = testFrontEnd(port, options);
   const testClient = connect();
   const send = (line: string) => testClient.send(...line.split(' ')).replace(/\r\n$/, '');
-  return { port, front: frontEnd, connect, testClient, send };
+  return { port, frontEnd, connect, testClient, send };
 }
 
 /** Sends each command and asserts its reply. */
@@ -18,7 +18,7 @@ function expectReplies(
   lines: readonly (readonly [string, string])[],
   options?: FrontEndOptions,
 ): void {
-  const { ask: send } = client(options);
+  const { send } = client(options);
   for (const [command, expected] of lines) expect(send(command), command).toBe(expected);
 }
 
@@ -51,7 +51,7 @@ describe('the command table', () => {
   });
 
   it('reports a wrong number of arguments as Redis does', () => {
-    const { ask: send } = client();
+    const { send } = client();
     for (const command of redisCommands) {
       if (Math.abs(command.arity) < 2) continue;
       expect(send(command.name)).toBe(wrongArityError(command.name));
@@ -69,7 +69,7 @@ describe('the command table', () => {
       ['foo a b', "-ERR unknown command 'foo', with args beginning with: 'a' 'b' "],
       ['CLIENT FOO', "-ERR unknown subcommand 'FOO'. Try CLIENT HELP."],
     ]);
-    const { conversation: testClient } = client();
+    const { testClient } = client();
     expect(testClient.send('a\r\nb', 'c\nd')).toBe(
       "-ERR unknown command 'a  b', with args beginning with: 'c d' \r\n",
     );
@@ -77,11 +77,11 @@ describe('the command table', () => {
   });
 
   it('lists the subcommands of a command for HELP', () => {
-    expect(client().ask('CONFIG HELP')).toMatch(/\+GET: /);
+    expect(client().send('CONFIG HELP')).toMatch(/\+GET: /);
   });
 
   it('ends a connection that speaks HTTP', () => {
-    const { conversation: testClient } = client();
+    const { testClient } = client();
     expect(testClient.sendRaw('POST / HTTP/1.1\r\nHost: x\r\nSET a 1\r\n')).toBe('');
     expect(testClient.isClosed).toBe(true);
   });
@@ -89,7 +89,7 @@ describe('the command table', () => {
 
 describe('strings', () => {
   it('are binary-safe', () => {
-    const { conversation: testClient } = client();
+    const { testClient } = client();
     expect(testClient.send('SET', '\x00\r\nkey', '\xff\x00\r\n')).toBe('+OK\r\n');
     expect(testClient.send('GET', '\x00\r\nkey')).toBe('$4\r\n\xff\x00\r\n\r\n');
     expect(testClient.send('GET', 'other')).toBe('$-1\r\n');
@@ -118,7 +118,7 @@ describe('strings', () => {
   });
 
   it('expire according to the options of SET', () => {
-    const { port, ask: send } = client();
+    const { port, send } = client();
     send('SET s 1 EX 10');
     send('SET ms 1 PX 10000');
     send(`SET sAt 1 EXAT ${port.nowMs / 1000 + 10}`);
@@ -246,7 +246,7 @@ describe('strings', () => {
       ['SETRANGE a -1 x', '-ERR offset is out of range'],
       ['SETRANGE a 8388608 x', '-ERR string exceeds maximum allowed size (proto-max-bulk-len)'],
     ]);
-    const { conversation: testClient } = client();
+    const { testClient } = client();
     expect(testClient.send('SETRANGE', 'a', '5', '')).toBe(':0\r\n');
     expect(testClient.send('EXISTS', 'a')).toBe(':0\r\n');
   });
@@ -333,7 +333,7 @@ describe('keys', () => {
   });
 
   it('with long values are independent of their copies', () => {
-    const { ask: send } = client();
+    const { send } = client();
     const long = 'x'.repeat(5000);
     send(`SET a ${long}`);
     send('APPEND a 1');
@@ -347,7 +347,7 @@ describe('keys', () => {
   });
 
   it('are found by SCAN, KEYS and RANDOMKEY', () => {
-    const { ask: send } = client();
+    const { send } = client();
     expect(send('RANDOMKEY')).toBe('$-1');
     expect(send('SCAN 0')).toBe('*2\r\n$1\r\n0\r\n*0');
     send('MSET user:1 a user:2 b Other c');
@@ -401,7 +401,7 @@ describe('keys', () => {
 
 describe('the connection', () => {
   it('speaks RESP2 until HELLO 3, and again after RESET', () => {
-    const { ask: send } = client();
+    const { send } = client();
     expect(send('HELLO')).toMatch(/^\*14\r\n\$6\r\nserver\r\n.*proto\r\n:2\r\n/s);
     expect(send('HELLO 3')).toMatch(/^%7\r\n\$6\r\nserver\r\n.*proto\r\n:3\r\n/s);
     expect(send('GET a')).toBe('_');
@@ -430,7 +430,7 @@ describe('the connection', () => {
       ],
       { password: 'secret' },
     );
-    const { ask: send } = client({ password: 'secret' });
+    const { send } = client({ password: 'secret' });
     expect(send('HELLO 3')).toMatch(/^-NOAUTH HELLO must be called with the client already/);
     expect(send('HELLO 3 AUTH default wrong')).toMatch(/^-WRONGPASS/);
     expect(send('HELLO 3 AUTH default secret SETNAME me')).toMatch(/^%7/);
@@ -438,7 +438,7 @@ describe('the connection', () => {
   });
 
   it('reports an error for AUTH if no password is configured', () => {
-    const { ask: send } = client();
+    const { send } = client();
     expect(send('AUTH any')).toMatch(
       /^-ERR AUTH <password> called without any password configured/,
     );
@@ -454,7 +454,7 @@ describe('the connection', () => {
   });
 
   it('describes itself with CLIENT', () => {
-    const { port, ask: send } = client();
+    const { port, send } = client();
     expect(send('CLIENT ID')).toBe(':1');
     expect(send('CLIENT GETNAME')).toBe('$-1');
     expect(send('CLIENT SETNAME me')).toBe('+OK');
@@ -469,13 +469,13 @@ describe('the connection', () => {
       /id=1 addr=client:1 laddr=server:6379 fd=-1 name=me age=3 idle=0 flags=e db=0/,
     );
     expect(line).toMatch(/cmd=client\|info user=default redir=-1 resp=2 lib-name=lib lib-ver=1.2/);
-    const { conversation: testClient } = client();
+    const { testClient } = client();
     expect(testClient.send('CLIENT', 'SETNAME', 'a b')).toMatch(/^-ERR Client names cannot/);
     expect(testClient.send('CLIENT', 'SETNAME', '\xff\n')).toMatch(/^-ERR Client names cannot/);
   });
 
   it('lists and kills other connections', () => {
-    const { connect, ask: send } = client();
+    const { connect, send } = client();
     const [second, third] = [connect(), connect()];
     expect(send('CLIENT LIST').match(/id=/g)?.length).toBe(3);
     expect(send('CLIENT LIST TYPE pubsub')).toBe('$0\r\n');
@@ -492,13 +492,13 @@ describe('the connection', () => {
   });
 
   it('replies to a client that kills itself, and closes', () => {
-    const { ask: send, conversation: testClient } = client();
+    const { send, testClient } = client();
     expect(send('CLIENT KILL ID 1 SKIPME no')).toBe(':1');
     expect(testClient.isClosed).toBe(true);
   });
 
   it('suppresses replies according to CLIENT REPLY', () => {
-    const { conversation: testClient } = client();
+    const { testClient } = client();
     const replies = testClient.sendRaw(
       'CLIENT REPLY SKIP\r\nSET a 1\r\nGET a\r\nCLIENT REPLY OFF\r\nSET a 2\r\nGET a\r\nFOO\r\n' +
         'CLIENT REPLY SKIP\r\nPING\r\nCLIENT REPLY ON\r\nGET a\r\n',
@@ -507,7 +507,7 @@ describe('the connection', () => {
   });
 
   it('closes after QUIT without running later commands', () => {
-    const { conversation: testClient, port } = client();
+    const { testClient, port } = client();
     expect(testClient.sendRaw('SET a 1\r\nQUIT\r\nSET b 1\r\n')).toBe('+OK\r\n+OK\r\n');
     expect(testClient.isClosed).toBe(true);
     expect(port.store.counts().keys).toBe(1);
@@ -525,7 +525,7 @@ describe('the server', () => {
   });
 
   it('has the INFO that clients look for', () => {
-    const { port, ask: send } = client();
+    const { port, send } = client();
     send('MSET a 1 b 2');
     send('EXPIRE a 10');
     port.nowMs += 5000;
@@ -576,7 +576,7 @@ describe('the server', () => {
   });
 
   it('describes its commands', () => {
-    const { ask: send } = client();
+    const { send } = client();
     expect(send('COMMAND COUNT')).toBe(`:${redisCommands.length}`);
     expect(send('COMMAND')).toMatch(new RegExp(`^\\*${redisCommands.length}\r\n\\*10\r\n`));
     expect(send('COMMAND INFO get nosuch')).toBe(

@@ -40,7 +40,7 @@ function client(error?: string, options?: FrontEndOptions) {
 
 describe('RAFTCHART', () => {
   it('passes on admin commands, ignoring case', () => {
-    const { orders: calls, ask: send } = client();
+    const { calls, send } = client();
     expect(send('RAFTCHART TRANSFER')).toBe('+OK');
     expect(send('raftchart transfer s2')).toBe('+OK');
     expect(send('Raftchart Snapshot')).toBe('+OK');
@@ -48,20 +48,20 @@ describe('RAFTCHART', () => {
   });
 
   it('reports why a command failed', () => {
-    const { ask: send } = client('server s1 does not lead, s2 does');
+    const { send } = client('server s1 does not lead, s2 does');
     expect(send('RAFTCHART TRANSFER')).toBe('-ERR server s1 does not lead, s2 does');
     expect(send('RAFTCHART SNAPSHOT')).toBe('-ERR server s1 does not lead, s2 does');
   });
 
   it('reports JSON with null for missing values', () => {
-    const { ask: send } = client();
+    const { send } = client();
     const document = (word: string) => JSON.parse(send(`RAFTCHART ${word}`).split('\r\n')[1]!);
     expect(document('STATUS')).toEqual({ id: 's1', leaderId: null, followers: {} });
     expect(document('MEMBERS')).toEqual({ index: 1, members: [], leaderId: null });
   });
 
   it('holds back later replies until a membership change has started', () => {
-    const { orders: calls, ask: send, settle } = client();
+    const { calls, send, settle } = client();
     expect([send('RAFTCHART CHANGE {"remove":["s3"]}'), send('PING')]).toEqual(['', '']);
     expect(settle(undefined, 12)).toBe(':12\r\n+PONG');
     expect(send('RAFTCHART CHANGE {}')).toBe('');
@@ -73,7 +73,7 @@ describe('RAFTCHART', () => {
   });
 
   it('addresses the server of a given group', () => {
-    const { orders: calls, ask: send } = client();
+    const { calls, send } = client();
     expect(send('RAFTCHART TRANSFER s2 main')).toBe('+OK');
     expect(send('RAFTCHART SNAPSHOT main')).toBe('+OK');
     expect(send('RAFTCHART SNAPSHOT main/2')).toContain('no server of group main/2; it hosts main');
@@ -81,14 +81,14 @@ describe('RAFTCHART', () => {
   });
 
   it('reports and changes the shard plan', () => {
-    const { ask: send } = client();
+    const { send } = client();
     expect(send('RAFTCHART SHARDS')).toContain('{"plan":1,"groups":[]}');
     expect(send('RAFTCHART PLAN {"type":"leave"}')).toContain('{"number":2}');
     expect(send('RAFTCHART PLAN {}')).toBe('-ERR type: give join');
   });
 
   it('rejects a membership change inside a transaction', () => {
-    const { orders: calls, ask: send } = client();
+    const { calls, send } = client();
     send('MULTI');
     expect(send('RAFTCHART CHANGE {}')).toBe('-ERR Command not allowed inside a transaction');
     expect(send('EXEC')).toContain('EXECABORT');
@@ -96,7 +96,7 @@ describe('RAFTCHART', () => {
   });
 
   it('offers help, and rejects invalid usage', () => {
-    const { orders: calls, ask: send } = client();
+    const { calls, send } = client();
     for (const word of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'CHANGE']) {
       expect(send('RAFTCHART HELP')).toContain(`+${word}: `);
     }
@@ -109,7 +109,7 @@ describe('RAFTCHART', () => {
   });
 
   it('requires authentication', () => {
-    const { orders: calls, ask: send } = client(undefined, { password: 'secret' });
+    const { calls, send } = client(undefined, { password: 'secret' });
     for (const words of ['TRANSFER', 'SNAPSHOT', 'STATUS', 'TRANSFER s2']) {
       expect(send(`RAFTCHART ${words}`)).toBe('-NOAUTH Authentication required.');
     }
@@ -126,7 +126,7 @@ describe('RAFTCHART', () => {
   });
 
   it('is listed by COMMAND', () => {
-    const { ask: send } = client();
+    const { send } = client();
     expect(send('COMMAND LIST')).toContain('raftchart');
     expect(send('COMMAND DOCS raftchart')).toContain('raftchart|transfer');
     expect(send('COMMAND INFO raftchart|snapshot')).toContain('+admin');

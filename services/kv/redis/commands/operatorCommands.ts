@@ -105,8 +105,8 @@ function serverNamedAt(
   const group = argumentText(request, index);
   const { servers = new Map<string, ServerAdmin>() } = operator;
   const hostedGroups = [...servers.keys()].join(', ') || 'one group';
-  const unknownGroupMessage = `ERR this process has no server of group ${group}; it hosts ${hostedGroups}`;
-  return servers.get(group) ?? reject(errorReply(unknownGroupMessage));
+  const message = `ERR this process has no server of group ${group}; it hosts ${hostedGroups}`;
+  return servers.get(group) ?? reject(errorReply(message));
 }
 
 /** Serializes undefined as null, so that every field is present. */

@@ -42,8 +42,8 @@ const configSet: CommandHandler = (request, session) => {
   }
   const error = session.frontEnd.settings.set(pairs);
   if (error === undefined) return session.reply(ok);
-  const message = `CONFIG SET failed (possibly related to argument '${error.name}') - ${error.reason}`;
-  session.reply(errorReply(`ERR ${message}`));
+  const text = `CONFIG SET failed (possibly related to argument '${error.name}') - ${error.reason}`;
+  session.reply(errorReply(`ERR ${text}`));
 };
 
 const configResetStatistics: CommandHandler = (_request, session) => {

@@ -16,7 +16,7 @@ function clients(options: FrontEndOptions = {}) {
 
 /** Sends each command and asserts its reply. */
 function expectReplies(...lines: readonly (readonly [string, string])[]): void {
-  const { ask: send } = clients().client();
+  const { send } = clients().client();
   for (const [command, expected] of lines) expect(send(command), command).toBe(expected);
 }
 
@@ -25,12 +25,12 @@ const aborted = '-EXECABORT Transaction discarded because of previous errors.';
 describe('a transaction', () => {
   it('has no effect before EXEC, and then runs as one log entry', () => {
     const { port, client } = clients();
-    const [{ ask: send }, other] = [client(), client()];
+    const [{ send }, other] = [client(), client()];
     expect(send('MULTI')).toBe('+OK');
     expect(send('SET a 1')).toBe('+QUEUED');
     expect(send('INCRBY a 41')).toBe('+QUEUED');
     expect(send('GET a')).toBe('+QUEUED');
-    expect(other.ask('GET a')).toBe('$-1');
+    expect(other.send('GET a')).toBe('$-1');
     const before = port.status().appliedIndex as number;
     expect(send('EXEC')).toBe('*3\r\n+OK\r\n:42\r\n$2\r\n42');
     expect(port.status().appliedIndex).toBe(before + 1);
@@ -101,7 +101,7 @@ describe('a transaction', () => {
   });
 
   it('runs local commands in position, and applies their settings from there on', () => {
-    const { ask: send } = clients().client();
+    const { send } = clients().client();
     for (const line of ['MULTI', 'PING', 'GET a', 'HELLO 3', 'GET a', 'CLIENT SETNAME me'])
       send(line);
     expect(send('SELECT 1')).toBe('+QUEUED');
@@ -119,7 +119,7 @@ describe('a transaction', () => {
   });
 
   it('can be pipelined together with later commands', () => {
-    const { conversation: testClient } = clients().client();
+    const { testClient } = clients().client();
     const requests = 'WATCH a\r\nMULTI\r\nHELLO 3\r\nINCR a\r\nEXEC\r\nGET b\r\nQUIT\r\n';
     expect(testClient.sendRaw(requests)).toMatch(
       /^\+OK\r\n\+OK\r\n\+QUEUED\r\n\+QUEUED\r\n\*2\r\n%7\r\n.*:1\r\n_\r\n\+OK\r\n$/s,
@@ -127,7 +127,7 @@ describe('a transaction', () => {
   });
 
   it('honours CLIENT REPLY, but replies in full if that is inside the transaction', () => {
-    const { conversation: testClient } = clients().client();
+    const { testClient } = clients().client();
     expect(testClient.sendRaw('CLIENT REPLY SKIP\r\nMULTI\r\nINCR a\r\nEXEC\r\n')).toBe(
       '+QUEUED\r\n*1\r\n:1\r\n',
     );
@@ -138,7 +138,7 @@ describe('a transaction', () => {
   });
 
   it('that exceeds the command size limit is aborted', () => {
-    const { ask: send } = clients({ limits: { commandBytesMax: 1000 } }).client();
+    const { send } = clients({ limits: { commandBytesMax: 1000 } }).client();
     send('MULTI');
     expect(send(`SET a ${'x'.repeat(600)}`)).toBe('+QUEUED');
     expect(send(`SET b ${'x'.repeat(600)}`)).toMatch(/^-ERR the transaction takes more than 1000/);
@@ -150,7 +150,7 @@ describe('a transaction', () => {
   });
 
   it('limits its reply to one message, and still runs the commands whose replies fit', () => {
-    const { ask: send } = clients().client();
+    const { send } = clients().client();
     send(`SET a ${'x'.repeat(4_000_000)}`);
     send('MULTI');
     for (const line of ['GET a', 'GET a', 'GET a', 'GET a', 'GETDEL a', 'SET b 1']) send(line);
@@ -173,10 +173,10 @@ describe('a watched key', () => {
     ['COPY z a REPLACE'],
   ])('that %s changed makes EXEC fail', (change) => {
     const { client } = clients();
-    const [{ ask: send }, other] = [client(), client()];
+    const [{ send }, other] = [client(), client()];
     send('MSET a 0 z 0');
     expect(send('WATCH z a')).toBe('+OK');
-    other.ask(change);
+    other.send(change);
     send('MULTI');
     send('SET done 1');
     expect(send('EXEC')).toBe('*-1');
@@ -188,19 +188,19 @@ describe('a watched key', () => {
 
   it('that is unchanged lets EXEC run, even if other keys changed', () => {
     const { client } = clients();
-    const [{ ask: send }, other] = [client(), client()];
+    const [{ send }, other] = [client(), client()];
     send('SET a 0');
     send('WATCH a nosuch');
-    other.ask('SET b 1');
-    other.ask('GET a');
-    other.ask('DEL nosuch');
+    other.send('SET b 1');
+    other.send('GET a');
+    other.send('DEL nosuch');
     send('MULTI');
     send('INCR a');
     expect(send('EXEC')).toBe('*1\r\n:1');
   });
 
-  it("is also affected by the client's own writes, and released by UNWATCH, DISCARD and EXEC", () => {
-    const { ask: send } = clients().client();
+  it("also sees the client's own writes, and is released by UNWATCH, DISCARD and EXEC", () => {
+    const { send } = clients().client();
     const tryExec = () => {
       send('MULTI');
       send('PING');
@@ -225,7 +225,7 @@ describe('a watched key', () => {
 
   it('counts as changed if it expires, but not if it had expired before WATCH', () => {
     const { port, client } = clients();
-    const { ask: send } = client();
+    const { send } = client();
     send('SET a 1 PX 100');
     send('WATCH a');
     port.nowMs += 100;
@@ -241,7 +241,7 @@ describe('a watched key', () => {
   });
 
   it('is counted by CLIENT INFO', () => {
-    const { ask: send } = clients().client();
+    const { send } = clients().client();
     send('WATCH a b a');
     expect(send('CLIENT INFO')).toContain(' multi=-1 watch=2 ');
     send('MULTI');
@@ -250,7 +250,7 @@ describe('a watched key', () => {
   });
 
   it('beyond the size limit is rejected, and makes EXEC fail', () => {
-    const { ask: send } = clients({ limits: { commandBytesMax: 1000 } }).client();
+    const { send } = clients({ limits: { commandBytesMax: 1000 } }).client();
     expect(send(`WATCH ${'x'.repeat(600)}`)).toBe('+OK');
     expect(send('WATCH a')).toBe('-ERR too many keys are watched: UNWATCH, and begin again');
     send('MULTI');

@@ -56,7 +56,7 @@ const operationsByOpcode: readonly (KvOperation | undefined)[] = (() => {
     ...keyOperations,
     ...keyspaceOperations,
     transaction: transaction(runOperation),
-    row: batch(runOperation),
+    batch: batch(runOperation),
   };
   for (const [name, opcode] of Object.entries(operation)) {
     byOpcode[opcode] = byName[name as keyof typeof operation];
