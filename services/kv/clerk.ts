@@ -3,7 +3,7 @@
  * client with a session, each operation takes effect exactly once, even if messages are lost.
  */
 
-import { type Reply, replyType } from './redis/reply.js';
+import { type Reply, replyType } from './protocol/reply.js';
 import { encodeCommand, operation } from './store/kvCommand.js';
 
 /** A clerk's connection: a client with a session, or a server. Commands and replies are bytes. */

@@ -1,7 +1,7 @@
 /** The status report of a key-value server. */
 import type { Status } from '../../actors/observing/status.js';
 import type { ServerId } from '../../machines/entry.js';
-import type { MemoryLimit } from './memoryLimit.js';
+import type { MemoryLimit } from './server/memoryLimit.js';
 
 /** The reply of RAFTCHART STATUS: the Raft `Status` plus the service's own fields. */
 export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {

@@ -25,7 +25,6 @@ import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { addressesOf, replaces, type ShardConfiguration } from '../shards/shardConfiguration.js';
-import type { AdminCallback } from './adminCommands.js';
 import { openDoor } from './checkRedisAuth.js';
 import { firstGroup } from './hosting/groupName.js';
 import { GroupReconciler } from './hosting/groupReconciler.js';
@@ -40,6 +39,7 @@ import { capClients, openFilesMax } from './nodeOpenFiles.js';
 import type { CommandPort } from './redis/commandPort.js';
 import { defaultRedisLimits } from './redis/limits.js';
 import { type RedisServer, redisServer } from './redis/nodeRedisServer.js';
+import type { AdminCallback } from './server/adminCommands.js';
 
 const defaultDrainMs = 5_000;
 

@@ -4,13 +4,13 @@
  * split in half and retried.
  */
 import type { Shards } from '../../shards/shardRanges.js';
+import { FieldReader } from '../protocol/fields.js';
+import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../redis/reply.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
 import { replyBytesMax } from '../store/operations/operation.js';
-import { FieldReader } from '../store/pieces.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
 import type { RoutingTable } from './routingTable.js';

@@ -22,8 +22,8 @@
  * and EXEC with a command on the whole keyspace, fail with CROSSSLOT.
  */
 import type { Clock } from '../../../actors/time/clock.js';
+import { crossSlot } from '../protocol/errors.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
-import { crossSlot } from '../redis/errors.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { operation } from '../store/kvCommand.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';

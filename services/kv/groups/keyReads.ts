@@ -14,8 +14,8 @@ import {
   readTransaction,
 } from '../../transactions/readTransaction.js';
 import { SharedReadings } from '../../transactions/sharedReadings.js';
+import type { Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import type { Reply } from '../redis/reply.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';

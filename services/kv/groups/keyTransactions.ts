@@ -8,10 +8,10 @@ import { type JoiningOptions, JointTransactions } from '../../transactions/joint
 import { SignsOfLife } from '../../transactions/signsOfLife.js';
 import { type Transacted, transact } from '../../transactions/transact.js';
 import type { AskGroup } from '../../transactions/transactionDriver.js';
+import { crossSlot } from '../protocol/errors.js';
+import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { crossSlot } from '../redis/errors.js';
 import { defaultRedisLimits } from '../redis/limits.js';
-import { errorReply, type Reply } from '../redis/reply.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';

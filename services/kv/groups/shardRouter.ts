@@ -8,8 +8,8 @@
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shards/shardable.js';
+import { errorReply } from '../protocol/reply.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
-import { errorReply } from '../redis/reply.js';
 import { onlyReads } from '../store/operations/runOperation.js';
 import { decodeRedirect } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';

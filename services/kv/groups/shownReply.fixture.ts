@@ -1,6 +1,7 @@
 /** Formats replies for assertions. */
-import type { Reply } from '../redis/reply.js';
-import { FieldReader } from '../store/pieces.js';
+
+import { FieldReader } from '../protocol/fields.js';
+import type { Reply } from '../protocol/reply.js';
 
 /** Returns a reply as text, with the elements of an array in brackets. */
 export function formatReply(reply: Reply): string {

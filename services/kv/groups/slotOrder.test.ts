@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { array, bulkText } from '../redis/reply.js';
+import { array, bulkText } from '../protocol/reply.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import type { SlotRequest } from './shardRouter.js';

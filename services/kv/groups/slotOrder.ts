@@ -11,12 +11,12 @@
  * not block each other.
  */
 import type { Clock } from '../../../actors/time/clock.js';
+import { FieldReader } from '../protocol/fields.js';
+import { replyType } from '../protocol/reply.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
-import { replyType } from '../redis/reply.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { slotCount } from '../store/keySlot.js';
 import { encodeCommand, firstQueryOpcode, operation } from '../store/kvCommand.js';
-import { FieldReader } from '../store/pieces.js';
 import type { SlotRequest } from './shardRouter.js';
 
 /** Limits of a batch, which servers apply without interruption. */

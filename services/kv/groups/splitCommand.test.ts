@@ -1,8 +1,8 @@
 /** The manual's table of cross-group commands must match `splitCommand`. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import type { Request } from '../protocol/request.js';
 import { redisCommands } from '../redis/commands/commandTable.js';
-import type { Request } from '../redis/request.js';
 import type { RedisSession } from '../redis/session.js';
 import { splitCommand } from './splitCommand.js';
 

@@ -2,11 +2,12 @@
  * Splits a store command with keys in several groups into one part per group, and merges their
  * replies. The parts run as one transaction.
  */
-import { array, integer, ok, type Reply, replyType } from '../redis/reply.js';
+
+import { FieldReader } from '../protocol/fields.js';
+import { array, integer, ok, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
-import { FieldReader } from '../store/pieces.js';
 import { slotsOf } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionBytes.js';
 

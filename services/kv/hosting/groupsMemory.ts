@@ -1,7 +1,7 @@
 /** Memory accounting across groups. */
 import type { ServerId } from '../../../machines/entry.js';
-import type { MemoryLimit } from '../memoryLimit.js';
 import type { DataMemory } from '../redis/commandPort.js';
+import type { MemoryLimit } from '../server/memoryLimit.js';
 
 /** The memory state of a process: one limit for the data of all its groups. */
 export class GroupsMemory implements DataMemory {

@@ -1,7 +1,7 @@
 /** Converts the responses of a server or native client into outcomes of the command port. */
 import type { ForwardAnswer } from '../../../actors/transport/transport.js';
+import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { errorReply, type Reply } from '../redis/reply.js';
 
 /**
  * The store reports its errors as replies. `threw` therefore only comes from the router, for a

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
-import { MemoryLimit } from '../memoryLimit.js';
+import { MemoryLimit } from '../server/memoryLimit.js';
 import { kvStateMachine } from '../store/kvStore.js';
 import { GroupsMemory } from './groupsMemory.js';
 import { RemoteMemory } from './remoteMemory.js';

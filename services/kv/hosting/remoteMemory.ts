@@ -4,7 +4,7 @@
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { decodeFullServers, encodeFullServersQuery } from '../memoryLimit.js';
+import { decodeFullServers, encodeFullServersQuery } from '../server/memoryLimit.js';
 import type { GroupClient } from './shardsOperator.js';
 
 export interface RemoteMemoryOptions {

@@ -4,8 +4,8 @@ import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardVerdict } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
+import { errorReply, integer } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
-import { errorReply, integer } from '../redis/reply.js';
 import { slotCodec } from '../store/slots.js';
 import { type GroupClient, ShardsAdmin } from './shardsOperator.js';
 

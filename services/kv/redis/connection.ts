@@ -6,9 +6,10 @@
  * in the same queue. A write with an unknown outcome gets no reply: the earlier replies are sent,
  * and the connection is closed.
  */
+
+import { errorReply, type Reply } from '../protocol/reply.js';
 import { runCommand } from './commands/commandTable.js';
 import { Pipeline } from './pipeline.js';
-import { errorReply, type Reply } from './reply.js';
 import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
 import type { ClientState, CommandHooks, FrontEnd, RedisSession } from './session.js';

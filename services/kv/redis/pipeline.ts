@@ -9,12 +9,13 @@
  * - A logged command whose reply may be long waits for capacity before it is submitted, since
  *   the log offers no backpressure.
  */
+
+import { clusterDown } from '../protocol/errors.js';
+import type { Reply } from '../protocol/reply.js';
 import { isExclusive, mayBeLogged } from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome, PortResult } from './commandPort.js';
-import { clusterDown } from './errors.js';
 import type { PendingRequest, ReplyFormat } from './pipelineSlot.js';
 import { ReadOrder } from './readOrder.js';
-import type { Reply } from './reply.js';
 import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter } from './respReply.js';
 import type { CommandHooks } from './session.js';

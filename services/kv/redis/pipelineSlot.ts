@@ -1,6 +1,7 @@
 /** An entry of a connection's pipeline. */
+
+import type { Reply } from '../protocol/reply.js';
 import type { SequencedRead } from './readOrder.js';
-import type { Reply } from './reply.js';
 import type { RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
 

@@ -6,11 +6,11 @@
  * a protocol error, which is worded as in Redis, the parser reads nothing more.
  */
 
-import { parseInteger } from '../store/integer.js';
-import { IncomingBytes } from './incomingBytes.js';
+import { IncomingBytes } from '../protocol/incomingBytes.js';
+import { parseInteger } from '../protocol/integer.js';
+import type { Request } from '../protocol/request.js';
 import { splitInline } from './inlineRequest.js';
 import { type RedisLimits, unauthenticatedLimits } from './limits.js';
-import type { Request } from './request.js';
 
 export type ParserLimits = Pick<
   RedisLimits,

@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import {
   array,
   bulk,
@@ -15,7 +14,8 @@ import {
   setReply,
   statusReply,
   verbatim,
-} from './reply.js';
+} from '../protocol/reply.js';
+import { latin1, latin1Bytes } from '../store/latin1.js';
 import { ReplyWriter } from './respReply.js';
 
 function serialize(reply: Reply, version: 2 | 3): string {

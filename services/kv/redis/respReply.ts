@@ -5,8 +5,8 @@
  * buffers are slices of a slab that is never overwritten. A long bulk string is passed on without a
  * copy, so slow clients share a value with the store.
  */
-import { FieldReader, MalformedDataError, putBytes } from '../store/pieces.js';
-import { errorReply, type Reply, replyType } from './reply.js';
+import { FieldReader, MalformedDataError, putBytes } from '../protocol/fields.js';
+import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 
 /** A connection uses RESP2 until the client selects RESP3 with HELLO. */
 export type RespVersion = 2 | 3;

@@ -1,7 +1,8 @@
 /** The state that command handlers see: their connection, and the front end that it belongs to. */
+
+import type { Reply } from '../protocol/reply.js';
 import type { CommandPort } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
-import type { Reply } from './reply.js';
 import type { RespVersion } from './respReply.js';
 import type { ConfigSettings } from './settings.js';
 import type { QueuedTransaction, WatchedKeys } from './transaction.js';

@@ -2,7 +2,7 @@
  * The values of CONFIG GET and CONFIG SET. They are local to this front end, are not persisted, and
  * have no effect: tools only expect to read back what they set.
  */
-import { globMatch } from './globMatch.js';
+import { globMatch } from '../protocol/globMatch.js';
 
 /** Maximum number of settings that clients may add to the built-in ones. */
 const addedSettingsMax = 1000;

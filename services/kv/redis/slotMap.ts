@@ -3,8 +3,8 @@
  * and MOVED redirects.
  */
 import type { Shards } from '../../shards/shardRanges.js';
+import type { Reply } from '../protocol/reply.js';
 import { slotCount } from '../store/keySlot.js';
-import type { Reply } from './reply.js';
 
 export interface SlotMap {
   /** This process's id; see {@link SlotProcess}. */

@@ -6,11 +6,12 @@
  * which concern only the connection or this server (PING, HELLO, CONFIG), are deferred and run
  * after the store commands have taken effect.
  */
+
+import { FieldReader } from '../protocol/fields.js';
+import { array, type Reply, replyType, withRespVersion } from '../protocol/reply.js';
+import { argument, type Request } from '../protocol/request.js';
 import { latin1 } from '../store/latin1.js';
-import { FieldReader } from '../store/pieces.js';
 import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionBytes.js';
-import { array, type Reply, replyType, withRespVersion } from './reply.js';
-import { argument, type Request } from './request.js';
 import type { RespVersion } from './respReply.js';
 
 /** A deferred local command and its position in the transaction. */

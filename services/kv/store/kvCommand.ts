@@ -6,9 +6,6 @@
  * because old logs contain them.
  */
 
-import type { Request } from '../redis/request.js';
-import { allocateCommand } from './commandBytes.js';
-import { parseInteger } from './integer.js';
 import {
   FieldReader,
   fieldSize,
@@ -16,7 +13,10 @@ import {
   putBytes,
   putField,
   putVarint,
-} from './pieces.js';
+} from '../protocol/fields.js';
+import { parseInteger } from '../protocol/integer.js';
+import type { Request } from '../protocol/request.js';
+import { allocateCommand } from './commandBytes.js';
 
 /**
  * Opcodes, each with its arguments. Those from 128 on are read-only. A new opcode must also differ

@@ -7,11 +7,11 @@
  * follows, in hash order.
  */
 import type { Restoring } from '../../../actors/applying/stateMachine.js';
-import { IncomingBytes } from '../redis/incomingBytes.js';
+import { FieldReader, MalformedDataError, putVarint, varintSize } from '../protocol/fields.js';
+import { IncomingBytes } from '../protocol/incomingBytes.js';
 import type { FrozenKeyspace } from './frozenKeyspace.js';
 import { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
-import { FieldReader, MalformedDataError, putVarint, varintSize } from './pieces.js';
 import { RecordReader, readValue } from './record.js';
 
 const sliceBytes = 64 * 1024;

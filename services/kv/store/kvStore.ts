@@ -33,7 +33,7 @@ import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying
 import type { ServerId } from '../../../machines/entry.js';
 import type { Shardable } from '../../shards/shardable.js';
 import type { Shards } from '../../shards/shardRanges.js';
-import type { Reply } from '../redis/reply.js';
+import type { Reply } from '../protocol/reply.js';
 import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { isNewerCommand } from './kvCommand.js';

@@ -3,8 +3,7 @@
  * rewrites the records in leaf layout with their new version, so that sorted runs can be inserted
  * into a leaf with one copy.
  */
-import { replyType } from '../redis/reply.js';
-import { keyHash } from './keyPlace.js';
+
 import {
   fieldEnd,
   MalformedDataError,
@@ -12,7 +11,9 @@ import {
   putVarint,
   varintEnd,
   varintSize,
-} from './pieces.js';
+} from '../protocol/fields.js';
+import { replyType } from '../protocol/reply.js';
+import { keyHash } from './keyPlace.js';
 import { type ByteSpan, outOfLineBytesMin, RecordReader, readValue } from './record.js';
 
 /** What a leaf can still accept: hashes below `end`, and at most `keys` keys and `bytes` bytes. */

@@ -6,7 +6,6 @@
  * values are stored out of line; in memory their field is empty, which a reply never is.
  */
 
-import { type Reply, replyType } from '../redis/reply.js';
 import {
   FieldReader,
   fieldEnd,
@@ -16,7 +15,8 @@ import {
   putVarint,
   varintEnd,
   varintSize,
-} from './pieces.js';
+} from '../protocol/fields.js';
+import { type Reply, replyType } from '../protocol/reply.js';
 
 /** Expiry time of a key that does not expire. */
 export const noExpiry = Number.POSITIVE_INFINITY;

@@ -7,9 +7,9 @@
  * update its offsets.
  */
 
-import { replyType } from '../redis/reply.js';
+import { FieldReader } from '../protocol/fields.js';
+import { replyType } from '../protocol/reply.js';
 import type { LeafKeys } from './leafKeys.js';
-import { FieldReader } from './pieces.js';
 import {
   type ByteSpan,
   compareRecordKey,

@@ -10,11 +10,6 @@ import { decodeShardOrder, encodeShardOrder, type ShardVerdict } from '../../sha
 import type { Shards } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
-import { errorReply, type Reply, replyType } from '../redis/reply.js';
-import { keySlot, slotCount } from './keySlot.js';
-import type { Keyspace } from './keyspace.js';
-import { CommandReader, commandHeaderBytes, operation, scanFlag } from './kvCommand.js';
-import type { Leaf } from './leaf.js';
 import {
   FieldReader,
   fieldEnd,
@@ -23,7 +18,12 @@ import {
   putVarint,
   varintEnd,
   varintSize,
-} from './pieces.js';
+} from '../protocol/fields.js';
+import { errorReply, type Reply, replyType } from '../protocol/reply.js';
+import { keySlot, slotCount } from './keySlot.js';
+import type { Keyspace } from './keyspace.js';
+import { CommandReader, commandHeaderBytes, operation, scanFlag } from './kvCommand.js';
+import type { Leaf } from './leaf.js';
 import { MigratedRecords } from './placedRecords.js';
 import { hashRangeOf, readRanges, slotOfHash } from './slotRanges.js';
 

@@ -5,9 +5,10 @@
  * version, then the commands as fields. Versions are padded to eight bytes so that they can be
  * filled in later, since a client may pipeline WATCH and EXEC.
  */
+
+import { fieldSize, putBytes, putField, putVarint, varintSize } from '../protocol/fields.js';
 import { allocateCommand } from './commandBytes.js';
 import { operation } from './kvCommand.js';
-import { fieldSize, putBytes, putField, putVarint, varintSize } from './pieces.js';
 
 const headerBytes = 2;
 const versionBytes = 8;

@@ -1,8 +1,22 @@
 /** AUTH and HELLO: authentication and protocol negotiation. */
 
-import { syntaxError, wrongPassword } from '../errors.js';
-import { bulkText, emptyArray, errorReply, integer, mapReply, ok, type Reply } from '../reply.js';
-import { argument, argumentText, integerArgument, keyword, type Request } from '../request.js';
+import { syntaxError, wrongPassword } from '../../protocol/errors.js';
+import {
+  bulkText,
+  emptyArray,
+  errorReply,
+  integer,
+  mapReply,
+  ok,
+  type Reply,
+} from '../../protocol/reply.js';
+import {
+  argument,
+  argumentText,
+  integerArgument,
+  keyword,
+  type Request,
+} from '../../protocol/request.js';
 import type { RedisSession } from '../session.js';
 import { redisModeOf } from '../slotMap.js';
 import { redisVersion } from '../version.js';

@@ -1,8 +1,22 @@
 /** Connection commands: AUTH, HELLO, PING, SELECT, RESET, CLIENT and others. */
 
-import { databaseOutOfRange, notAnInteger, syntaxError, wrongArity } from '../errors.js';
-import { bulk, bulkText, errorReply, integer, nil, ok, statusReply, verbatim } from '../reply.js';
-import { argumentText, integerArgument, keyword } from '../request.js';
+import {
+  databaseOutOfRange,
+  notAnInteger,
+  syntaxError,
+  wrongArity,
+} from '../../protocol/errors.js';
+import {
+  bulk,
+  bulkText,
+  errorReply,
+  integer,
+  nil,
+  ok,
+  statusReply,
+  verbatim,
+} from '../../protocol/reply.js';
+import { argumentText, integerArgument, keyword } from '../../protocol/request.js';
 import { auth, badClientName, hello, isListable } from './authentication.js';
 import { killClients, listClients } from './clientFilters.js';
 import { formatClientLine } from './clientLine.js';

@@ -1,8 +1,8 @@
 /** CLIENT LIST and CLIENT KILL with their filters. They only see this server's connections. */
 
-import { syntaxError } from '../errors.js';
-import { errorReply, integer, ok, type Reply, verbatim } from '../reply.js';
-import { argumentText, integerArgument, keyword, type Request } from '../request.js';
+import { syntaxError } from '../../protocol/errors.js';
+import { errorReply, integer, ok, type Reply, verbatim } from '../../protocol/reply.js';
+import { argumentText, integerArgument, keyword, type Request } from '../../protocol/request.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { formatClientLine } from './clientLine.js';
 import type { CommandHandler } from './command.js';

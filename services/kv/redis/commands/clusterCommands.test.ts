@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { errorReply } from '../../protocol/reply.js';
 import { keySlot } from '../../store/keySlot.js';
 import { latin1Bytes } from '../../store/latin1.js';
 import { localPort } from '../commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../conversation.fixture.js';
-import { errorReply } from '../reply.js';
 import type { SlotGroup, SlotMap } from '../slotMap.js';
 
 const [first, second] = ['1'.repeat(40), '2'.repeat(40)];

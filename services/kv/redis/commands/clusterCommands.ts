@@ -2,12 +2,9 @@
  * CLUSTER and related commands, for cluster-aware clients that send each command to the leader of
  * its keys' group. This is optional: any process forwards any command.
  */
-import { keySlot, slotCount } from '../../store/keySlot.js';
-import { encodeCommand, operation } from '../../store/kvCommand.js';
-import { latin1Bytes } from '../../store/latin1.js';
-import { FieldReader } from '../../store/pieces.js';
-import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
-import { notAnInteger } from '../errors.js';
+
+import { notAnInteger } from '../../protocol/errors.js';
+import { FieldReader } from '../../protocol/fields.js';
 import {
   array,
   bulkText,
@@ -17,8 +14,12 @@ import {
   ok,
   type Reply,
   replyType,
-} from '../reply.js';
-import { argument, argumentText, integerArgument } from '../request.js';
+} from '../../protocol/reply.js';
+import { argument, argumentText, integerArgument } from '../../protocol/request.js';
+import { keySlot, slotCount } from '../../store/keySlot.js';
+import { encodeCommand, operation } from '../../store/kvCommand.js';
+import { latin1Bytes } from '../../store/latin1.js';
+import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
 import { standaloneSlotMap } from '../slotMap.js';
 import {

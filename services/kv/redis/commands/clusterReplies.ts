@@ -1,7 +1,7 @@
 /** Formats the cluster's topology as the replies of CLUSTER SLOTS, SHARDS, NODES and INFO. */
 import { joined, type Shards } from '../../../shards/shardRanges.js';
+import { array, bulkText, integer, mapReply, type Reply, verbatim } from '../../protocol/reply.js';
 import { slotCount } from '../../store/keySlot.js';
-import { array, bulkText, integer, mapReply, type Reply, verbatim } from '../reply.js';
 import type { SlotGroup, SlotProcess } from '../slotMap.js';
 
 /** The cluster as one connection sees it. */

@@ -1,5 +1,5 @@
 /** The definition of a Redis command, as listed in the command tables. */
-import type { Request } from '../request.js';
+import type { Request } from '../../protocol/request.js';
 import type { RedisSession } from '../session.js';
 
 /**

@@ -5,7 +5,14 @@
  * Notation: lower-case words are placeholders and upper-case words are literals. `[]` marks an
  * optional part, `{}` a group, `|` alternatives, and `...` repetition.
  */
-import { array, bulkText, mapReply, type Reply, setReply, statusReply } from '../reply.js';
+import {
+  array,
+  bulkText,
+  mapReply,
+  type Reply,
+  setReply,
+  statusReply,
+} from '../../protocol/reply.js';
 
 const expiryOptions =
   'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds';

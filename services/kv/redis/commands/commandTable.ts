@@ -8,9 +8,9 @@ import {
   notAllowedInTransaction,
   outOfMemoryError,
   wrongArity,
-} from '../errors.js';
-import { array, errorReply, type Reply, replyType, statusReply } from '../reply.js';
-import { argumentText, keyword, type Request } from '../request.js';
+} from '../../protocol/errors.js';
+import { array, errorReply, type Reply, replyType, statusReply } from '../../protocol/reply.js';
+import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { clientCommands } from './clientCommands.js';
 import { clusterCommands } from './clusterCommands.js';

@@ -1,10 +1,10 @@
 /** Parses expiry arguments, converts them to ms and checks their range. */
 
-import { integerMin } from '../../store/integer.js';
+import { invalidExpireTime, notAnInteger } from '../../protocol/errors.js';
+import { integerMin } from '../../protocol/integer.js';
+import type { Reply } from '../../protocol/reply.js';
+import { integerArgument, type Request } from '../../protocol/request.js';
 import { latin1Bytes } from '../../store/latin1.js';
-import { invalidExpireTime, notAnInteger } from '../errors.js';
-import type { Reply } from '../reply.js';
-import { integerArgument, type Request } from '../request.js';
 
 export interface ExpiryRules {
   /** Milliseconds per unit of the argument. */

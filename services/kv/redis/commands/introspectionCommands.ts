@@ -1,7 +1,7 @@
 /** COMMAND and its subcommands, with which clients discover the supported commands. */
 
-import { syntaxError } from '../errors.js';
-import { globMatch } from '../globMatch.js';
+import { syntaxError } from '../../protocol/errors.js';
+import { globMatch } from '../../protocol/globMatch.js';
 import {
   array,
   bulk,
@@ -14,8 +14,8 @@ import {
   type Reply,
   setReply,
   statusReply,
-} from '../reply.js';
-import { argument, argumentText, keyword, type Request } from '../request.js';
+} from '../../protocol/reply.js';
+import { argument, argumentText, keyword, type Request } from '../../protocol/request.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 import { commandArguments, documentedArguments } from './commandSyntax.js';
 

@@ -1,5 +1,14 @@
 /** Commands on keys, independent of their values. */
 
+import { databaseOutOfRange, notAnInteger, syntaxError } from '../../protocol/errors.js';
+import { errorReply, type Reply } from '../../protocol/reply.js';
+import {
+  argument,
+  argumentText,
+  integerArgument,
+  keyword,
+  type Request,
+} from '../../protocol/request.js';
 import {
   commandFromRequest,
   copyFlag,
@@ -10,9 +19,6 @@ import {
   renameFlag,
 } from '../../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../../store/latin1.js';
-import { databaseOutOfRange, notAnInteger, syntaxError } from '../errors.js';
-import { errorReply, type Reply } from '../reply.js';
-import { argument, argumentText, integerArgument, keyword, type Request } from '../request.js';
 import {
   allArgumentsKeys,
   type CommandHandler,

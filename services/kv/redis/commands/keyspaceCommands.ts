@@ -1,11 +1,26 @@
 /** Commands on the whole keyspace: SCAN, KEYS, RANDOMKEY, DBSIZE and FLUSHALL. */
 import type { Shards } from '../../../shards/shardRanges.js';
+import { notAnInteger, syntaxError } from '../../protocol/errors.js';
+import {
+  array,
+  bulkText,
+  emptyArray,
+  errorReply,
+  integer,
+  nil,
+  ok,
+  type Reply,
+} from '../../protocol/reply.js';
+import {
+  argument,
+  argumentText,
+  integerArgument,
+  keyword,
+  type Request,
+} from '../../protocol/request.js';
 import { encodeCommand, operation, scanFlag } from '../../store/kvCommand.js';
 import { latin1Bytes } from '../../store/latin1.js';
 import { rangeArguments } from '../../store/slotRanges.js';
-import { notAnInteger, syntaxError } from '../errors.js';
-import { array, bulkText, emptyArray, errorReply, integer, nil, ok, type Reply } from '../reply.js';
-import { argument, argumentText, integerArgument, keyword, type Request } from '../request.js';
 import type { RedisSession } from '../session.js';
 import { type CommandHandler, command, noKeys, type RedisCommand } from './command.js';
 

@@ -1,9 +1,9 @@
 /** RAFTCHART: administrative commands for the server that the client is connected to. */
 
+import { wrongArity } from '../../protocol/errors.js';
+import { bulkText, errorReply, integer, ok, type Reply } from '../../protocol/reply.js';
+import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import type { ServerAdmin } from '../commandPort.js';
-import { wrongArity } from '../errors.js';
-import { bulkText, errorReply, integer, ok, type Reply } from '../reply.js';
-import { argumentText, keyword, type Request } from '../request.js';
 import type { RedisSession } from '../session.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 

@@ -1,6 +1,6 @@
 /** Server commands: TIME, ROLE, INFO, CONFIG, and stubs that tools expect. */
 
-import { syntaxError, wrongArity } from '../errors.js';
+import { syntaxError, wrongArity } from '../../protocol/errors.js';
 import {
   array,
   bulkText,
@@ -10,8 +10,8 @@ import {
   mapReply,
   ok,
   verbatim,
-} from '../reply.js';
-import { argumentText, keyword, type Request } from '../request.js';
+} from '../../protocol/reply.js';
+import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 import { infoText } from './infoText.js';
 import { operatorCommands } from './operatorCommands.js';

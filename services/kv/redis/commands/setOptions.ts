@@ -1,9 +1,9 @@
 /** Parses the options of SET and GETEX into the flags of a store command. */
 
+import { syntaxError } from '../../protocol/errors.js';
+import type { Reply } from '../../protocol/reply.js';
+import { argument, keyword, type Request } from '../../protocol/request.js';
 import { commandFromRequest, encodeCommand, operation, setFlag } from '../../store/kvCommand.js';
-import { syntaxError } from '../errors.js';
-import type { Reply } from '../reply.js';
-import { argument, keyword, type Request } from '../request.js';
 import { type ExpiryRules, parseExpiry } from './expiryArgument.js';
 
 /** Each option's flag, and the flags that conflict with it. */

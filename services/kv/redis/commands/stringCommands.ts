@@ -1,11 +1,11 @@
 /** Commands on strings. */
 
-import { integerMin } from '../../store/integer.js';
+import { notAnInteger, wrongArity } from '../../protocol/errors.js';
+import { integerMin } from '../../protocol/integer.js';
+import { errorReply } from '../../protocol/reply.js';
+import { argument, integerArgument, type Request } from '../../protocol/request.js';
 import { commandFromRequest, encodeCommand, operation, setFlag } from '../../store/kvCommand.js';
 import { latin1Bytes } from '../../store/latin1.js';
-import { notAnInteger, wrongArity } from '../errors.js';
-import { errorReply } from '../reply.js';
-import { argument, integerArgument, type Request } from '../request.js';
 import type { RedisSession } from '../session.js';
 import {
   allArgumentsKeys,

@@ -1,10 +1,19 @@
 /**
  * MULTI, EXEC, DISCARD, WATCH and UNWATCH. A transaction runs several commands as one log entry.
  */
+
+import { execAborted } from '../../protocol/errors.js';
+import {
+  emptyArray,
+  errorReply,
+  nil,
+  ok,
+  type Reply,
+  replyType,
+  statusReply,
+} from '../../protocol/reply.js';
+import { copyRequest, type Request } from '../../protocol/request.js';
 import { commandFromRequest, operation } from '../../store/kvCommand.js';
-import { execAborted } from '../errors.js';
-import { emptyArray, errorReply, nil, ok, type Reply, replyType, statusReply } from '../reply.js';
-import { copyRequest, type Request } from '../request.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { QueuedTransaction, WatchedKeys } from '../transaction.js';
 import {

@@ -1,6 +1,6 @@
 /** Operations on keys, independent of their values. */
-import { noSuchKey } from '../../redis/errors.js';
-import { array, integer, ok, statusReply } from '../../redis/reply.js';
+import { noSuchKey } from '../../protocol/errors.js';
+import { array, integer, ok, statusReply } from '../../protocol/reply.js';
 import { copyFlag, expireFlag, expiryFlag, renameFlag } from '../kvCommand.js';
 import { noExpiry } from '../record.js';
 import {

@@ -1,5 +1,5 @@
 /** Operations on the whole keyspace or on slot ranges. */
-import { globFilter } from '../../redis/globMatch.js';
+import { globFilter } from '../../protocol/globMatch.js';
 import {
   array,
   bulk,
@@ -9,7 +9,7 @@ import {
   nil,
   ok,
   type Reply,
-} from '../../redis/reply.js';
+} from '../../protocol/reply.js';
 import { slotCount } from '../keySlot.js';
 import { latin1 } from '../latin1.js';
 import type { ByteSpan } from '../record.js';

@@ -1,5 +1,5 @@
 /** The `Operation` type, and the limits and helpers that operations share. */
-import { errorReply, integer, type Reply } from '../../redis/reply.js';
+import { errorReply, integer, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import type { CommandReader } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';

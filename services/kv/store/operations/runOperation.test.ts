@@ -1,11 +1,11 @@
 /** The guarantees of SCAN across servers, and the atomicity of transactions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { FieldReader } from '../../protocol/fields.js';
 import { keyHash } from '../keyPlace.js';
 import { encodeCommand, operation } from '../kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
 import { latin1, latin1Bytes } from '../latin1.js';
-import { FieldReader } from '../pieces.js';
 import { TransactionEncoder } from '../transactionBytes.js';
 
 const command = (opcode: number, ...parts: readonly (string | number)[]) =>

@@ -2,10 +2,11 @@
  * Dispatches a command to its operation by opcode. Each key of `operation` must have a function of
  * the same name in one of the operation modules.
  */
-import { errorReply, type Reply } from '../../redis/reply.js';
+
+import { MalformedDataError } from '../../protocol/fields.js';
+import { errorReply, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, operation } from '../kvCommand.js';
-import { MalformedDataError } from '../pieces.js';
 import * as keyOperations from './keyOperations.js';
 import * as keyspaceOperations from './keyspaceOperations.js';
 import type { KvOperation } from './operation.js';

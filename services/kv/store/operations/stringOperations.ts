@@ -6,9 +6,9 @@ import {
   stringTooLong,
   wouldBeInfinite,
   wouldOverflow,
-} from '../../redis/errors.js';
-import { array, bulk, integer, nil, ok, type Reply, replyType } from '../../redis/reply.js';
-import { addIntegers, parseInteger } from '../integer.js';
+} from '../../protocol/errors.js';
+import { addIntegers, parseInteger } from '../../protocol/integer.js';
+import { array, bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
 import { setFlag } from '../kvCommand.js';
 import { latin1Bytes } from '../latin1.js';
 import {

@@ -4,10 +4,11 @@
  * A transaction is a single operation, so nothing interleaves with its commands. As in Redis, a
  * failing command yields an error reply and does not roll back the others.
  */
-import { array, errorReply, nilArray, type Reply } from '../../redis/reply.js';
+
+import { fieldSize } from '../../protocol/fields.js';
+import { array, errorReply, nilArray, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, operation, setFlag } from '../kvCommand.js';
-import { fieldSize } from '../pieces.js';
 import {
   type KvOperation,
   readArgument,

@@ -2,8 +2,9 @@
  * A parsed client request: the offsets of its arguments in a buffer, starting with the command
  * name. Offsets and views are valid only until the next request is parsed.
  */
-import { parseInteger } from '../store/integer.js';
+
 import { latin1 } from '../store/latin1.js';
+import { parseInteger } from './integer.js';
 
 export interface Request {
   readonly bytes: Uint8Array;

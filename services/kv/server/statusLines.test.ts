@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Status } from '../../../../actors/observing/status.js';
+import type { Status } from '../../../actors/observing/status.js';
 import { statusLines } from './statusLines.js';
 
 const status: Status = {

@@ -14,12 +14,12 @@
  * The limit is soft. It can be exceeded by about two seconds of writes, by native clients and front
  * ends of earlier releases, and while the full server is down.
  */
-import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import type { Cancel, Clock } from '../../actors/time/clock.js';
-import type { ServerId } from '../../machines/entry.js';
-import type { DataMemory } from './redis/commandPort.js';
-import { bulkText, type Reply, replyType } from './redis/reply.js';
-import { CommandReader, encodeCommand, fullServersOpcode } from './store/kvCommand.js';
+import type { StateMachine } from '../../../actors/applying/stateMachine.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { bulkText, type Reply, replyType } from '../protocol/reply.js';
+import type { DataMemory } from '../redis/commandPort.js';
+import { CommandReader, encodeCommand, fullServersOpcode } from '../store/kvCommand.js';
 
 const pollIntervalMs = 1_000;
 /** How long the leader remembers a report of being full, in ms. */

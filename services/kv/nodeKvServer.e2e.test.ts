@@ -5,11 +5,11 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
-import { eventually } from '../../../properties/support/eventually.js';
-import type { KvServerOptions } from '../kvServerOptions.js';
-import { foundKvServer, groupFolder } from '../nodeKvFolder.js';
-import { type KvServer, kvServer } from '../nodeKvServer.js';
+import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
+import { eventually } from '../../properties/support/eventually.js';
+import type { KvServerOptions } from './kvServerOptions.js';
+import { foundKvServer, groupFolder } from './nodeKvFolder.js';
+import { type KvServer, kvServer } from './nodeKvServer.js';
 
 const names = ['main', 'main/2'];
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { found } from '../../actors/founding.js';
-import type { Random } from '../../actors/random.js';
-import { ServerActor } from '../../actors/serverActor.js';
-import { memoryStore } from '../../actors/store/memoryStore.js';
-import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
-import { proposal } from '../../machines/entry.js';
-import { defaultSettings } from '../../machines/settings.js';
-import { ManualClock } from '../../properties/support/manualClock.js';
-import { WatchedStore } from '../../properties/support/watchedStore.js';
+import { found } from '../../../actors/founding.js';
+import type { Random } from '../../../actors/random.js';
+import { ServerActor } from '../../../actors/serverActor.js';
+import { memoryStore } from '../../../actors/store/memoryStore.js';
+import { memoryNetwork } from '../../../actors/transport/memoryTransport.js';
+import { proposal } from '../../../machines/entry.js';
+import { defaultSettings } from '../../../machines/settings.js';
+import { ManualClock } from '../../../properties/support/manualClock.js';
+import { WatchedStore } from '../../../properties/support/watchedStore.js';
+import { kvStateMachine } from '../store/kvStore.js';
 import { AdminCommands } from './adminCommands.js';
-import { kvStateMachine } from './store/kvStore.js';
 
 const { electionTimeoutMaxMs } = defaultSettings;
 

@@ -1,5 +1,5 @@
 /** Formats a Raft server's status as fields of INFO, for operators and monitoring. */
-import type { FollowerStatus, Status } from '../../../../actors/observing/status.js';
+import type { FollowerStatus, Status } from '../../../actors/observing/status.js';
 
 /** Returns the fields in display order. A leader has one more for each follower. */
 export function statusLines(status: Status): Record<string, string | number> {

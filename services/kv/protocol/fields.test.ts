@@ -7,7 +7,7 @@ import {
   putField,
   putVarint,
   varintSize,
-} from './pieces.js';
+} from './fields.js';
 
 describe('fields and varints', () => {
   it('round-trip any byte strings', () => {

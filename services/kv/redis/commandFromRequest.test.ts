@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { defaultRedisLimits } from '../redis/limits.js';
-import { RequestParser } from '../redis/resp.js';
-import { commandFromRequest, encodeCommand, operation } from './kvCommand.js';
-import { latin1Bytes } from './latin1.js';
+import { commandFromRequest, encodeCommand, operation } from '../store/kvCommand.js';
+import { latin1Bytes } from '../store/latin1.js';
+import { defaultRedisLimits } from './limits.js';
+import { RequestParser } from './resp.js';
 
 const encode = (words: readonly string[]) =>
   `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;

@@ -2,10 +2,10 @@
  * Administrative commands for one server, leadership transfer and snapshot, and their completion.
  */
 
-import type { RaftEvent } from '../../actors/observing/raftEvents.js';
-import type { ServerActor } from '../../actors/serverActor.js';
-import type { Clock } from '../../actors/time/clock.js';
-import type { ServerId } from '../../machines/entry.js';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import type { ServerActor } from '../../../actors/serverActor.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import type { ServerId } from '../../../machines/entry.js';
 
 /** Called once, with an error if the command failed. */
 export type AdminCallback = (error: Error | undefined) => void;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../properties/support/manualClock.js';
+import { ManualClock } from '../../../properties/support/manualClock.js';
+import { errorReply, type Reply } from '../protocol/reply.js';
+import { kvStateMachine } from '../store/kvStore.js';
 import { MemoryLimit } from './memoryLimit.js';
-import { errorReply, type Reply } from './redis/reply.js';
-import { kvStateMachine } from './store/kvStore.js';
 
 /** Servers with the given limits. The first one is the leader. */
 function cluster(...limits: readonly number[]) {

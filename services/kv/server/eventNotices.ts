@@ -2,7 +2,7 @@
  * Turns a server's events into rate-limited log lines. Only events that an operator may need to act
  * on are logged.
  */
-import type { RaftEvent } from '../../actors/observing/raftEvents.js';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 
 /** Minimum interval between two lines of the same kind, in ms. */
 export const noticeIntervalMs = 10_000;

@@ -15,7 +15,7 @@
  * Replies are shared and cached, so they must never be modified.
  */
 import { latin1Bytes } from '../store/latin1.js';
-import { fieldSize, putBytes, putField } from '../store/pieces.js';
+import { fieldSize, putBytes, putField } from './fields.js';
 
 export type Reply = Uint8Array;
 
