@@ -32,7 +32,7 @@ import { GroupConnections } from './hosting/nodeGroupConnections.js';
 import { type HostOptions, KvGroupServer } from './hosting/nodeGroupServer.js';
 import { processPort } from './hosting/processPort.js';
 import { RemoteMemory } from './hosting/remoteMemory.js';
-import { ShardsAdmin } from './hosting/shardsOperator.js';
+import { ShardsAdmin } from './hosting/shardsAdmin.js';
 import type { KvGroupOptions, KvServerOptions } from './kvServerOptions.js';
 import { dataBytesMax } from './nodeDataBytesMax.js';
 import { capClients, openFilesMax } from './nodeOpenFiles.js';

@@ -5,7 +5,7 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
-import { TransactionEncoder } from '../store/transactionBytes.js';
+import { TransactionEncoder } from '../store/transactionEncoder.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];

@@ -27,13 +27,13 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { operation } from '../store/kvCommand.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';
-import { ScatterGather } from './everySlot.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 import { RoutingTable } from './routingTable.js';
+import { ScatterGather } from './scatterGather.js';
 import { ShardRouter } from './shardRouter.js';
-import { SlotSequencer } from './slotOrder.js';
 import { SlotScan } from './slotScan.js';
+import { SlotSequencer } from './slotSequencer.js';
 import { isRedirect, SingleGroupPath } from './soleGroup.js';
 
 type OnOutcome = (outcome: PortOutcome) => void;

@@ -12,9 +12,9 @@ import { errorReply } from '../protocol/reply.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { onlyReads } from '../store/operations/runOperation.js';
 import { decodeRedirect } from '../store/slots.js';
+import { CrossGroupReads } from './crossGroupReads.js';
+import { CrossGroupWrites } from './crossGroupWrites.js';
 import type { GroupAccess } from './hostedGroup.js';
-import { CrossGroupReads } from './keyReads.js';
-import { CrossGroupWrites } from './keyTransactions.js';
 import type { RoutingTable } from './routingTable.js';
 
 /** Poll interval for requests that wait to be retried, in ms. */

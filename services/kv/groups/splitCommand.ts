@@ -9,7 +9,7 @@ import { keySlot } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
 import { slotsOf } from '../store/slots.js';
-import { TransactionEncoder, type WatchedKey } from '../store/transactionBytes.js';
+import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
 
 /** Returns the group that owns a slot. */
 export type SlotOwnerLookup = (slot: number) => string;

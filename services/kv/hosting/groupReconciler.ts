@@ -9,7 +9,7 @@ import { addressesOf, isMember, type ShardConfiguration } from '../../shards/sha
 import type { ShardOrder } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { groupNumber } from './groupName.js';
-import { type BalancedGroup, LeaderBalancer } from './leaderSpread.js';
+import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 
 /** What the reconciler needs from a hosted group. */
 export interface ReconciledGroup extends BalancedGroup {

@@ -7,7 +7,7 @@ import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import type { ShardNeighbours } from '../../shards/planExchange.js';
 import type { KvServerOptions } from '../kvServerOptions.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
-import type { GroupClient } from './shardsOperator.js';
+import type { GroupClient } from './shardsAdmin.js';
 
 export interface GroupConnectionsOptions {
   /** TLS and authentication settings, which are the same for all groups. */

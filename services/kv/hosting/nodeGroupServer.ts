@@ -34,7 +34,7 @@ import { slotCodec } from '../store/slots.js';
 import { groupNumber } from './groupName.js';
 import type { ReconciledGroup } from './groupReconciler.js';
 import { errorTextOf, toPortOutcome } from './portOutcome.js';
-import type { GroupClient } from './shardsOperator.js';
+import type { GroupClient } from './shardsAdmin.js';
 
 type OnDone = (error: Error | undefined) => void;
 

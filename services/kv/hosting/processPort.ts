@@ -8,7 +8,7 @@ import { GroupsMemory } from './groupsMemory.js';
 import type { KvGroupServer } from './nodeGroupServer.js';
 import { decodePlanEvent } from './planEvent.js';
 import type { RemoteMemory } from './remoteMemory.js';
-import type { GroupClient, ShardsAdmin } from './shardsOperator.js';
+import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
 
 export interface ProcessPortOptions {
   /** The hosted groups, starting with the process's first one. */

@@ -5,7 +5,7 @@
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { decodeFullServers, encodeFullServersQuery } from '../server/memoryLimit.js';
-import type { GroupClient } from './shardsOperator.js';
+import type { GroupClient } from './shardsAdmin.js';
 
 export interface RemoteMemoryOptions {
   /** The names of the groups that this process does not host. */

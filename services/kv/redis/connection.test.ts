@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { localPort } from './commandPort.contract.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
-import { encodeWords, type TestClient, testFrontEnd } from './conversation.fixture.js';
 import type { RedisLimits } from './limits.js';
+import { encodeWords, type TestClient, testFrontEnd } from './testClient.fixture.js';
 
 interface Call {
   readonly isWrite: boolean;

@@ -6,9 +6,9 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { patienceMs } from '../../../properties/support/eventually.js';
 import { type LocalPort, localPort } from './commandPort.contract.js';
 import type { CommandPort } from './commandPort.js';
-import { encodeWords } from './conversation.fixture.js';
 import { type RedisServer, type RedisServerOptions, redisServer } from './nodeRedisServer.js';
 import { areToolsMissing, runTool } from './redisTools.fixture.js';
+import { encodeWords } from './testClient.fixture.js';
 
 const cleanups: (() => Promise<void> | void)[] = [];
 

@@ -11,7 +11,7 @@ import { FieldReader } from '../protocol/fields.js';
 import { array, type Reply, replyType, withRespVersion } from '../protocol/reply.js';
 import { argument, type Request } from '../protocol/request.js';
 import { latin1 } from '../store/latin1.js';
-import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionBytes.js';
+import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionEncoder.js';
 import type { RespVersion } from './respReply.js';
 
 /** A deferred local command and its position in the transaction. */

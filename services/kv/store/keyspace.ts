@@ -11,7 +11,7 @@ import { ExpiringLeaves } from './expiringLeaves.js';
 import type { FrozenKeyspace } from './frozenKeyspace.js';
 import { keyHash } from './keyPlace.js';
 import { Leaf } from './leaf.js';
-import type { MigratedRecords } from './placedRecords.js';
+import type { MigratedRecords } from './migratedRecords.js';
 import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.js';
 import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
 

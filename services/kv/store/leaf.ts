@@ -7,7 +7,7 @@
  */
 import type { Expiring } from './expiryQueue.js';
 import { LeafKeys } from './leafKeys.js';
-import type { MigratedRecords } from './placedRecords.js';
+import type { MigratedRecords } from './migratedRecords.js';
 import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.js';
 import { RecordLog } from './recordLog.js';
 

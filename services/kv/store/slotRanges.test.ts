@@ -5,7 +5,7 @@ import { kvStateMachine, shardableKvStateMachine } from './kvStore.js';
 import { latin1, latin1Bytes } from './latin1.js';
 import { hashRangeOf } from './slotRanges.js';
 import { coversAllKeys, decodeRedirect, encodeRedirect, slotsOf } from './slots.js';
-import { TransactionEncoder } from './transactionBytes.js';
+import { TransactionEncoder } from './transactionEncoder.js';
 
 const command = (opcode: number, ...words: readonly (string | number)[]) =>
   encodeCommand(opcode, 0, ...words.map((word) => latin1Bytes(String(word))));

@@ -24,7 +24,7 @@ import { keySlot, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import { CommandReader, commandHeaderBytes, operation, scanFlag } from './kvCommand.js';
 import type { Leaf } from './leaf.js';
-import { MigratedRecords } from './placedRecords.js';
+import { MigratedRecords } from './migratedRecords.js';
 import { hashRangeOf, readRanges, slotOfHash } from './slotRanges.js';
 
 /** Opcode of the query for a group's shard status. */

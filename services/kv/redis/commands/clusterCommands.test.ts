@@ -3,8 +3,8 @@ import { errorReply } from '../../protocol/reply.js';
 import { keySlot } from '../../store/keySlot.js';
 import { latin1Bytes } from '../../store/latin1.js';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontEndOptions, testFrontEnd } from '../conversation.fixture.js';
 import type { SlotGroup, SlotMap } from '../slotMap.js';
+import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 
 const [first, second] = ['1'.repeat(40), '2'.repeat(40)];
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../store/latin1.js';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontEndOptions, testFrontEnd } from '../conversation.fixture.js';
+import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 import { findCommand, redisCommands } from './commandTable.js';
 
 /** A client on a local port. `send` strips the final line end from replies. */

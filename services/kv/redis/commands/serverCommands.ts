@@ -14,7 +14,7 @@ import {
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 import { infoText } from './infoText.js';
-import { operatorCommands } from './operatorCommands.js';
+import { operatorCommands } from './raftchartCommands.js';
 
 const time: CommandHandler = (_request, session) => {
   const ms = Math.floor(session.frontEnd.port.wallMs());

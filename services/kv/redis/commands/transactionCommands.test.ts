@@ -1,7 +1,7 @@
 /** MULTI, EXEC and WATCH, with replies worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontEndOptions, testFrontEnd } from '../conversation.fixture.js';
+import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 
 function clients(options: FrontEndOptions = {}) {
   const port = localPort();

@@ -6,7 +6,7 @@ import { keyHash } from '../keyPlace.js';
 import { encodeCommand, operation } from '../kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
 import { latin1, latin1Bytes } from '../latin1.js';
-import { TransactionEncoder } from '../transactionBytes.js';
+import { TransactionEncoder } from '../transactionEncoder.js';
 
 const command = (opcode: number, ...parts: readonly (string | number)[]) =>
   encodeCommand(opcode, 0, ...parts.map((part) => latin1Bytes(String(part))));

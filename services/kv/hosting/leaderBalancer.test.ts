@@ -3,7 +3,7 @@ import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
 import { Subject } from '../../../actors/observing/subject.js';
 import { ManualClock } from '../../../properties/support/manualClock.js';
-import { type BalancedGroup, LeaderBalancer } from './leaderSpread.js';
+import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 
 /** Three processes, each with a server of every group. */
 function cluster(leaders: string[]) {

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CommandReader } from './kvCommand.js';
-import { TransactionEncoder } from './transactionBytes.js';
+import { TransactionEncoder } from './transactionEncoder.js';
 
 /** Command lengths. With its length prefix, 1,022 bytes exactly fills the pooled buffer. */
 const length = fc.constantFrom(0, 1, 100, 510, 1_022, 3_000);

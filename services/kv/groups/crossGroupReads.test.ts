@@ -8,9 +8,9 @@ import type { PortOutcome, PortResult } from '../redis/commandPort.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../store/transactionBytes.js';
-import { CrossGroupReads } from './keyReads.js';
-import { formatReply } from './shownReply.fixture.js';
+import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { CrossGroupReads } from './crossGroupReads.js';
+import { formatReply } from './formatReply.fixture.js';
 
 /** The second group's first slot. Key `a` is in the second group, `b` and `c` in the first. */
 const boundarySlot = 8_192;

@@ -3,7 +3,7 @@ import { array, bulkText } from '../protocol/reply.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import type { SlotRequest } from './shardRouter.js';
-import { SlotSequencer } from './slotOrder.js';
+import { SlotSequencer } from './slotSequencer.js';
 
 function keysOf(command: Uint8Array): string[] {
   const reader = new CommandReader(command);

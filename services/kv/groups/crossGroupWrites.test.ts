@@ -8,9 +8,9 @@ import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
-import { TransactionEncoder } from '../store/transactionBytes.js';
-import { CrossGroupWrites } from './keyTransactions.js';
-import { formatReply } from './shownReply.fixture.js';
+import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { CrossGroupWrites } from './crossGroupWrites.js';
+import { formatReply } from './formatReply.fixture.js';
 
 type Group = Cluster<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
 
