@@ -28,10 +28,10 @@ import { addressesOf, replaces, type ShardConfiguration } from '../shards/shardC
 import { openDoor } from './checkRedisAuth.js';
 import { firstGroup } from './hosting/groupName.js';
 import { GroupReconciler } from './hosting/groupReconciler.js';
+import { RemoteMemory } from './hosting/groupsMemory.js';
 import { GroupConnections } from './hosting/nodeGroupConnections.js';
 import { type HostOptions, KvGroupServer } from './hosting/nodeGroupServer.js';
 import { processPort } from './hosting/processPort.js';
-import { RemoteMemory } from './hosting/remoteMemory.js';
 import { ShardsAdmin } from './hosting/shardsAdmin.js';
 import type { KvGroupOptions, KvServerOptions } from './kvServerOptions.js';
 import { dataBytesMax } from './nodeDataBytesMax.js';

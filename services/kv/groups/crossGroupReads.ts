@@ -15,12 +15,10 @@ import {
 } from '../../transactions/readTransaction.js';
 import { SharedReadings } from '../../transactions/sharedReadings.js';
 import type { Reply } from '../protocol/reply.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
-
-type OnOutcome = (outcome: PortOutcome) => void;
 
 export interface CrossGroupReadsOptions {
   readonly access: (group: string) => GroupAccess;

@@ -21,12 +21,13 @@
  * Limits: FLUSHALL, DBSIZE and KEYS are not atomic across groups. RENAME and COPY across groups,
  * and EXEC with a command on the whole keyspace, fail with CROSSSLOT.
  */
+
 import type { Clock } from '../../../actors/time/clock.js';
 import { crossSlot } from '../protocol/errors.js';
-import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
+import type { CommandPort, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { operation } from '../store/kvCommand.js';
-import { coversAllKeys, slotsOf } from '../store/slots.js';
+import { coversAllKeys, decodeRedirect, slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 import { RoutingTable } from './routingTable.js';
@@ -34,9 +35,6 @@ import { ScatterGather } from './scatterGather.js';
 import { ShardRouter } from './shardRouter.js';
 import { SlotScan } from './slotScan.js';
 import { SlotSequencer } from './slotSequencer.js';
-import { isRedirect, SingleGroupPath } from './soleGroup.js';
-
-type OnOutcome = (outcome: PortOutcome) => void;
 
 export interface GroupsPortOptions {
   /**
@@ -151,3 +149,63 @@ export class GroupsPort implements CommandPort {
 }
 
 const runImmediately = (run: () => void) => run();
+
+type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
+
+/**
+ * Passes commands straight to the group while the cluster has only one. Once there are more, it
+ * waits for the commands in flight, and then hands the redirected ones to `fallback`, ahead of all
+ * later ones.
+ */
+class SingleGroupPath {
+  readonly #hosted: readonly HostedGroup[];
+  readonly #fallback: (command: Uint8Array, done: OnOutcome) => void;
+  #hasOtherGroups = false;
+  #inFlightCount = 0;
+  #redirected: PendingCommand[] = [];
+  #queued: PendingCommand[] = [];
+
+  /** `fallback` receives commands once the cluster has several groups. */
+  constructor(
+    hosted: readonly HostedGroup[],
+    fallback: (command: Uint8Array, done: OnOutcome) => void,
+  ) {
+    this.#hosted = hosted;
+    this.#fallback = fallback;
+  }
+
+  /** Whether the cluster has one group, as far as this process knows. */
+  get isActive(): boolean {
+    if (this.#hasOtherGroups) return false;
+    const [group] = this.#hosted;
+    this.#hasOtherGroups = this.#hosted.length > 1 || group!.shardStatus().plan.number > 0;
+    return !this.#hasOtherGroups;
+  }
+
+  execute(command: Uint8Array, done: OnOutcome): void {
+    if (!this.isActive) {
+      if (this.#inFlightCount === 0) this.#fallback(command, done);
+      else this.#queued.push([command, done]);
+      return;
+    }
+    this.#inFlightCount++;
+    this.#hosted[0]!.port.execute(command, (outcome) => {
+      this.#inFlightCount--;
+      if (isRedirect(outcome)) {
+        this.#hasOtherGroups = true;
+        this.#redirected.push([command, done]);
+      } else done(outcome);
+      if (this.#inFlightCount === 0 && this.#hasOtherGroups) this.#drainToFallback();
+    });
+  }
+
+  #drainToFallback(): void {
+    const pending = [...this.#redirected.splice(0), ...this.#queued.splice(0)];
+    for (const [command, done] of pending) this.#fallback(command, done);
+  }
+}
+
+/** Whether a group rejected a request because its slots have moved or are migrating. */
+function isRedirect(outcome: PortOutcome): boolean {
+  return outcome.type === 'done' && decodeRedirect(outcome.value) !== undefined;
+}

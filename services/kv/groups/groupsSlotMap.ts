@@ -1,4 +1,5 @@
 /** Builds the slot map for cluster-aware clients from the statuses of the groups. */
+
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { joined, type Shards } from '../../shards/shardRanges.js';
@@ -8,7 +9,6 @@ import type { PortOutcome } from '../redis/commandPort.js';
 import type { SlotGroup, SlotMap, SlotProcess } from '../redis/slotMap.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
-import { processId } from './processId.js';
 import type { RoutingTable } from './routingTable.js';
 
 /** Timeout for a status query to a remote group, in ms. */
@@ -190,4 +190,21 @@ function statusIn(outcome: PortOutcome): ShardStatus | undefined {
   if (outcome.type !== 'done') return undefined;
   const status = slotCodec.readAnswer(outcome.value);
   return status !== undefined && 'owned' in status ? status : undefined;
+}
+
+/** Returns the Redis node id, 40 hexadecimal digits, of the process that hosts a group's server. */
+function processId(group: string, server: ServerId): string {
+  const words = [0, 1, 2, 3, 4].map((part) => hashText(`${part}/${group}/${server}`));
+  return words.map((word) => word.toString(16).padStart(8, '0')).join('');
+}
+
+/** FNV-1a, followed by MurmurHash3's finalizer. */
+function hashText(text: string): number {
+  let value = 0x811c9dc5;
+  for (let index = 0; index < text.length; index++) {
+    value = Math.imul(value ^ text.charCodeAt(index), 0x01000193);
+  }
+  value = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
+  value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35);
+  return (value ^ (value >>> 16)) >>> 0;
 }

@@ -16,14 +16,12 @@ import {
 } from '../../shards/shardRanges.js';
 import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { ShardTransactions } from '../../transactions/shardTransactions.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { encodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsPort } from './groupsPort.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
-
-type OnOutcome = (outcome: PortOutcome) => void;
 
 export class MovingGroups<C extends Clock = ManualClock> {
   readonly clock: C;

@@ -6,7 +6,7 @@
 import type { Shards } from '../../shards/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
 import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1 } from '../store/latin1.js';
@@ -15,8 +15,6 @@ import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
 import type { RoutingTable } from './routingTable.js';
 import type { ShardRouter, SlotRequest } from './shardRouter.js';
-
-type OnOutcome = (outcome: PortOutcome) => void;
 
 type Slots = readonly number[];
 

@@ -6,15 +6,13 @@
 import type { Shards } from '../../shards/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
 import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import { hashRangeOf, readRanges, slotOfHash } from '../store/slotRanges.js';
 import type { RoutingTable } from './routingTable.js';
 import type { ShardRouter } from './shardRouter.js';
-
-type OnOutcome = (outcome: PortOutcome) => void;
 
 interface Scan {
   readonly pattern: Uint8Array;

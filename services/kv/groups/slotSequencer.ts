@@ -13,7 +13,7 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import { FieldReader } from '../protocol/fields.js';
 import { replyType } from '../protocol/reply.js';
-import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { slotCount } from '../store/keySlot.js';
 import { encodeCommand, firstQueryOpcode, operation } from '../store/kvCommand.js';
@@ -24,8 +24,6 @@ const batchBytesMax = 256 * 1024;
 const batchLengthMax = 1000;
 /** Longer writes are not worth copying into a batch with other slots. */
 const sharedBytesMax = 4 * 1024;
-
-type OnOutcome = Parameters<CommandPort['execute']>[1];
 
 export interface SlotSequencerOptions {
   /** Sends a request to the group that owns its slots. */

@@ -4,11 +4,11 @@ import { GroupsPort, type GroupsPortOptions } from '../groups/groupsPort.js';
 import type { KvReport } from '../kvReport.js';
 import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
 import { firstGroup } from './groupName.js';
+import type { RemoteMemory } from './groupsMemory.js';
 import { GroupsMemory } from './groupsMemory.js';
 import type { KvGroupServer } from './nodeGroupServer.js';
-import { decodePlanEvent } from './planEvent.js';
-import type { RemoteMemory } from './remoteMemory.js';
 import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
+import { decodePlanEvent } from './shardsAdmin.js';
 
 export interface ProcessPortOptions {
   /** The hosted groups, starting with the process's first one. */

@@ -90,6 +90,8 @@ export type PortOutcome =
   | PortResult
   | { readonly type: 'notDone' | 'unknown'; readonly reason: string };
 
+export type OnOutcome = (outcome: PortOutcome) => void;
+
 export interface PortResult {
   readonly type: 'done';
   /** Log index of the entry, or of the state that was read; 0 if no single index applies. */

@@ -14,10 +14,8 @@ import { clusterDown } from '../protocol/errors.js';
 import type { Reply } from '../protocol/reply.js';
 import { isExclusive, mayBeLogged } from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome, PortResult } from './commandPort.js';
-import type { PendingRequest, ReplyFormat } from './pipelineSlot.js';
-import { ReadOrder } from './readOrder.js';
 import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
-import type { ReplyWriter } from './respReply.js';
+import type { ReplyWriter, RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
 
 /** Maximum number of consecutive reads that follow writes through the log. */
@@ -318,5 +316,102 @@ export class Pipeline {
       last.next = undefined;
       this.#tail = last;
     }
+  }
+}
+
+/** A request whose reply has not been written yet. */
+interface PendingRequest extends SequencedRead {
+  readonly isWrite: boolean;
+  /** The command to submit. Undefined once submitted, or if the reply was known from the start. */
+  command: Uint8Array | undefined;
+  /** The query of a read, kept in case it must be retried. */
+  query: Uint8Array | undefined;
+  reply: Reply | undefined;
+  /** The write may or may not have taken effect, so there will be no reply. */
+  isOutcomeUnknown: boolean;
+  /** Produces the reply of a read that backpressure has deferred. */
+  produceReply: (() => void) | undefined;
+  /** Whether it went through the log and may have a long reply. */
+  mayHaveLongReply: boolean;
+  /** Bytes held by the command and its reply. */
+  size: number;
+  readonly version: RespVersion;
+  readonly isSilent: boolean;
+  hooks: CommandHooks | undefined;
+  next: PendingRequest | undefined;
+}
+
+/** How to write a request's reply. */
+export interface ReplyFormat {
+  readonly protocol: RespVersion;
+  readonly isSilent: boolean;
+}
+
+/** A read in its connection's queue. */
+interface SequencedRead {
+  readonly sequence: number;
+  /** Log index of the state that was read; 0 if pending or not applicable. */
+  index: number;
+  /** The group whose log `index` refers to. */
+  logName: string | undefined;
+  readonly next: SequencedRead | undefined;
+}
+
+type ReadOrdering = 'inOrder' | 'older' | 'late';
+
+/** High watermarks of the completed reads from one log. */
+interface Watermarks {
+  /** The highest sequence number and the highest log index. */
+  sequence: number;
+  index: number;
+  /** The highest log index among the replies already written. */
+  writtenIndex: number;
+}
+
+/**
+ * Detects violations of monotonic reads within a connection. Concurrent reads may see different
+ * states: a long reply that backpressure defers comes from a newer state than the short ones behind
+ * it. Each group has its own log, so only reads from the same group are compared.
+ */
+class ReadOrder {
+  #lastSequence = 0;
+  readonly #watermarks = new Map<string | undefined, Watermarks>();
+
+  nextSequence(): number {
+    return ++this.#lastSequence;
+  }
+
+  onWritten({ logName, index }: SequencedRead): void {
+    if (index === 0) return;
+    const watermarks = this.#watermarksOf(logName);
+    watermarks.writtenIndex = Math.max(watermarks.writtenIndex, index);
+  }
+
+  /**
+   * Classifies a read that just completed. `older`: it saw an older state than an earlier read.
+   * `late`: it completed out of order, so later reads may have seen older states. `head` is the
+   * oldest request in the queue.
+   */
+  classify(read: SequencedRead, head: SequencedRead | undefined): ReadOrdering {
+    const { sequence, index, logName } = read;
+    if (index === 0) return 'inOrder';
+    const watermarks = this.#watermarksOf(logName);
+    const isInOrder = sequence > watermarks.sequence && index >= watermarks.index;
+    watermarks.sequence = Math.max(watermarks.sequence, sequence);
+    watermarks.index = Math.max(watermarks.index, index);
+    if (isInOrder) return 'inOrder';
+    let earlierIndexMax = watermarks.writtenIndex;
+    for (let earlier = head; earlier !== undefined && earlier !== read; earlier = earlier.next) {
+      if (earlier.logName === logName) earlierIndexMax = Math.max(earlierIndexMax, earlier.index);
+    }
+    return earlierIndexMax > index ? 'older' : 'late';
+  }
+
+  #watermarksOf(logName: string | undefined): Watermarks {
+    const existing = this.#watermarks.get(logName);
+    if (existing !== undefined) return existing;
+    const watermarks = { sequence: 0, index: 0, writtenIndex: 0 };
+    this.#watermarks.set(logName, watermarks);
+    return watermarks;
   }
 }

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../store/latin1.js';
 import { defaultRedisLimits } from './limits.js';
-import { type ParserLimits, RequestParser } from './resp.js';
+import { type ParserLimits, RequestParser, splitInline } from './resp.js';
 
 /** Feeds the chunks to a parser, and returns the parsed requests and any protocol error. */
 function parse(chunks: Iterable<Uint8Array>, limits: Partial<ParserLimits> = {}) {
@@ -112,10 +112,10 @@ describe('RequestParser', () => {
   });
 
   describe('reports the same error as Redis for', () => {
-    const cases: readonly (readonly [what: string, text: string, error: string])[] = [
+    const cases: readonly (readonly [title: string, text: string, error: string])[] = [
       ['too many arguments', '*1048577\r\n', 'invalid multibulk length'],
       ['a huge number of arguments', '*3000000000\r\n', 'invalid multibulk length'],
-      ['a count that is none', '*x\r\n', 'a non-numeric count'],
+      ['a non-numeric count', '*x\r\n', 'invalid multibulk length'],
       ['an empty count', '*\r\n', 'invalid multibulk length'],
       ['a count with a leading zero', '*03\r\n', 'invalid multibulk length'],
       ['a negative length', '*1\r\n$-10\r\n', 'invalid bulk length'],
@@ -164,5 +164,39 @@ describe('RequestParser', () => {
     const { requests, error } = parseText(`${encode(['ping'])}*x\r\n${encode(['ping'])}`);
     expect(requests).toEqual([['ping']]);
     expect(error).toMatch('invalid multibulk length');
+  });
+});
+
+function split(line: string): string[] | undefined {
+  const words = splitInline(latin1Bytes(line), 0, line.length);
+  return words?.starts.map((start, index) => latin1(words.bytes, start, words.ends[index]));
+}
+
+describe('splitInline', () => {
+  it('splits at any run of whitespace', () => {
+    expect(split('  set\tkey \v value ')).toEqual(['set', 'key', 'value']);
+    expect(split('')).toEqual([]);
+    expect(split('   ')).toEqual([]);
+  });
+
+  it('supports escapes in double quotes', () => {
+    expect(split('a "b c" ""')).toEqual(['a', 'b c', '']);
+    expect(split('"\\x00\\xfF\\n\\r\\t\\b\\a\\\\\\"\\q\\xg0"')).toEqual([
+      '\x00\xff\n\r\t\b\x07\\"qxg0',
+    ]);
+  });
+
+  it('supports only an escaped quote in single quotes', () => {
+    expect(split("'it\\'s \\n \\x41'")).toEqual(["it's \\n \\x41"]);
+  });
+
+  it('lets a quote begin inside a word', () => {
+    expect(split('key:"a b"')).toEqual(['key:a b']);
+  });
+
+  it('rejects a quote that is unterminated or not followed by whitespace', () => {
+    for (const line of ['"a', "'a", '"a"b', "'a'b", 'set """x"""', '"a\\"', "'a\\'"]) {
+      expect(split(line), line).toBeUndefined();
+    }
   });
 });

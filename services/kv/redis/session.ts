@@ -1,11 +1,16 @@
 /** The state that command handlers see: their connection, and the front end that it belongs to. */
-
 import type { Reply } from '../protocol/reply.js';
 import type { CommandPort } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
 import type { RespVersion } from './respReply.js';
 import type { ConfigSettings } from './settings.js';
 import type { QueuedTransaction, WatchedKeys } from './transaction.js';
+
+/**
+ * The Redis version whose commands and messages the front end follows. Clients use it to decide
+ * which commands to send.
+ */
+export const redisVersion = '7.4.0';
 
 /** Callbacks around a command's round trip to the cluster. */
 export interface CommandHooks {

@@ -1,5 +1,5 @@
 /**
- * Maps a key to one of 16,384 hash slots, as Redis Cluster does. Slots are the unit of sharding.
+ * Maps a key to one of 16,384 slots, as Redis Cluster does, and to the hash that orders the keys.
  *
  * The slot is the key's CRC-16 (XMODEM: polynomial 0x1021, initial value 0, most significant bit
  * first) modulo 16,384. If at least one byte lies between the first `{` and the next `}`, only
@@ -48,3 +48,21 @@ export function crc16(bytes: Uint8Array, start = 0, end = bytes.length): number 
 
 const updateCrc = (crc: number, byte: number) =>
   ((crc << 8) & 0xffff) ^ crcTable[(crc >>> 8) ^ byte]!;
+
+const lowHashBits = 16;
+
+/** Number of possible hash values. */
+export const hashCount = slotCount << lowHashBits;
+
+/**
+ * Returns the 30-bit hash by which keys are sorted. Its upper 14 bits are the slot, so the keys of
+ * a slot are adjacent. Its lower 16 bits hash the whole key. Keys with equal hashes are sorted by
+ * their bytes. The hash determines the order of keys in snapshots, so it must never change.
+ */
+export function keyHash(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  // FNV-1a. Deliberate collisions only cost extra key comparisons.
+  let hash = 0x811c9dc5;
+  for (let offset = start; offset < end; offset++)
+    hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);
+  return (keySlot(bytes, start, end) << lowHashBits) | ((hash ^ (hash >>> lowHashBits)) & 0xffff);
+}

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { hashCount } from './keyPlace.js';
+import { hashCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { latin1Bytes } from './latin1.js';
 

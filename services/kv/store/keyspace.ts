@@ -7,9 +7,9 @@
  * generation, and a region or leaf of an older generation is copied before it is modified. Unused
  * views are garbage-collected.
  */
-import { ExpiringLeaves } from './expiringLeaves.js';
-import type { FrozenKeyspace } from './frozenKeyspace.js';
-import { keyHash } from './keyPlace.js';
+
+import { ExpiryQueue } from './expiryQueue.js';
+import { keyHash } from './keySlot.js';
 import { Leaf } from './leaf.js';
 import type { MigratedRecords } from './migratedRecords.js';
 import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.js';
@@ -300,3 +300,54 @@ export class Keyspace {
 }
 
 const hashOf = (key: ByteSpan) => keyHash(key.bytes, key.start, key.end);
+
+/** An immutable point-in-time view of a keyspace, from which snapshots are written. */
+export interface FrozenKeyspace {
+  /** Log time, ms. */
+  readonly now: number;
+  /** Number of keys. */
+  readonly size: number;
+  /** In hash order. Empty regions are undefined. */
+  readonly regions: readonly (Region | undefined)[];
+}
+
+/**
+ * The leaves that have expiring keys, ordered by a lower bound on their earliest expiry. A bound is
+ * made exact only when its leaf reaches the front of the queue, so overwriting a key is cheap.
+ */
+class ExpiringLeaves {
+  readonly #queue = new ExpiryQueue<Leaf>();
+
+  /** Whether a key may have expired by `now`, in ms. */
+  mayBeDue(now: number): boolean {
+    return (this.#queue.earliest?.expiresAt ?? noExpiry) <= now;
+  }
+
+  /** The leaf with the earliest expiry. */
+  first(): Leaf | undefined {
+    for (;;) {
+      const leaf = this.#queue.earliest;
+      if (leaf === undefined || leaf.isExpiryExact) return leaf;
+      leaf.recomputeExpiry();
+      this.update(leaf);
+    }
+  }
+
+  /** Requeues a leaf whose earliest expiry may have changed. */
+  update(leaf: Leaf): void {
+    if (leaf.expiresAt === leaf.earliestExpiry) return;
+    this.remove(leaf);
+    leaf.expiresAt = leaf.earliestExpiry;
+    if (leaf.expiresAt !== noExpiry) this.#queue.add(leaf);
+  }
+
+  remove(leaf: Leaf): void {
+    if (leaf.expiresAt !== noExpiry) this.#queue.remove(leaf);
+  }
+
+  /** Replaces a leaf with its copy. Must be called before the copy is modified. */
+  replace(leaf: Leaf, copy: Leaf): void {
+    if (leaf.expiresAt !== noExpiry) this.#queue.replace(leaf, copy);
+    copy.expiresAt = leaf.expiresAt;
+  }
+}

@@ -5,7 +5,6 @@
  * arguments are decimal digits, as clients send them. Opcodes and flags must never be reused,
  * because old logs contain them.
  */
-
 import {
   FieldReader,
   fieldSize,
@@ -16,7 +15,6 @@ import {
 } from '../protocol/fields.js';
 import { parseInteger } from '../protocol/integer.js';
 import type { Request } from '../protocol/request.js';
-import { allocateCommand } from './commandBytes.js';
 
 /**
  * Opcodes, each with its arguments. Those from 128 on are read-only. A new opcode must also differ
@@ -246,4 +244,31 @@ export class CommandReader extends FieldReader {
     if (value === undefined) throw new MalformedDataError('an argument is not an integer');
     return value;
   }
+}
+
+const slabBytes = 32 * 1024;
+/** V8 allocates arrays up to this size on its heap, which is faster than using the slab. */
+const onHeapBytes = 64;
+/** Above this size, the cost of an allocation is negligible next to that of the copy. */
+const slabAllocationBytesMax = 4 * 1024;
+
+let slab = new Uint8Array(0);
+let slabUsedBytes = 0;
+
+/**
+ * Returns `length` zeroed bytes for the caller's exclusive use.
+ *
+ * Medium-sized buffers come from a slab, because a separate array costs several times as much once
+ * it is too large for V8's heap. A slab lives as long as its last command. Commands leave the log
+ * roughly in the order they entered it, so little memory is wasted.
+ */
+export function allocateCommand(length: number): Uint8Array {
+  if (length <= onHeapBytes || length > slabAllocationBytesMax) return new Uint8Array(length);
+  if (slabUsedBytes + length > slab.length) {
+    slab = new Uint8Array(slabBytes);
+    slabUsedBytes = 0;
+  }
+  const bytes = slab.subarray(slabUsedBytes, slabUsedBytes + length);
+  slabUsedBytes += length;
+  return bytes;
 }

@@ -9,7 +9,7 @@
 import type { Restoring } from '../../../actors/applying/stateMachine.js';
 import { FieldReader, MalformedDataError, putVarint, varintSize } from '../protocol/fields.js';
 import { IncomingBytes } from '../protocol/incomingBytes.js';
-import type { FrozenKeyspace } from './frozenKeyspace.js';
+import type { FrozenKeyspace } from './keyspace.js';
 import { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
 import { RecordReader, readValue } from './record.js';

@@ -13,7 +13,7 @@ import {
   varintSize,
 } from '../protocol/fields.js';
 import { replyType } from '../protocol/reply.js';
-import { keyHash } from './keyPlace.js';
+import { keyHash } from './keySlot.js';
 import { type ByteSpan, outOfLineBytesMin, RecordReader, readValue } from './record.js';
 
 /** What a leaf can still accept: hashes below `end`, and at most `keys` keys and `bytes` bytes. */

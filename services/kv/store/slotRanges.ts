@@ -1,7 +1,6 @@
 /** Encodes slot ranges as command arguments, and finds the keys in slot ranges. */
 import type { Shards } from '../../shards/shardRanges.js';
-import { hashCount } from './keyPlace.js';
-import { slotCount } from './keySlot.js';
+import { hashCount, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import type { CommandReader } from './kvCommand.js';
 import { latin1Bytes } from './latin1.js';

@@ -7,8 +7,7 @@
  */
 
 import { fieldSize, putBytes, putField, putVarint, varintSize } from '../protocol/fields.js';
-import { allocateCommand } from './commandBytes.js';
-import { operation } from './kvCommand.js';
+import { allocateCommand, operation } from './kvCommand.js';
 
 const headerBytes = 2;
 const versionBytes = 8;

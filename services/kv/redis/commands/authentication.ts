@@ -18,8 +18,8 @@ import {
   type Request,
 } from '../../protocol/request.js';
 import type { RedisSession } from '../session.js';
+import { redisVersion } from '../session.js';
 import { redisModeOf } from '../slotMap.js';
-import { redisVersion } from '../version.js';
 import type { CommandHandler } from './command.js';
 
 const defaultUser = 'default';

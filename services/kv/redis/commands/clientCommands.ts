@@ -1,4 +1,7 @@
-/** Connection commands: AUTH, HELLO, PING, SELECT, RESET, CLIENT and others. */
+/**
+ * Connection commands: AUTH, HELLO, PING, SELECT, RESET, CLIENT and others. CLIENT LIST and CLIENT
+ * KILL see only this server's connections.
+ */
 
 import {
   databaseOutOfRange,
@@ -13,15 +16,128 @@ import {
   integer,
   nil,
   ok,
+  type Reply,
   statusReply,
   verbatim,
 } from '../../protocol/reply.js';
-import { argumentText, integerArgument, keyword } from '../../protocol/request.js';
+import { argumentText, integerArgument, keyword, type Request } from '../../protocol/request.js';
+import type { ClientState, RedisSession } from '../session.js';
 import { auth, badClientName, hello, isListable } from './authentication.js';
-import { killClients, listClients } from './clientFilters.js';
-import { formatClientLine } from './clientLine.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 import { endTransaction } from './transactionCommands.js';
+
+type ClientFilter = (client: ClientState) => boolean;
+
+const clientTypes = ['normal', 'master', 'replica', 'slave', 'pubsub'];
+
+const listClients: CommandHandler = (request, session) => {
+  const filter = listFilter(request);
+  if ('error' in filter) return session.reply(filter.error);
+  const nowMs = session.frontEnd.port.wallMs();
+  let text = '';
+  for (const client of session.frontEnd.clients.values()) {
+    if (filter.matches(client)) text += formatClientLine(client, nowMs);
+  }
+  session.reply(verbatim(text));
+};
+
+function listFilter(request: Request): { matches: ClientFilter } | { error: Reply } {
+  if (request.count === 2) return { matches: () => true };
+  const word = keyword(request, 2);
+  if (request.count === 4 && word === 'type') return typeFilter(request, 3);
+  if (request.count < 4 || word !== 'id') return { error: syntaxError };
+  const ids = new Set<number | bigint>();
+  for (let index = 3; index < request.count; index++) {
+    const id = integerArgument(request, index);
+    if (id === undefined) return { error: errorReply('ERR Invalid client ID') };
+    ids.add(id);
+  }
+  return { matches: (client) => ids.has(client.id) };
+}
+
+const killClients: CommandHandler = (request, session) => {
+  if (request.count === 3) {
+    // The legacy form may kill the caller's own connection.
+    const address = argumentText(request, 2);
+    const killedCount = kill(session, [(client) => client.address === address], false);
+    return session.reply(killedCount === 0 ? errorReply('ERR No such client') : ok);
+  }
+  const filters: ClientFilter[] = [];
+  let skipsCaller = true;
+  for (let index = 2; index < request.count; index += 2) {
+    if (index + 1 >= request.count) return session.reply(syntaxError);
+    if (keyword(request, index) === 'skipme') {
+      const choice = keyword(request, index + 1);
+      if (choice !== 'yes' && choice !== 'no') return session.reply(syntaxError);
+      skipsCaller = choice === 'yes';
+    } else {
+      const filter = killFilter(request, index, session);
+      if ('error' in filter) return session.reply(filter.error);
+      filters.push(filter.matches);
+    }
+  }
+  session.reply(integer(kill(session, filters, skipsCaller)));
+};
+
+function killFilter(
+  request: Request,
+  index: number,
+  session: RedisSession,
+): { matches: ClientFilter } | { error: Reply } {
+  const text = argumentText(request, index + 1);
+  const value = integerArgument(request, index + 1);
+  switch (keyword(request, index)) {
+    case 'id':
+      if (value === undefined || value < 1) {
+        return { error: errorReply('ERR client-id should be greater than 0') };
+      }
+      return { matches: (client) => client.id === value };
+    case 'addr':
+      return { matches: (client) => client.address === text };
+    case 'laddr':
+      return { matches: (client) => client.localAddress === text };
+    case 'type':
+      return typeFilter(request, index + 1);
+    case 'user':
+      if (text !== 'default') return { error: errorReply(`ERR No such user '${text}'`) };
+      return { matches: (client) => client.isAuthenticated };
+    case 'maxage': {
+      if (value === undefined) {
+        return { error: errorReply('ERR maxage is not an integer or out of range') };
+      }
+      if (value <= 0) return { error: errorReply('ERR maxage should be greater than 0') };
+      const connectedBeforeMs = session.frontEnd.port.wallMs() - Number(value) * 1000;
+      return { matches: (client) => client.connectedMs <= connectedBeforeMs };
+    }
+    default:
+      return { error: syntaxError };
+  }
+}
+
+/** Every connection is of type `normal`. */
+function typeFilter(request: Request, index: number): { matches: ClientFilter } | { error: Reply } {
+  const type = keyword(request, index);
+  if (clientTypes.includes(type)) return { matches: () => type === 'normal' };
+  const typeName = argumentText(request, index);
+  return { error: errorReply(`ERR Unknown client type '${typeName}'`) };
+}
+
+function kill(
+  session: RedisSession,
+  filters: readonly ClientFilter[],
+  skipsCaller: boolean,
+): number {
+  let killedCount = 0;
+  for (const client of session.frontEnd.clients.values()) {
+    const isCaller = client === session.client;
+    if ((isCaller && skipsCaller) || !filters.every((matches) => matches(client))) continue;
+    killedCount++;
+    // A client that kills itself gets its reply first.
+    if (isCaller) session.end();
+    else client.kill();
+  }
+  return killedCount;
+}
 
 const pong = statusReply('PONG');
 
@@ -143,3 +259,64 @@ export const clientCommands: readonly RedisCommand[] = [
     subcommand('no-touch', 3, 'Accepted, but has no effect.', setClientFlag('isNoTouch')),
   ]),
 ];
+
+type Field = readonly [name: string, value: string | number];
+
+/** Formats a connection for CLIENT LIST and CLIENT INFO. `nowMs` is the wall clock. */
+function formatClientLine(client: ClientState, nowMs: number): string {
+  const secondsSince = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
+  const { transaction, watchedKeys: watching } = client;
+  const flags = [
+    transaction === undefined ? '' : 'x',
+    client.isNoEvict ? 'e' : '',
+    client.isNoTouch ? 'T' : '',
+  ].join('');
+  const fields: readonly Field[] = [
+    ['id', client.id],
+    ['addr', client.address],
+    ['laddr', client.localAddress],
+    // Node does not expose a socket's file descriptor.
+    ['fd', -1],
+    ['name', client.name],
+    ['age', secondsSince(client.connectedMs)],
+    ['idle', secondsSince(client.lastActiveMs)],
+    ['flags', flags === '' ? 'N' : flags],
+    ['db', 0],
+    ['sub', 0],
+    ['psub', 0],
+    ['ssub', 0],
+    ['multi', transaction?.count ?? -1],
+    ['watch', watching?.count ?? 0],
+    ...memoryFields(client),
+    ['events', 'r'],
+    ['cmd', client.lastCommand],
+    ['user', 'default'],
+    ['redir', -1],
+    ['resp', client.protocol],
+    ['lib-name', client.libraryName],
+    ['lib-ver', client.libraryVersion],
+  ];
+  return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
+}
+
+/** Sizes in bytes. Fields for per-client buffers that only Redis has are 0. */
+function memoryFields({
+  transaction,
+  watchedKeys: watching,
+  buffered,
+}: ClientState): readonly Field[] {
+  const { requestBytes, replyBytes: answerBytes } = buffered();
+  const queuedBytes = transaction?.length ?? 0;
+  return [
+    ['qbuf', requestBytes],
+    ['qbuf-free', 0],
+    ['argv-mem', 0],
+    ['multi-mem', queuedBytes],
+    ['rbs', 0],
+    ['rbp', 0],
+    ['obl', 0],
+    ['oll', answerBytes > 0 ? 1 : 0],
+    ['omem', answerBytes],
+    ['tot-mem', requestBytes + queuedBytes + (watching?.length ?? 0) + answerBytes],
+  ];
+}

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FieldReader } from '../../protocol/fields.js';
-import { keyHash } from '../keyPlace.js';
+import { keyHash } from '../keySlot.js';
 import { encodeCommand, operation } from '../kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
 import { latin1, latin1Bytes } from '../latin1.js';

@@ -2,8 +2,7 @@ import { expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
 import { MemoryLimit } from '../server/memoryLimit.js';
 import { kvStateMachine } from '../store/kvStore.js';
-import { GroupsMemory } from './groupsMemory.js';
-import { RemoteMemory } from './remoteMemory.js';
+import { GroupsMemory, RemoteMemory } from './groupsMemory.js';
 
 it('is full while a remote server is, even if that server has the same id as the local one', () => {
   const clock = new ManualClock();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { allocateCommand } from './commandBytes.js';
+import { allocateCommand } from './kvCommand.js';
 
 describe('allocateCommand', () => {
   it('returns zeroed buffers that do not overlap, at any length', () => {
