@@ -19,7 +19,7 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
 import type { DataMemory } from '../redis/commandPort.js';
-import { CommandReader, encodeCommand, fullServersOpcode } from '../store/kvCommand.js';
+import { CommandReader, encodeCommand, reservedOpcodes } from '../store/kvCommand.js';
 
 const pollIntervalMs = 1_000;
 /** How long the leader remembers a report of being full, in ms. */
@@ -96,7 +96,7 @@ export class MemoryLimit implements DataMemory {
   wrap<M extends Pick<StateMachine<Uint8Array, Reply, Uint8Array, Reply>, 'query'>>(
     stateMachine: M,
   ): M {
-    const isFullServersQuery = (query: Uint8Array) => query[0] === fullServersOpcode;
+    const isFullServersQuery = (query: Uint8Array) => query[0] === reservedOpcodes.fullServers;
     return {
       ...stateMachine,
       query: (query: Uint8Array) =>
@@ -136,7 +136,7 @@ const decoder = new TextDecoder();
 
 /** Encodes the query for a group's full servers. It also reports whether server `id` is full. */
 export function encodeFullServersQuery(id: ServerId, isFull: boolean): Uint8Array {
-  return encodeCommand(fullServersOpcode, Number(isFull), encoder.encode(id));
+  return encodeCommand(reservedOpcodes.fullServers, Number(isFull), encoder.encode(id));
 }
 
 /** Decodes the reply to that query. */

@@ -1,5 +1,27 @@
 import { describe, expect, it } from 'vitest';
-import { allocateCommand } from './kvCommand.js';
+import { allocateCommand, operation, reservedOpcodes } from './kvCommand.js';
+import { slotCodec } from './slots.js';
+
+describe('opcodes', () => {
+  const opcodes = [...Object.entries(operation), ...Object.entries(reservedOpcodes)];
+
+  it('are unique, including the reserved ones', () => {
+    const namesByOpcode = new Map<number, string[]>();
+    for (const [name, opcode] of opcodes) {
+      namesByOpcode.set(opcode, [...(namesByOpcode.get(opcode) ?? []), name]);
+    }
+    expect([...namesByOpcode].filter(([, names]) => names.length > 1)).toEqual([]);
+  });
+
+  it('fit in one byte', () => {
+    expect(opcodes.filter(([, opcode]) => Uint8Array.of(opcode)[0] !== opcode)).toEqual([]);
+  });
+
+  it('reserve the opcode that the sharding layer chooses for its control commands', () => {
+    const command = slotCodec.order({ order: 'end', move: 1, isTaken: true });
+    expect(command[0]).toBe(reservedOpcodes.shardControl);
+  });
+});
 
 describe('allocateCommand', () => {
   it('returns zeroed buffers that do not overlap, at any length', () => {

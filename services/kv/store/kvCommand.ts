@@ -60,12 +60,22 @@ export const operation = {
 
 export const firstQueryOpcode = 128;
 
-/**
- * Opcode of the query for the servers that exceed their memory limit. The leader's process answers
- * it, not the state machine. Its argument is the sender's id; flag 1 means that the sender is full.
- * See `MemoryLimit`.
- */
-export const fullServersOpcode = 160;
+/** Opcodes that share the first byte with `operation`, but are handled outside the store. */
+export const reservedOpcodes = {
+  /** Shard control commands. `services/shards` encodes them with this opcode. */
+  shardControl: 120,
+  /** Control commands of cross-group transactions. */
+  transactionControl: 121,
+  /** The query that validates a cross-group read. */
+  readValidation: 122,
+  /**
+   * The query for the servers over their memory limit; see `MemoryLimit`. Its argument is the
+   * sender's id, and flag 1 means that the sender is full.
+   */
+  fullServers: 160,
+  /** The query for a group's shard status. */
+  shardStatus: 250,
+} as const;
 
 /** Whether the command is a write that the first release does not support. */
 export function isNewerCommand(command: Uint8Array): boolean {

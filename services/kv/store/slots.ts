@@ -22,21 +22,20 @@ import {
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
-import { CommandReader, commandHeaderBytes, operation, scanFlag } from './kvCommand.js';
+import {
+  CommandReader,
+  commandHeaderBytes,
+  operation,
+  reservedOpcodes,
+  scanFlag,
+} from './kvCommand.js';
 import type { Leaf } from './leaf.js';
 import { MigratedRecords } from './migratedRecords.js';
 import { hashRangeOf, readRanges, slotOfHash } from './slotRanges.js';
 
-/** Opcode of the query for a group's shard status. */
-const statusCode = 250;
-
-/** Opcode of the control commands of cross-group transactions. */
-const transactionCode = 121;
-/** First byte of their results. No reply type uses it. */
+/** First byte of the result of a transaction control command. No reply type uses it. */
 const transactionResultType = 0;
-
-/** Opcode of the queries that validate a cross-group read, and first byte of their results. */
-const readingsCode = 122;
+/** First byte of the result of a read validation. No reply type uses it. */
 const readingsResultType = 1;
 
 /** Opcodes with several keys, grouped by the positions of the keys among the arguments. */
@@ -275,8 +274,8 @@ export function decodeRedirect(reply: Reply): ShardObjection | undefined {
 export const slotCodec: ShardCodec<Uint8Array, Reply> = {
   order: encodeShardOrder,
   readOrder: decodeShardOrder,
-  statusQuery: Uint8Array.of(statusCode),
-  isStatusQuery: (query) => (query as Uint8Array)[0] === statusCode,
+  statusQuery: Uint8Array.of(reservedOpcodes.shardStatus),
+  isStatusQuery: (query) => (query as Uint8Array)[0] === reservedOpcodes.shardStatus,
   answer: (answer) => new TextEncoder().encode(`$${JSON.stringify(answer)}`),
   readAnswer(answer) {
     const text = new TextDecoder().decode(answer as Uint8Array);
@@ -284,6 +283,6 @@ export const slotCodec: ShardCodec<Uint8Array, Reply> = {
       ? (JSON.parse(text.slice(1)) as ShardVerdict | ShardStatus)
       : undefined;
   },
-  transactions: bytesTransactionCodec(transactionCode, transactionResultType),
-  readings: bytesReadingsCodec(readingsCode, readingsResultType),
+  transactions: bytesTransactionCodec(reservedOpcodes.transactionControl, transactionResultType),
+  readings: bytesReadingsCodec(reservedOpcodes.readValidation, readingsResultType),
 };
