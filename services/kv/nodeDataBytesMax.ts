@@ -9,9 +9,9 @@ const processOverheadBytes = 256 * 1024 * 1024;
  * Returns the data limit in bytes for each of `servers` servers that share this machine or
  * container.
  *
- * It is a third of a server's memory beyond `processBytes`, because the log since the last snapshot
- * may grow as large as the state, and installing a snapshot briefly holds the state twice. It is
- * never less than an eighth of the server's memory.
+ * It is a third of a server's memory beyond `processOverheadBytes`, because the log since the last
+ * snapshot may grow as large as the state, and installing a snapshot briefly holds the state twice.
+ * It is never less than an eighth of the server's memory.
  */
 export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
   const bytesPerServer = bytes / servers;

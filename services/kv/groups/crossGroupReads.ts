@@ -123,20 +123,20 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
 
   #toReadResult(outcome: PortOutcome): Look<Reply> {
     if (outcome.type !== 'done') return 'silent';
-    const { index, value: answer } = outcome;
-    this.bytes += answer.length;
-    const redirect = decodeRedirect(answer);
-    if (redirect === undefined) return { index, answer };
+    const { index, value: result } = outcome;
+    this.bytes += result.length;
+    const redirect = decodeRedirect(result);
+    if (redirect === undefined) return { index, answer: result };
     this.#split = undefined;
     if (redirect.why === 'moved') this.#options.onRedirect(redirect);
     return 'elsewhere';
   }
 
-  join(answers: readonly Reply[]): Reply {
+  join(results: readonly Reply[]): Reply {
     const split = this.#split!;
     this.#split = undefined;
     return split.mergeReplies(
-      new Map([...split.parts.keys()].map((group, i) => [group, [answers[i]!]])),
+      new Map([...split.parts.keys()].map((group, i) => [group, [results[i]!]])),
     );
   }
 

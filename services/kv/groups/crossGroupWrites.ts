@@ -110,8 +110,8 @@ function outcomeOf(outcome: Transacted<Reply>, split: SplitCommand): PortOutcome
   if (outcome.type === 'invalid') return outcomeWithReply(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;
   if (type !== 'done') return { type, reason: outcome.reason };
-  const replies = Object.entries(outcome.answers).map(([group, answers]) => {
-    const groupReplies = answers.map((result) =>
+  const replies = Object.entries(outcome.answers).map(([group, results]) => {
+    const groupReplies = results.map((result) =>
       'result' in result ? result.result : errorReply(`ERR ${result.error}`),
     );
     return [group, groupReplies] as const;

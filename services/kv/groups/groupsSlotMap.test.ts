@@ -19,8 +19,8 @@ function cluster(secondFronts: Readonly<Record<string, string>>) {
   groups.move('main', 'main/2', { first: 0, last: 8_000 });
   const fetchGroups = (slots: ReturnType<typeof groups.process>['slots']) => {
     let result: readonly SlotGroup[] | undefined;
-    slots.groups((all) => {
-      result = all;
+    slots.groups((slotGroups) => {
+      result = slotGroups;
     });
     groups.clock.advance(2_000);
     return result;
@@ -36,11 +36,11 @@ it('gives the same map and the same process ids on every process', () => {
   const slotGroups = fetchGroups(all!);
   expect(fetchGroups(first!)).toEqual(slotGroups);
   expect(fetchGroups(second!)).toEqual(slotGroups);
-  const [main, other] = slotGroups!;
+  const [main, secondGroup] = slotGroups!;
   expect(main!.slots).toEqual([{ first: 8_001, last: 16_383 }]);
-  expect(other!.slots).toEqual([{ first: 0, last: 8_000 }]);
+  expect(secondGroup!.slots).toEqual([{ first: 0, last: 8_000 }]);
   expect(main!.processes.map(({ address }) => address)).toEqual([fronts.s1, fronts.s2]);
-  expect(other!.processes).toEqual(main!.processes.toReversed());
+  expect(secondGroup!.processes).toEqual(main!.processes.toReversed());
   expect([all!.id, first!.id]).toEqual([main!.processes[1]!.id, main!.processes[1]!.id]);
   expect(all!.id).toMatch(/^[0-9a-f]{40}$/u);
 });
@@ -49,10 +49,10 @@ it('names this process for a group with no known address', () => {
   const { groups, fetchGroups } = cluster({});
   const { slots } = groups.process(['main']);
   groups.group('main/2').isUp = false;
-  const [main, other] = fetchGroups(slots)!;
-  expect([main!.isServed, other!.isServed]).toEqual([true, false]);
-  expect(other!.slots).toEqual([{ first: 0, last: 8_000 }]);
-  expect(other!.processes).toEqual([{ id: slots.id, address: undefined }]);
+  const [main, secondGroup] = fetchGroups(slots)!;
+  expect([main!.isServed, secondGroup!.isServed]).toEqual([true, false]);
+  expect(secondGroup!.slots).toEqual([{ first: 0, last: 8_000 }]);
+  expect(secondGroup!.processes).toEqual([{ id: slots.id, address: undefined }]);
 });
 
 it('redirects clients to the leader of a remote group', () => {

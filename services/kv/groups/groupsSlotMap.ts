@@ -75,7 +75,7 @@ export class GroupsSlotMap implements SlotMap {
     if (slots === 'all' || slots.length === 0) return undefined;
     const [slot = 0] = slots;
     const group = routingTable.groupOf(slot);
-    if (slots.some((other) => routingTable.groupOf(other) !== group)) return undefined;
+    if (slots.some((otherSlot) => routingTable.groupOf(otherSlot) !== group)) return undefined;
     const hostedGroup = hosted.find(({ name }) => name === group);
     // Until the remote leader's address is known, this process forwards the command itself.
     if (hostedGroup === undefined) this.#fetchStatus(group, () => {});
@@ -194,7 +194,7 @@ function statusIn(outcome: PortOutcome): ShardStatus | undefined {
 
 /** Returns the Redis node id, 40 hexadecimal digits, of the process that hosts a group's server. */
 function processId(group: string, server: ServerId): string {
-  const words = [0, 1, 2, 3, 4].map((part) => hashText(`${part}/${group}/${server}`));
+  const words = [0, 1, 2, 3, 4].map((wordIndex) => hashText(`${wordIndex}/${group}/${server}`));
   return words.map((word) => word.toString(16).padStart(8, '0')).join('');
 }
 

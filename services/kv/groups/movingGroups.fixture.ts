@@ -37,7 +37,7 @@ export class MovingGroups<C extends Clock = ManualClock> {
   ) {
     this.clock = clock;
     this.delayMs = delayMs;
-    this.groups = names.map((name, at) => new MovingGroup(name, this, at === 0));
+    this.groups = names.map((name, wallMs) => new MovingGroup(name, this, wallMs === 0));
     const groups = Object.fromEntries(names.map((name) => [name, [`${name}:1`]]));
     const ranges = [{ first: 0, last: slotCount - 1, group: names[0]! }];
     this.plan = { number: names.length - 1, groups, ranges };
@@ -126,8 +126,8 @@ class MovingGroup {
   }
 
   begin(slots: Shards, to: string): () => Uint8Array {
-    const at = this.#cluster.clock.wallMs();
-    this.#openMoves = [...this.#openMoves, { ...slots, to, move: ++this.#index, at }];
+    const wallMs = this.#cluster.clock.wallMs();
+    this.#openMoves = [...this.#openMoves, { ...slots, to, move: ++this.#index, at: wallMs }];
     this.#status = undefined;
     return () => this.#store.give(slots, undefined, 2 ** 30).piece;
   }
@@ -141,7 +141,7 @@ class MovingGroup {
 
   end(slots: Shards, isTaken: boolean): void {
     const move = this.#openMoves.find(containsSlot(slots.first))!;
-    this.#openMoves = this.#openMoves.filter((one) => one !== move);
+    this.#openMoves = this.#openMoves.filter((candidate) => candidate !== move);
     this.#status = undefined;
     if (!isTaken) return;
     this.#store.drop(slots);

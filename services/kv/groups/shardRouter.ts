@@ -35,7 +35,7 @@ const localStatusTrustMs = 20;
  */
 const followMoveMs = 100;
 
-/** A request backs off after every this many redirects. */
+/** Number of consecutive redirects after which a request backs off. */
 const hopsMax = 4;
 
 export interface ShardRouterOptions {
@@ -162,10 +162,10 @@ export class ShardRouter {
       });
     }
     routed.firstRedirectMs ??= this.#options.clock.monotonicMs();
-    const { why, shard, to } = redirect;
-    if (why === 'moved' && to !== '') this.#options.routingTable.learn(shard, to);
+    const { why: reason, shard, to } = redirect;
+    if (reason === 'moved' && to !== '') this.#options.routingTable.learn(shard, to);
     if (routed.request.onRedirect !== undefined) return routed.request.onRedirect();
-    if (why === 'busy') {
+    if (reason === 'busy') {
       if (!this.#tryDestination(routed)) this.#retryLater(routed, migratingError(shard));
     } else if (to !== '' && ++routed.hops % hopsMax !== 0) this.#attempt(routed);
     else this.#retryLater(routed, `CLUSTERDOWN no group was found that has slot ${shard}`);

@@ -20,7 +20,7 @@ interface Scan {
   readonly count: number;
   /** The slots to scan. */
   readonly ranges: readonly Shards[];
-  readonly found: Reply[];
+  readonly matches: Reply[];
   readonly done: OnOutcome;
 }
 
@@ -42,7 +42,7 @@ export class SlotScan {
     const count = Number(reader.integer());
     const pattern = reader.field();
     const ranges = readRanges(reader) ?? [{ first: 0, last: slotCount - 1 }];
-    this.#scanFrom({ pattern, count, ranges, found: [], done }, cursor, this.#slotSpan);
+    this.#scanFrom({ pattern, count, ranges, matches: [], done }, cursor, this.#slotSpan);
   }
 
   /** Continues a scan at hash `from`, over at most `span` slots of one group. */
@@ -76,14 +76,14 @@ export class SlotScan {
     const reader = new FieldReader(outcome.value, 1);
     const next = Number(latin1(reader.field(), 1));
     const keys = new FieldReader(reader.field(), 1);
-    while (keys.hasMore) scan.found.push(keys.field());
+    while (keys.hasMore) scan.matches.push(keys.field());
     if (next > 0) {
       this.#slotSpan = 2 * (slotOfHash(next) - first + 1);
       return finishScan(scan, next);
     }
     this.#slotSpan = Math.min(slotCount, 4 * (last - first + 1));
     const { end: nextHash } = hashRangeOf({ first, last });
-    if (scan.found.length < scan.count) this.#scanFrom(scan, nextHash, this.#slotSpan);
+    if (scan.matches.length < scan.count) this.#scanFrom(scan, nextHash, this.#slotSpan);
     else finishScan(scan, last + 1 < slotCount ? nextHash : 0);
   }
 
@@ -99,6 +99,6 @@ export class SlotScan {
   }
 }
 
-function finishScan({ found, done }: Scan, next: number): void {
-  done({ type: 'done', index: 0, value: array([bulkText(String(next)), array(found)]) });
+function finishScan({ matches, done }: Scan, next: number): void {
+  done({ type: 'done', index: 0, value: array([bulkText(String(next)), array(matches)]) });
 }

@@ -118,14 +118,14 @@ export class GroupReconciler {
    * Records this process's Redis address and leadership in the group's log, for other processes.
    */
   #announce(group: ReconciledGroup): void {
-    const { id: server, redisAddress: front } = this.#options;
+    const { id: server, redisAddress } = this.#options;
     const { isLeader } = group;
     const { fronts, leader, plan } = group.shardStatus();
-    const isUpToDate = fronts[server] === front && (!isLeader || leader === server);
+    const isUpToDate = fronts[server] === redisAddress && (!isLeader || leader === server);
     // A group accepts no announcement before it has received a plan.
     if (group.leaderId() === undefined || isUpToDate || plan.number === 0) return;
     this.#attempt(`cannot record the Redis address in ${group.name}`, (done) =>
-      group.submitControl({ order: 'announce', server, front, isLeader }, done),
+      group.submitControl({ order: 'announce', server, front: redisAddress, isLeader }, done),
     );
   }
 

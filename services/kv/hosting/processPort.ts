@@ -37,9 +37,9 @@ export function processPort(options: ProcessPortOptions): CommandPort {
 
 /** Fields for INFO: those of the first group, one line per other group, and total key counts. */
 function statusOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
-  const [first, ...others] = groups.map((group) => group.statusLines());
+  const [first, ...otherGroups] = groups.map((group) => group.statusLines());
   const counts = groups.map((group) => group.counts());
-  const lines = others.map((status, index) => {
+  const lines = otherGroups.map((status, index) => {
     const fieldNames = ['role', 'term', 'leader', 'commit_index', 'applied_index', 'keys'];
     const text = fieldNames.map((name) => `${name}=${status[name]}`).join(',');
     return [`group_${groups[index + 1]!.name}`, text];

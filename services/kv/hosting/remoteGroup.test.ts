@@ -7,15 +7,15 @@ import { RemoteGroup } from './remoteGroup.js';
 /** A remote group whose requests the test completes. */
 function setUp({ hasAddresses = true } = {}) {
   const clock = new ManualClock();
-  const requests: { text: string; respond: (answer: ForwardAnswer) => void }[] = [];
+  const requests: { text: string; respond: (response: ForwardAnswer) => void }[] = [];
   const log: string[] = [];
   let connections = 0;
   const connect = () => {
     if (!hasAddresses) return undefined;
     const number = ++connections;
-    const pending = new Set<(answer: ForwardAnswer) => void>();
+    const pending = new Set<(response: ForwardAnswer) => void>();
     return {
-      request({ kind, bytes }: ForwardRequest, done: (answer: ForwardAnswer) => void) {
+      request({ kind, bytes }: ForwardRequest, done: (response: ForwardAnswer) => void) {
         pending.add(done);
         const respond = (a: ForwardAnswer) => pending.delete(done) && done(a);
         requests.push({

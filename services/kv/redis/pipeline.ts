@@ -236,9 +236,13 @@ export class Pipeline {
     const ordering = this.#readOrder.classify(request, this.#head);
     if (ordering === 'older' && request.query !== undefined) return false;
     if (ordering === 'inOrder' && hasMoved !== true) return true;
-    for (let later = request.next; later !== undefined; later = later.next) {
-      const isOlder = later.logName === log ? later.index < index : hasMoved === true;
-      if (isOlder) this.#retryRead(later);
+    for (
+      let laterRequest = request.next;
+      laterRequest !== undefined;
+      laterRequest = laterRequest.next
+    ) {
+      const isOlder = laterRequest.logName === log ? laterRequest.index < index : hasMoved === true;
+      if (isOlder) this.#retryRead(laterRequest);
     }
     return true;
   }

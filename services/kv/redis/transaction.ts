@@ -105,7 +105,7 @@ export class WatchedKeys {
     return this.#keys.size;
   }
 
-  get all(): readonly WatchedKey[] {
+  get entries(): readonly WatchedKey[] {
     return [...this.#keys.values()];
   }
 

@@ -55,16 +55,16 @@ export class ExpiryQueue<T extends Expiring> {
   #siftDown(member: T, from: number): void {
     let index = from;
     for (;;) {
-      const left = 2 * index + 1;
-      const right = left + 1;
-      const leftChild = this.#heap[left];
+      const leftIndex = 2 * index + 1;
+      const rightIndex = leftIndex + 1;
+      const leftChild = this.#heap[leftIndex];
       if (leftChild === undefined) break;
-      const rightChild = this.#heap[right];
+      const rightChild = this.#heap[rightIndex];
       const isRightEarlier = rightChild !== undefined && rightChild.expiresAt < leftChild.expiresAt;
       const child = isRightEarlier ? rightChild : leftChild;
       if (child.expiresAt >= member.expiresAt) break;
       this.#put(child, index);
-      index = isRightEarlier ? right : left;
+      index = isRightEarlier ? rightIndex : leftIndex;
     }
     this.#put(member, index);
   }

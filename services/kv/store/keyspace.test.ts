@@ -21,7 +21,7 @@ const leafBytes = (keyspace: Keyspace) =>
 describe('memory accounting of a keyspace', () => {
   it('equals the sum over its leaves after any splits, copies and removals', () => {
     const step = fc.record({
-      what: fc.constantFrom(
+      action: fc.constantFrom(
         ...(['put', 'put', 'put', 'remove', 'advance', 'freeze', 'clear'] as const),
         'removeHashRange' as const,
       ),
@@ -33,19 +33,20 @@ describe('memory accounting of a keyspace', () => {
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const keyspace = new Keyspace();
         let version = 0;
-        for (const { what, key, size, count } of steps) {
+        for (const { action, key, size, count } of steps) {
           version++;
-          if (what === 'freeze') keyspace.freeze();
-          if (what === 'clear') keyspace.clear();
+          if (action === 'freeze') keyspace.freeze();
+          if (action === 'clear') keyspace.clear();
           const from = (hashCount / 2_000) * key;
-          if (what === 'removeHashRange') keyspace.removeHashRange(from, from + count * 1_000_000);
-          if (what === 'advance') keyspace.advance(version);
+          if (action === 'removeHashRange')
+            keyspace.removeHashRange(from, from + count * 1_000_000);
+          if (action === 'advance') keyspace.advance(version);
           for (let n = key; n < key + count; n++) {
             // Half of the keys share a hash tag, so that leaves are split.
             const name = span(n % 2 === 0 ? `{a}${n}` : `${n}`);
             const value = span('x'.repeat(size));
-            if (what === 'put') keyspace.put(name, value, version, 20 + (n % 50));
-            if (what === 'remove') keyspace.remove(name);
+            if (action === 'put') keyspace.put(name, value, version, 20 + (n % 50));
+            if (action === 'remove') keyspace.remove(name);
           }
         }
         expect(keyspace.heldBytes).toBe(leafBytes(keyspace));

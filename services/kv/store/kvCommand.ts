@@ -25,37 +25,37 @@ import type { Request } from '../protocol/request.js';
  * an entry kind that it rejects.
  */
 export const operation = {
-  set: 1, //       key, value, and with an expiry its ms
-  append: 2, //    key, value
-  remove: 3, //    keys
-  increment: 4, // key, amount
-  setAll: 5, //    key, value, key, value, ...
-  expire: 6, //    key, ms
-  persist: 7, //   key
+  set: 1, //               key, value, optionally an expiry in ms
+  append: 2, //            key, value
+  remove: 3, //            keys
+  increment: 4, //         key, amount
+  setAll: 5, //            key, value, key, value, ...
+  expire: 6, //            key, ms
+  persist: 7, //           key
   getAndRemove: 8, //      key
   clear: 9,
-  transaction: 10, // watched keys and versions, commands: see `TransactionEncoder`
+  transaction: 10, //      watched keys and versions, commands: see `TransactionEncoder`
   setAllIfAbsent: 11, //   key, value, key, value, ...
   incrementDecimal: 12, // key, amount
   setRange: 13, //         key, offset, value
-  rename: 14, // key, new name
-  copy: 15, // source key, destination key
-  getAndExpire: 16, //     key, and with an expiry its ms; flags of `set`
-  clearSlots: 17, // slot ranges: first, last, first, last, ...
-  batch: 18, // commands: see `batch`
-  get: 128, //     key
-  length: 129, //  key
-  exists: 130, //  keys
-  getAll: 131, //  keys
-  expiry: 132, // key, the caller's wall clock in ms
-  type: 133, //    key
+  rename: 14, //           key, new name
+  copy: 15, //             source key, destination key
+  getAndExpire: 16, //     key, optionally an expiry in ms; flags of `set`
+  clearSlots: 17, //       slot ranges: first, last, first, last, ...
+  batch: 18, //            commands that share one log entry
+  get: 128, //             key
+  length: 129, //          key
+  exists: 130, //          keys
+  getAll: 131, //          keys
+  expiry: 132, //          key, the caller's wall clock in ms
+  type: 133, //            key
   count: 134,
-  versions: 135, //  keys
-  getRange: 136, //  key, first, last
-  scan: 137, // cursor, count, pattern, optionally the last slot to scan
-  keys: 138, // pattern, optionally slot ranges
-  randomKey: 139, // a number below 2^32, optionally slot ranges
-  countSlots: 140, // slot ranges
+  versions: 135, //        keys
+  getRange: 136, //        key, first, last
+  scan: 137, //            cursor, count, pattern, optionally the last slot to scan
+  keys: 138, //            pattern, optionally slot ranges
+  randomKey: 139, //       a number below 2^32, optionally slot ranges
+  countSlots: 140, //      slot ranges
 } as const;
 
 export const firstQueryOpcode = 128;

@@ -91,7 +91,7 @@ export function shardableKvStateMachine(
     refuses: (command) => failedPrecondition(keyspace, command),
     take: (chunk, index) => importSlots(keyspace, chunk, versionBase + index),
     drop: (shards) => dropSlots(keyspace, shards),
-    refusal: ({ why, shard, to }) => encodeRedirect(why, shard, to),
+    refusal: ({ why: reason, shard, to }) => encodeRedirect(reason, shard, to),
   };
 }
 

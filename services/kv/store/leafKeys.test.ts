@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeafKeys } from './leafKeys.js';
 
-type Pair = readonly [place: number, offset: number];
+type Pair = readonly [hash: number, offset: number];
 
 const pairsOf = (keys: LeafKeys): Pair[] =>
   Array.from({ length: keys.size }, (_, index) => [keys.hashAt(index), keys.offsetAt(index)]);
@@ -17,7 +17,7 @@ const u32 = fc.nat(2 ** 32 - 1);
 const change = fc.record({
   kind: fc.constantFrom('insert', 'insert', 'insert', 'remove', 'setOffset', 'keepEven', 'split'),
   at: fc.nat(),
-  place: u32,
+  hash: u32,
   offset: u32,
 });
 
@@ -27,11 +27,11 @@ describe('LeafKeys', () => {
     const run = fc.property(fc.array(change, { maxLength: 200, size: 'max' }), (changes) => {
       const keys = new LeafKeys();
       let model: Pair[] = [];
-      for (const { kind, at, place, offset } of changes) {
+      for (const { kind, at, hash, offset } of changes) {
         const index = at % (model.length + (kind === 'insert' || kind === 'split' ? 1 : 0));
         if (kind === 'insert') {
-          keys.insert(index, place, offset);
-          model.splice(index, 0, [place, offset]);
+          keys.insert(index, hash, offset);
+          model.splice(index, 0, [hash, offset]);
         } else if (kind === 'keepEven') {
           keys.retain(isEven);
           model = model.filter(([, kept]) => isEven(kept));

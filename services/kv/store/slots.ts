@@ -276,9 +276,9 @@ export const slotCodec: ShardCodec<Uint8Array, Reply> = {
   readOrder: decodeShardOrder,
   statusQuery: Uint8Array.of(reservedOpcodes.shardStatus),
   isStatusQuery: (query) => (query as Uint8Array)[0] === reservedOpcodes.shardStatus,
-  answer: (answer) => new TextEncoder().encode(`$${JSON.stringify(answer)}`),
-  readAnswer(answer) {
-    const text = new TextDecoder().decode(answer as Uint8Array);
+  answer: (result) => new TextEncoder().encode(`$${JSON.stringify(result)}`),
+  readAnswer(result) {
+    const text = new TextDecoder().decode(result as Uint8Array);
     return text.startsWith('${')
       ? (JSON.parse(text.slice(1)) as ShardVerdict | ShardStatus)
       : undefined;

@@ -6,7 +6,7 @@ import { TransactionEncoder } from './transactionEncoder.js';
 
 /** Command lengths. With its length prefix, 1,022 bytes exactly fills the pooled buffer. */
 const length = fc.constantFrom(0, 1, 100, 510, 1_022, 3_000);
-const step = fc.record({ which: fc.nat(2), length, isEnd: fc.boolean() });
+const step = fc.record({ encoderIndex: fc.nat(2), length, isEnd: fc.boolean() });
 
 /** Describes each command of a transaction by its length and first byte. */
 function commandsIn(command: Uint8Array): string[] {
@@ -25,16 +25,16 @@ it('keeps the commands of interleaved encoders separate', () => {
   const property = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const builders = [0, 1, 2].map(() => ({
       bytes: new TransactionEncoder(),
-      given: [] as string[],
+      added: [] as string[],
     }));
-    const encoded: { command: Uint8Array; given: readonly string[] }[] = [];
-    for (const [index, { which, length, isEnd }] of steps.entries()) {
-      const { bytes, given } = builders[which]!;
+    const encoded: { command: Uint8Array; added: readonly string[] }[] = [];
+    for (const [index, { encoderIndex, length, isEnd }] of steps.entries()) {
+      const { bytes, added } = builders[encoderIndex]!;
       bytes.add(new Uint8Array(length).fill(index + 1));
-      given.push(`${length} of ${length === 0 ? undefined : index + 1}`);
-      if (isEnd) encoded.push({ command: bytes.encode([]).command, given: [...given] });
+      added.push(`${length} of ${length === 0 ? undefined : index + 1}`);
+      if (isEnd) encoded.push({ command: bytes.encode([]).command, added: [...added] });
     }
-    for (const { command, given } of encoded) expect(commandsIn(command)).toEqual(given);
+    for (const { command, added } of encoded) expect(commandsIn(command)).toEqual(added);
   });
   fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -188,11 +188,11 @@ describe('CLUSTER', () => {
 });
 
 describe('a client that asks for a slot of another process', () => {
-  const redirection: SlotMap['redirectFor'] = () => errorReply('MOVED 15495 10.0.0.9:7009');
+  const redirectFor: SlotMap['redirectFor'] = () => errorReply('MOVED 15495 10.0.0.9:7009');
 
   it('is redirected once it has shown that it is cluster-aware', () => {
     for (const command of ['READONLY', 'READWRITE', 'ASKING', 'CLUSTER SLOTS', 'CLUSTER NODES']) {
-      const { send } = client({ redirectFor: redirection });
+      const { send } = client({ redirectFor });
       expect(send('SET a 1')).toBe('+OK');
       send(command);
       expect(send('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
@@ -203,14 +203,14 @@ describe('a client that asks for a slot of another process', () => {
   });
 
   it('is redirected from the start if all clients are treated as cluster-aware', () => {
-    const { send } = client({ redirectFor: redirection }, { isForClusters: true });
+    const { send } = client({ redirectFor }, { isForClusters: true });
     expect(send('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
     send('RESET');
     expect(send('GET a')).toBe('-MOVED 15495 10.0.0.9:7009');
   });
 
   it('is not redirected after CLUSTER INFO or MYID, nor in a transaction', () => {
-    const { send } = client({ redirectFor: redirection });
+    const { send } = client({ redirectFor });
     send('CLUSTER INFO');
     send('CLUSTER MYID');
     expect(send('SET a 1')).toBe('+OK');
@@ -221,10 +221,10 @@ describe('a client that asks for a slot of another process', () => {
 });
 
 describe('commands on the whole keyspace', () => {
-  const own = [{ first: 0, last: 8_000 }];
+  const ledSlots = [{ first: 0, last: 8_000 }];
 
   it("cover only this process's slots for a cluster-aware client", () => {
-    const { send, values } = client({ ownSlots: () => own });
+    const { send, values } = client({ ownSlots: () => ledSlots });
     // Their slots are 15495, 3300, 7365 and 11298.
     expect(send('MSET a 1 b 2 c 3 d 4')).toBe('+OK');
     expect(send('DBSIZE')).toBe(':4');

@@ -34,10 +34,10 @@ const commandsByGroup: Readonly<Record<string, readonly RedisCommand[]>> = {
 
 function groupOf({ name }: RedisCommand): string {
   const [parent] = name.split('|');
-  const found = Object.entries(commandsByGroup).find(([, members]) =>
+  const match = Object.entries(commandsByGroup).find(([, members]) =>
     members.some((entry) => entry.name === parent),
   );
-  return found![0];
+  return match![0];
 }
 
 /** All top-level commands. */
@@ -139,14 +139,14 @@ export function findCommand(request: Request): RedisCommand | undefined {
   let hash = end - start;
   if (hash > nameLengthMax) return undefined;
   for (let offset = start; offset < end; offset++) hash = nextHash(hash, bytes[offset]! | 0x20);
-  const found = commandsByHash.get(hash);
-  if (found === undefined) return undefined;
-  const { name } = found;
+  const match = commandsByHash.get(hash);
+  if (match === undefined) return undefined;
+  const { name } = match;
   if (name.length !== end - start) return undefined;
   for (let offset = start; offset < end; offset++) {
     if (lowerCase(bytes[offset]!) !== name.charCodeAt(offset - start)) return undefined;
   }
-  return found;
+  return match;
 }
 
 /** The mask keeps the hash a small integer, which V8 does not box. */
@@ -161,9 +161,11 @@ const commandsByHash: ReadonlyMap<number, RedisCommand> = (() => {
   for (const entry of redisCommands) {
     let hash = entry.name.length;
     for (const character of entry.name) hash = nextHash(hash, character.charCodeAt(0) | 0x20);
-    const other = table.get(hash);
-    if (other !== undefined) {
-      throw new Error(`'${entry.name}' and '${other.name}' have the same hash: change nextHash.`);
+    const colliding = table.get(hash);
+    if (colliding !== undefined) {
+      throw new Error(
+        `'${entry.name}' and '${colliding.name}' have the same hash: change nextHash.`,
+      );
     }
     table.set(hash, entry);
   }

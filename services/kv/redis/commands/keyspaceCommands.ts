@@ -113,8 +113,8 @@ const clear: CommandHandler = (request, session) => {
  * A cluster-aware client queries every process and merges the results, so each process covers only
  * the slots that it leads. Undefined means all slots.
  */
-function ownSlots({ client, frontEnd: front }: RedisSession): readonly Shards[] | undefined {
-  return client.isClusterAware ? front.port.slots?.ownSlots() : undefined;
+function ownSlots({ client, frontEnd }: RedisSession): readonly Shards[] | undefined {
+  return client.isClusterAware ? frontEnd.port.slots?.ownSlots() : undefined;
 }
 
 export const keyspaceCommands: readonly RedisCommand[] = [

@@ -23,13 +23,13 @@ function client(error?: string, options?: FrontEndOptions) {
       pendingChanges.push(done);
     },
   };
-  const operator: ProcessAdmin = {
+  const admin: ProcessAdmin = {
     ...main,
     servers: new Map([['main', main]]),
     shards: (done) => done(undefined, { plan: 1, groups: [] }),
     plan: (event, done) => done(event === '{}' ? 'type: give join' : undefined, { number: 2 }),
   };
-  const testClient = testFrontEnd({ ...localPort(), admin: operator }, options).connect();
+  const testClient = testFrontEnd({ ...localPort(), admin }, options).connect();
   const send = (line: string) => testClient.send(...line.split(' ')).trimEnd();
   const settle = (...result: [refusal: string | undefined, index?: number]) => {
     pendingChanges.shift()!(...result);

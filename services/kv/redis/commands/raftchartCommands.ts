@@ -50,15 +50,15 @@ const members: CommandHandler = (request, session) => {
  * RAFTCHART SHARDS and RAFTCHART PLAN `{"type":"leave","groups":["main/3"]}` reply asynchronously.
  */
 const shards: CommandHandler = (_request, session) => {
-  const { admin: operator } = session.frontEnd.port;
-  if (operator?.shards === undefined) return session.reply(noAdmin);
-  operator.shards(replyLater(session));
+  const { admin } = session.frontEnd.port;
+  if (admin?.shards === undefined) return session.reply(noAdmin);
+  admin.shards(replyLater(session));
 };
 
 const plan: CommandHandler = (request, session) => {
-  const { admin: operator } = session.frontEnd.port;
-  if (operator?.plan === undefined) return session.reply(noAdmin);
-  operator.plan(argumentText(request, 2), replyLater(session));
+  const { admin } = session.frontEnd.port;
+  if (admin?.plan === undefined) return session.reply(noAdmin);
+  admin.plan(argumentText(request, 2), replyLater(session));
 };
 
 /** Suspends the connection. Returns a callback that replies and resumes it. */
@@ -99,11 +99,11 @@ function serverNamedAt(
     return undefined;
   };
   if (request.count > index + 1) return reject(wrongArity(`raftchart|${keyword(request, 1)}`));
-  const { admin: operator } = session.frontEnd.port;
-  if (operator === undefined) return reject(noAdmin);
-  if (request.count <= index) return operator;
+  const { admin } = session.frontEnd.port;
+  if (admin === undefined) return reject(noAdmin);
+  if (request.count <= index) return admin;
   const group = argumentText(request, index);
-  const { servers = new Map<string, ServerAdmin>() } = operator;
+  const { servers = new Map<string, ServerAdmin>() } = admin;
   const hostedGroups = [...servers.keys()].join(', ') || 'one group';
   const message = `ERR this process has no server of group ${group}; it hosts ${hostedGroups}`;
   return servers.get(group) ?? reject(errorReply(message));

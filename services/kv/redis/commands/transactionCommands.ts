@@ -94,11 +94,11 @@ function interceptedSession(
   onCommand: (command: Uint8Array) => void,
   onReply: (reply: Reply) => void,
 ): RedisSession {
-  const { client, frontEnd: front } = session;
+  const { client, frontEnd } = session;
   const [suspend, end] = [() => session.suspend(), () => session.end()];
   return {
     client,
-    frontEnd: front,
+    frontEnd,
     suspend,
     end,
     execute: onCommand,
@@ -126,7 +126,7 @@ const exec: CommandHandler = (_request, session) => {
   endTransaction(client);
   if (transaction.isAborted) return session.reply(execAborted);
   if (transaction.isLocal && watchedKeys === undefined) return execLocally(transaction, session);
-  const { command, setVersions } = transaction.encode(watchedKeys?.all ?? []);
+  const { command, setVersions } = transaction.encode(watchedKeys?.entries ?? []);
   // Suspend parsing: a deferred HELLO or CLIENT REPLY affects the requests after EXEC.
   const resume = transaction.hasDeferred ? session.suspend() : undefined;
   session.execute(command, {
@@ -157,10 +157,10 @@ const discard: CommandHandler = (_request, session) => {
 };
 
 const watch: CommandHandler = (request, session) => {
-  const { client, frontEnd: front } = session;
+  const { client, frontEnd } = session;
   if (client.transaction !== undefined) return session.reply(watchInsideMulti);
   const watchedKeys = (client.watchedKeys ??= new WatchedKeys());
-  if (watchedKeys.length > front.limits.commandBytesMax / 2) {
+  if (watchedKeys.length > frontEnd.limits.commandBytesMax / 2) {
     watchedKeys.invalidateAll();
     return session.reply(tooManyWatched);
   }
