@@ -1,5 +1,5 @@
 /**
- * A minimal key-value client with Get, Put and Append, like the clerk of the MIT 6.824 labs. Over a
+ * A minimal key-value client with Get, Put and Append, like the clerk of the MIT labs. Over a
  * client with a session, each operation takes effect exactly once, even if messages are lost.
  */
 

@@ -99,6 +99,6 @@ export interface PortResult {
   readonly value: Uint8Array;
   /** The group whose log `index` refers to, if there are several groups. */
   readonly logName?: string;
-  /** Whether the request was retried after its slot moved. Later requests may have overtaken it. */
+  /** Set after a redirect, retry or cross-group run, which later reads may have overtaken. */
   readonly wasRedirected?: boolean;
 }
