@@ -1,15 +1,16 @@
-/** How a log comes to newer rules: once all servers of the cluster know them. */
+/** Moves the log to the newest rules once every server supports them. */
 import type { Office } from '../../actors/applying/office.js';
 import type { Duty } from './activities/systemCommand.js';
 import type { Population } from './population.js';
 import { newestRules, ruledNumber } from './rules.js';
 
-/** After so long a leader looks again whether all servers know the newest rules. */
+/** Poll interval at which the leader checks whether all servers support the newest rules. */
 const meetAgainMs = 250;
 
 /**
- * What puts the newest rules into the log; undefined where it has them, or where a server does not
- * know them. Rules have the number of the feature level that they came with.
+ * Returns the command that moves the log to the newest rules, or undefined if the log is there
+ * already or the cluster's feature level is too low. Rules are numbered by the feature level that
+ * introduced them.
  */
 export function newerRules({ rules }: Population, level: number): Duty | undefined {
   if (level < newestRules || rules >= newestRules) return undefined;
@@ -17,8 +18,9 @@ export function newerRules({ rules }: Population, level: number): Duty | undefin
 }
 
 /**
- * Looks again and again, for as long as this server leads: one that was not there at the election
- * is met before long, or comes with newer code. Answers how to end it.
+ * Polls the cluster's feature level during leadership and proposes the newest rules when it allows
+ * them: a server may connect after the election, or restart with newer code. Returns a function
+ * that stops polling.
  */
 export function adoptRules(office: Office<Duty>, population: () => Population): () => void {
   let cancel = () => {};

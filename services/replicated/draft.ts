@@ -1,28 +1,32 @@
-/** What an instance is about to become. Nothing of it is kept where a step throws. */
+/** The uncommitted next state of an instance. It is discarded if a step throws. */
 import type { EventObject } from 'xstate';
 import type { Activity, Timer } from './instance.js';
 import { limits } from './limits.js';
 import type { PackedState } from './packing/packedState.js';
 import type { Stepped, TimerOrder } from './stepped.js';
 
+/** The tentative next state of an instance. It is discarded if a step throws. */
 export interface Draft {
   readonly state: PackedState;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
   readonly emitted: readonly EventObject[];
-  /** That of the last timer or activity, of any instance. */
+  /** The highest timer or activity number assigned so far, across all instances. */
   readonly lastNumber: number;
 }
 
-/** When it is, how long a final instance stays (ms of log time), and what a step does. */
+/** The log time of a step, and how long a final instance is retained, both in ms. */
 export interface DraftTime {
   readonly at: number;
   readonly finalKeptMs: number;
-  /** As in `rules.ts`. */
+  /** The version of the step semantics; see `rules.ts`. */
   readonly rules: number;
 }
 
-/** The draft after one more step. Throws where it has too many timers or activities. */
+/**
+ * Applies the result of a step to a draft. Throws if the instance exceeds its timer or activity
+ * limit.
+ */
 export function followed(draft: Draft, stepped: Stepped, time: DraftTime): Draft {
   const { state } = stepped;
   const emitted = [...draft.emitted, ...stepped.emitted];
@@ -35,13 +39,13 @@ export function followed(draft: Draft, stepped: Stepped, time: DraftTime): Draft
   const { timers, lastNumber } = ordered(draft, stepped.timers, time);
   if (timers.length > limits.timersPerInstanceMax) {
     throw new Error(
-      `${timers.length} timers of one instance: at most ${limits.timersPerInstanceMax}`,
+      `an instance has ${timers.length} timers; the limit is ${limits.timersPerInstanceMax}`,
     );
   }
   return { state, emitted, timers, ...invoked(draft.activities, stepped, lastNumber) };
 }
 
-/** What the states that are active now have invoked: before, or in this step. */
+/** Keeps the activities whose states are still active, and numbers the newly started ones. */
 function invoked(
   before: readonly Activity[],
   { invocations, begun }: Stepped,
@@ -55,7 +59,7 @@ function invoked(
   for (const one of begun) activities.push({ ...one, number: ++lastNumber });
   if (activities.length > limits.activitiesPerInstanceMax) {
     const { activitiesPerInstanceMax: max } = limits;
-    throw new Error(`${activities.length} activities of one instance: at most ${max}`);
+    throw new Error(`an instance has ${activities.length} activities; the limit is ${max}`);
   }
   return { activities, lastNumber };
 }
@@ -77,15 +81,15 @@ function ordered(
   return { timers, lastNumber };
 }
 
-/** Takes back the timer that was armed last under this id. */
+/** Cancels the most recently armed timer with this id. */
 function without(timers: readonly Timer[], id: string | undefined): readonly Timer[] {
   const last = timers.findLast((timer) => id !== undefined && timer.id === id);
   return last === undefined ? timers : released(timers, last);
 }
 
 /**
- * The timers without this one. As in XState, its id is nobody's then: others that were armed under
- * it come, and cannot be cancelled any more.
+ * Removes a timer. As in XState this frees its id: other timers armed under that id still fire, but
+ * cannot be cancelled.
  */
 export function released(timers: readonly Timer[], gone: Timer): readonly Timer[] {
   return timers

@@ -9,7 +9,7 @@ import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
 import { ids, Rolling } from './rolling.fixture.js';
 
-/** Keeps the receipt of a charge, and has no `onError`. */
+/** Stores the receipt of a charge, and has no `onError`. */
 const order = (receiptOf: (output: unknown) => unknown) =>
   setup({
     types: {
@@ -38,7 +38,7 @@ const order = (receiptOf: (output: unknown) => unknown) =>
 const careless = order((output) => (output as { id: string }).id);
 const mended = order((output) => (output as { id: string } | undefined)?.id ?? 'none');
 
-describe('an instance whose machine throws at the outcome of an activity', () => {
+describe('an instance whose machine throws on the outcome of an activity', () => {
   const failed = () => {
     const { log, works } = logOf(careless);
     log.adoptsRules().takesOffice();
@@ -49,7 +49,7 @@ describe('an instance whose machine throws at the outcome of an activity', () =>
     return { log, works };
   };
 
-  it('has failed, keeps its state, and stays however long it takes', () => {
+  it('fails, keeps its state, and is retained indefinitely', () => {
     const { log } = failed();
     const error = { name: 'TypeError', message: expect.stringContaining("reading 'id'") };
     expect(log.state()).toMatchObject({ status: 'error', value: 'paying', context: {}, error });
@@ -62,7 +62,7 @@ describe('an instance whose machine throws at the outcome of an activity', () =>
     expect(() => log.send({ type: 'pay' }, 1e12)).toThrow(/^m\/k has failed \(Cannot read.*retry/u);
   });
 
-  it('takes the same outcome again when it is retried, and the work is not done again', () => {
+  it('receives the same outcome on retry, without running the activity again', () => {
     const { log, works } = failed();
     const retry = { duty: 'retry', machine: 'm', key: 'k' };
     expect(() => log.apply(retry)).toThrow("reading 'id'");
@@ -80,7 +80,7 @@ describe('an instance whose machine throws at the outcome of an activity', () =>
     expect(() => after.apply(retry)).toThrow('m/k has not failed: there is nothing to retry');
   });
 
-  it('makes room for another once it is forgotten', () => {
+  it('is replaced by a new instance after forget', () => {
     const { log } = failed();
     log.apply({ duty: 'forget', machine: 'm', key: 'k' });
     expect(log.state()).toBeUndefined();
@@ -88,7 +88,7 @@ describe('an instance whose machine throws at the outcome of an activity', () =>
     expect(log.send({ type: 'pay' }).snapshot.value).toBe('paying');
   });
 
-  it('is the same on a server that begins from a snapshot', () => {
+  it('is identical on a server that restores a snapshot', () => {
     const { log } = failed();
     const { log: late } = logOf(careless);
     late.instances.restore(log.instances.snapshot());
@@ -97,7 +97,7 @@ describe('an instance whose machine throws at the outcome of an activity', () =>
     expect(late.instances.failures()).toEqual(log.instances.failures());
   });
 
-  it('goes on under the first rules, as servers of the first release have it', () => {
+  it('stays active under rules 1, as on servers of the first release', () => {
     const { log, works } = logOf(careless);
     log.takesOffice();
     log.send({ type: 'pay' });
@@ -118,7 +118,7 @@ describe('an instance whose activity fails without onError', () => {
     log.commit(2_000);
   };
 
-  it('is not forgotten, and does the work again when it is retried', () => {
+  it('is retained, and runs the activity again on retry', () => {
     const { log, works } = logOf(careless, { finalKeptMs: 100 });
     log.adoptsRules();
     failing(log, works);
@@ -133,7 +133,7 @@ describe('an instance whose activity fails without onError', () => {
     expect(log.state()).toMatchObject({ value: 'paid', context: { receipt: 'r7' } });
   });
 
-  it('is not forgotten either if it failed before the log came to these rules', () => {
+  it('is also retained if it failed before the log moved to rules 2', () => {
     const { log, works } = logOf(careless, { finalKeptMs: 100 });
     failing(log, works);
     log.adoptsRules();
@@ -144,8 +144,8 @@ describe('an instance whose activity fails without onError', () => {
   });
 });
 
-describe('rules that a server does not know', () => {
-  it('stop it before it applies anything by others', () => {
+describe('rules that a server does not support', () => {
+  it('stop the server before it applies an entry under the wrong rules', () => {
     const { log } = logOf(careless);
     const later = { duty: 'upgrade', release: 7 * 10 ** 15 };
     expect(() => log.apply(later)).toThrow(CannotApply);
@@ -154,7 +154,7 @@ describe('rules that a server does not know', () => {
 });
 
 describe('a cluster in which an instance fails', () => {
-  it('tells it in events$, in status() and to its actors, and lets it go on', async () => {
+  it('reports it in events$, in status() and to actors, and resumes it on retry', async () => {
     const before = replicate({ order: careless });
     const after = replicate({ order: mended }, { version: 2, before });
     const cluster = await Rolling.start(before);
@@ -168,7 +168,7 @@ describe('a cluster in which an instance fails', () => {
       const actor = createActor(logic).start();
       createActor(logic)
         .start()
-        .subscribe(() => {}); // does not listen for errors, and ends no process
+        .subscribe(() => {}); // has no error observer, and must not crash the process
       const error = new Promise((resolve) => actor.subscribe({ error: resolve }));
       await logic.execute({ type: 'pay' });
       expect(await error).toBeInstanceOf(Error);

@@ -1,8 +1,8 @@
 /**
- * Instances that fail: an event comes to them by itself, from a timer or an activity, and their
- * machine throws at it, or nothing in it hears of an activity that has failed. In XState such an
- * actor ends in an error. Here it stays as it was before, and waits for somebody who lets it go on
- * (`retry`) or removes it (`forget`): what it has done in the world is known to it alone.
+ * Failed instances. An instance fails if its machine throws on an event from a timer or an
+ * activity, or if an activity fails and no `onError` handles it. XState would end such an actor.
+ * Here the instance keeps its previous state until an operator calls `retry` or `forget`, because
+ * that state is the only record of its side effects.
  */
 import type { EventObject } from 'xstate';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
@@ -12,18 +12,21 @@ import { errorOf, packedError } from './packing/packedError.js';
 import { parsedState } from './packing/packedState.js';
 import type { Population } from './population.js';
 
-/** An activity has failed, and its machine has no `onError` for it. */
+/** An activity failed, and its machine has no `onError` for it. */
 export class NobodyHears extends Error {}
 
-/** What an instance has failed at. */
+/** The event and the error that made an instance fail. */
 export interface Cause {
   readonly event: EventObject;
   readonly error: Error;
-  /** Whose outcome the event is, if it is one. */
+  /** The activity whose outcome the event reports, if any. */
   readonly activity: Activity | undefined;
 }
 
-/** The instance once it has failed; `instance` lacks what has sent the event. */
+/**
+ * Returns the instance in its failed state. The timer or activity that sent the event must already
+ * be removed from `instance`.
+ */
 export function asFailed(instance: Instance, { event, error, activity }: Cause): Instance {
   const { timers, activities } = instance;
   const { error: _, ...state } = parsedState(instance.text);
@@ -39,8 +42,8 @@ export function asFailed(instance: Instance, { event, error, activity }: Cause):
 }
 
 /**
- * The instance as it was before it failed, with the numbers of its activities from `lastNumber` on:
- * they are claimed anew. Throws for one that cannot go on.
+ * Restores a failed instance to its state before the failure. Its activities get new numbers after
+ * `lastNumber`, so the leader claims them again. Throws if there is nothing to retry.
  */
 export function revived(instance: Instance, lastNumber: number) {
   const { address, failure } = instance;
@@ -48,7 +51,9 @@ export function revived(instance: Instance, lastNumber: number) {
     throw new Error(`${address} has not failed: there is nothing to retry`);
   const { event, timers } = failure;
   if (event === undefined && failure.activities.length === 0) {
-    throw new Error(`${address} has kept nothing to go on with; forget() it, and begin another`);
+    throw new Error(
+      `${address} has no event or activity to retry; forget() it and start a new instance`,
+    );
   }
   let number = lastNumber;
   const activities = failure.activities.map((activity) => {
@@ -60,21 +65,21 @@ export function revived(instance: Instance, lastNumber: number) {
   return { instance: whole, event, lastNumber: number };
 }
 
-/** Why an instance takes no more events. */
+/** Returns the error for an event sent to a final or failed instance. */
 export function refusalOf({ address, failure, reason }: Instance): Error {
-  if (failure === undefined) return new Error(`${address} is final: it takes no more events`);
-  const remedy = 'retry() lets it go on, forget() removes it';
+  if (failure === undefined) return new Error(`${address} is final: it accepts no more events`);
+  const remedy = 'retry() resumes it, forget() removes it';
   return new Error(`${address} has failed (${errorOf(reason).message}): ${remedy}`);
 }
 
-/** An instance that has failed, for people. */
+/** Describes a failed instance for status reports and events. */
 export function toldFailure({ address, reason }: Instance): FailedInstance {
   return { ...partsOf(address), error: errorOf(reason).message };
 }
 
 const toldMax = 100;
 
-/** All that have failed, for people. */
+/** Returns the number of failed instances and describes the first `reportedFailuresMax`. */
 export function failuresIn(population: Population): Failures {
   const { failed } = population;
   const first = [...failed].slice(0, toldMax);

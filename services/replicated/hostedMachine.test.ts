@@ -4,7 +4,7 @@ import { assign, createActor, emit, raise, setup } from 'xstate';
 import { HostedMachine } from './hostedMachine.js';
 import type { PackedState } from './packing/packedState.js';
 
-/** Of everything that XState's statecharts have, something. */
+/** Uses a sample of every XState statechart feature. */
 const machine = setup({
   types: { context: {} as { n: number; seen: Set<string> } },
   guards: {
@@ -51,7 +51,7 @@ const machine = setup({
 const occasion = { at: 0, seed: 0 };
 
 describe('a hosted machine', () => {
-  it('does what an actor does, from nothing but JSON', () => {
+  it('behaves like an XState actor, with only JSON as its state', () => {
     const types = fc.constantFrom('go', 'out', 'back', 'again', 'see', 'stay', 'unknown');
     fc.assert(
       fc.property(fc.array(types, { maxLength: 30, size: 'max' }), (events) => {
@@ -79,7 +79,7 @@ describe('a hosted machine', () => {
     );
   });
 
-  it('goes on as before after a step that threw, and answers nothing where nothing changes', () => {
+  it('is unaffected by a step that threw, and returns undefined if nothing changes', () => {
     const throwing = setup({
       actions: {
         half: assign(() => {
@@ -104,7 +104,7 @@ describe('a hosted machine', () => {
     expect(hosted.step(state, { type: 'unknown' }, occasion)).toBeUndefined();
   });
 
-  it('refuses what is something else each time, each time, where traps are set', () => {
+  it('rejects a nondeterministic step every time while traps are enabled', () => {
     let times = 0;
     const counting = setup({ types: { context: {} as { n: number; seen: number[] } } });
     const machine = counting.createMachine({
@@ -112,7 +112,7 @@ describe('a hosted machine', () => {
       on: {
         count: { actions: assign({ n: () => ++times }) },
         tell: { actions: emit(() => ({ type: 'told', n: ++times })) },
-        // In place, as it should not be done: it is no difference.
+        // Mutating in place is bad style, but deterministic.
         see: {
           actions: assign({
             seen: ({ context, event }) => {
@@ -130,8 +130,8 @@ describe('a hosted machine', () => {
       const [count, tell] = ['count', 'tell'].map(
         (type) => () => hosted.step(state, { type }, occasion),
       );
-      expect(count).toThrow('context.n is something else when the same step is taken again');
-      expect(tell).toThrow('what it does is something else');
+      expect(count).toThrow('context.n differs when the same step is repeated');
+      expect(tell).toThrow('the result differs');
     }
     const see = { type: 'see', n: 7 };
     expect(hosted.step(state, see, occasion)?.state.context).toEqual({ n: 0, seen: [7] });
@@ -140,7 +140,7 @@ describe('a hosted machine', () => {
     expect(free.step(state, { type: 'count' }, occasion)?.state.context).toMatchObject({ n: 1 });
   });
 
-  it('says which state it does not know', () => {
+  it('names the state that it cannot resolve', () => {
     const hosted = new HostedMachine({ name: 'm', machine, input: () => ({}), traps: true });
     const state: PackedState = { status: 'active', value: { left: 'gone' }, context: {} };
     expect(() => hosted.step(state, { type: 'go' }, occasion)).toThrow('gone');

@@ -1,11 +1,11 @@
 /**
- * Steps the instances of one machine. An instance's state is JSON, and nothing else: each step
- * unpacks it, steps, and packs what came of it. So a server that has just read a snapshot and one
- * that never stopped step from the same, a step that throws leaves nothing behind, and what was
- * changed in place is not kept by accident.
+ * Steps the instances of one machine. The state of an instance is plain JSON: each step unpacks it,
+ * runs the transition, and packs the result. A server that has just restored a snapshot therefore
+ * behaves like one that never stopped, a step that throws has no effect, and in-place mutations do
+ * not leak.
  *
- * XState's exported `transition()` builds a whole actor for every call. This keeps one scope and
- * calls the machine's own, with effects as data.
+ * XState's exported `transition()` builds a whole actor on every call. This class keeps one actor
+ * scope, calls the machine's own `transition`, and returns the effects as data.
  */
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import {
@@ -29,9 +29,9 @@ import { type Occasion, onOccasion } from './validation/stepContext.js';
 export interface HostedMachineOptions {
   readonly name: string;
   readonly machine: AnyStateMachine;
-  /** What an instance is created with. */
+  /** Returns the input for a new instance. */
   readonly input: (key: string) => unknown;
-  /** As `areTrapsSet` has it. */
+  /** The `traps` option of `replicate`; see `areTrapsEnabled`. */
   readonly traps: boolean | undefined;
 }
 
@@ -45,7 +45,7 @@ export class HostedMachine {
   #emitted: EventObject[] = [];
   #timers: TimerOrder[] = [];
   #begun: Begun[] = [];
-  /** What it may invoke. */
+  /** The activities that the machine may invoke, by source name. */
   readonly #works: ReadonlyMap<string, Work>;
   readonly #ids: ReadonlySet<string>;
 
@@ -60,7 +60,7 @@ export class HostedMachine {
     this.#scope = mutedScope(this.#machine, (action) => this.#perform(action));
   }
 
-  /** The state of a new instance. Throws what its machine throws. */
+  /** Computes the initial state of a new instance. Errors from the machine propagate. */
   begin(key: string, occasion: Occasion): Stepped {
     const begin = () =>
       this.#step(occasion, () => {
@@ -72,8 +72,8 @@ export class HostedMachine {
   }
 
   /**
-   * What an event makes of a state; undefined if nothing. Throws what the machine throws, and for
-   * what cannot be replicated; nothing has happened then.
+   * Applies an event to a state. Returns undefined if nothing changes. Throws, with no effect, if
+   * the machine throws or its result cannot be replicated.
    */
   step(state: PackedState, event: EventObject, occasion: Occasion): Stepped | undefined {
     const step = () => this.#stepFrom(state, event, occasion);
@@ -94,7 +94,7 @@ export class HostedMachine {
     });
   }
 
-  /** Whether this machine has the state of an instance. */
+  /** Whether this machine can resolve `state`. */
   has(state: PackedState): boolean {
     try {
       resolvedSnapshot(this.#machine, state);
@@ -104,7 +104,7 @@ export class HostedMachine {
     }
   }
 
-  /** What is to be done for an activity, if this machine still has it. */
+  /** Returns the function of an activity, or undefined if this version of the machine lacks it. */
   workOf(source: string): Work | undefined {
     return this.#works.get(source);
   }
@@ -114,7 +114,7 @@ export class HostedMachine {
     this.#timers = [];
     this.#begun = [];
     let invocations: readonly string[] = [];
-    // What a context computes when it is read is part of the step.
+    // Packing runs the context's getters, so it is part of the step.
     const pack = () => {
       const snapshot = run();
       if (snapshot === undefined) return undefined;
@@ -123,7 +123,7 @@ export class HostedMachine {
     };
     const state = onOccasion(occasion, this.#isTrapped(occasion) ? () => withTraps(pack) : pack);
     if (state === undefined) return undefined;
-    // Of two of one name the later one counts, and what was left at once has not begun.
+    // Keep the last invocation of each id, and drop those whose state was exited in the same step.
     const begun = this.#begun.filter(
       ({ id }, place, all) =>
         invocations.includes(id) && !all.slice(place + 1).some((later) => later.id === id),
@@ -145,7 +145,7 @@ export class HostedMachine {
     switch (type) {
       case ownActions.assign:
       case ownActions.enqueueActions:
-      // What is invoked ends with its state, as `#invocationsIn` finds.
+      // An activity ends with its state, which `#activeInvocations` detects.
       case ownActions.stopChild:
         return;
       case ownActions.spawnChild:
@@ -164,8 +164,8 @@ export class HostedMachine {
 
   #emit(event: Partial<EventObject> | undefined): void {
     if (typeof event?.type !== 'string')
-      throw new Error('what is emitted is an object with a type');
-    // It is told far away as well.
+      throw new Error('an emitted event must be an object with a type');
+    // Remote watchers receive the event too, so it must be serializable.
     pack(event, 'an emitted event');
     this.#emitted.push(event as EventObject);
   }
@@ -178,21 +178,23 @@ export class HostedMachine {
     this.#begun.push({ id, source, ...packed });
   }
 
-  /** One without a delay is none of the world's business. */
+  /** Records a delayed `raise`. XState handles an undelayed one within the step. */
   #arm({ event, id, delay }: OwnParams): void {
     if (delay === undefined) return;
     const { delayMsMax } = limits;
-    if (!(delay <= delayMsMax)) throw new Error(`a delay of ${delay} ms: at most ${delayMsMax}`);
+    if (!(delay <= delayMsMax))
+      throw new Error(`a delay of ${delay} ms exceeds the limit of ${delayMsMax}`);
     const delayMs = Math.max(0, Math.ceil(delay));
     const packed = pack(event, `the event of timer ${id ?? event.type}`);
     this.#timers.push({ type: 'arm', id, delayMs, event: packed });
   }
 }
 
-const emitInstead = 'emit() an event, and act on it where you listen';
+const emitInstead = 'emit() an event, and run the side effect in a listener';
 
 /**
- * The same machine, but each instance has an initial context of its own, and none runs for ever.
+ * Copies a machine so that each instance gets its own initial context and the number of microsteps
+ * is bounded.
  */
 function ownCopy(machine: AnyStateMachine): AnyStateMachine {
   const { config } = machine;

@@ -1,99 +1,96 @@
 /**
- * An instance: one life of a replicated machine, under one key. It is never changed but replaced,
- * so that views of older states cost nothing.
+ * An instance: the state of one replicated machine under one key. Instances are immutable, so
+ * snapshots share them without copying.
  */
 import type { Packed } from './packing/pack.js';
 
-/** Something that will happen to an instance by itself. */
+/** A delayed event, or the scheduled removal of a final instance. */
 export interface Timer {
-  /** By which its machine knows it; undefined for one that nobody can cancel. */
+  /** The id that `cancel()` refers to; undefined if the timer cannot be cancelled. */
   readonly id: string | undefined;
-  /** Log time, ms. */
+  /** The deadline in log time, in ms. */
   readonly dueMs: number;
-  /**
-   * Of all timers and activities that there ever were: no two have the same, and later ones have
-   * higher ones.
-   */
+  /** A unique, increasing sequence number, shared with activities. */
   readonly number: number;
-  /** What is sent to the instance; undefined if it is to be removed. */
+  /** The event to send; undefined for the timer that removes a final instance. */
   readonly event: Packed | undefined;
 }
 
-/** Work that an instance waits for, and that the leader does. */
+/** A side effect that an instance has invoked and the leader runs. */
 export interface Activity {
-  /** By which its machine knows it: that of the invocation. */
+  /** The invocation id in the machine. */
   readonly id: string;
-  /** What the machine invokes. */
+  /** The `src` of the invocation. */
   readonly source: string;
   readonly input?: Packed;
-  /** Of all timers and activities that there ever were. */
+  /** A unique, increasing sequence number, shared with timers. */
   readonly number: number;
-  /** Who does it: the leader of a term, with a token that is higher at each claim. */
+  /**
+   * The term of the leader that runs the activity, and a fencing token that grows with each claim.
+   */
   readonly claim?: { readonly term: number; readonly token: number };
 }
 
-/**
- * What an instance that has failed goes on with, if somebody lets it: all as it was before it
- * failed.
- */
+/** The data that `retry` needs to resume a failed instance. */
 export interface Failure {
-  /** At which its machine threw, and which it takes again; missing for an activity that failed. */
+  /** The event on which the machine threw; absent if an activity failed. */
   readonly event?: Packed;
   readonly timers: readonly Timer[];
-  /** The one that has failed is among them, and is done again. */
+  /** Includes the failed activity, which `retry` runs again. */
   readonly activities: readonly Activity[];
 }
 
 export interface Instance {
-  /** Machine and key. */
+  /** `machine/key`. */
   readonly address: string;
   /**
-   * Of all changes to any instance, which this was: no two have the same, and later ones have
-   * higher ones.
+   * The number of the last change to this instance. One counter numbers the changes to all
+   * instances.
    */
   readonly version: number;
-  /** Its state as JSON. */
+  /** The `PackedState` as JSON. */
   readonly text: string;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
-  /** Undefined but for one that has failed, and waits for somebody to act. */
+  /** Set only while the instance is failed. */
   readonly failure?: Failure | undefined;
   /**
-   * Why it has failed, as this server saw it. No part of the digest: engines word their errors as
-   * they like, and servers may run on several.
+   * The error that made the instance fail on this server. Excluded from the digest, because error
+   * messages differ between JavaScript engines.
    */
   readonly reason?: Packed | undefined;
-  /** The version of the machines that its state was made by. */
+  /** The version of the machines that produced the state. */
   readonly release: number;
-  /** What it adds to the digest of all. */
+  /** This instance's contribution to the state digest. */
   readonly digest: Digest;
 }
 
-/** Two halves of 32 bits. Those of a set add up, in whatever order. */
+/**
+ * A 64-bit hash in two halves. The digest of a set is the sum of its members' digests, so order
+ * does not matter.
+ */
 export interface Digest {
   readonly low: number;
   readonly high: number;
 }
 
-/** Of nothing. */
+/** The digest of the empty set. */
 export const noDigest: Digest = { low: 0, high: 0 };
 
-/** The digest of both. */
 export function plus(one: Digest, other: Digest): Digest {
   return { low: (one.low + other.low) | 0, high: (one.high + other.high) | 0 };
 }
 
-/** The digest of the rest, without `other`. */
 export function minus(one: Digest, other: Digest): Digest {
   return { low: (one.low - other.low) | 0, high: (one.high - other.high) | 0 };
 }
 
-/** As people compare it: sixteen digits. */
+/** Formats a digest as 16 hexadecimal digits. */
 export function digestText({ low, high }: Digest): string {
   return [high, low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
-/** The digest of an instance is that of its line in a snapshot. */
+/** Creates an instance. Its digest covers its line in a snapshot, except for `reason`. */
 export function createInstance(parts: Omit<Instance, 'digest'>): Instance {
   const { address, version, text, timers, activities, failure, reason, release } = parts;
   const digest = digestOf(headOf(parts), text);
@@ -101,7 +98,7 @@ export function createInstance(parts: Omit<Instance, 'digest'>): Instance {
   return { address, version, text, timers, activities, ...failed, release, digest };
 }
 
-/** All of an instance but its state, as JSON. */
+/** Serializes the address, version and metadata of an instance as JSON. */
 export function headOf(instance: Omit<Instance, 'digest' | 'text'>): string {
   const { address, version, timers, activities, failure, release } = instance;
   const waiting = {
@@ -114,12 +111,12 @@ export function headOf(instance: Omit<Instance, 'digest' | 'text'>): string {
   return `[${JSON.stringify(address)},${version}${rest}]`;
 }
 
-/** Machine and key in one. A name of a machine has no slash. */
+/** Joins a machine name, which must not contain a slash, and a key. */
 export function addressOf(machine: string, key: string): string {
   return `${machine}/${key}`;
 }
 
-/** What `addressOf` was given. */
+/** The inverse of `addressOf`. */
 export function partsOf(address: string): { readonly machine: string; readonly key: string } {
   const slash = address.indexOf('/');
   return { machine: address.slice(0, slash), key: address.slice(slash + 1) };

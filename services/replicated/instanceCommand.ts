@@ -1,4 +1,4 @@
-/** What instances are asked for, and answer: the commands and queries of a replicated machine. */
+/** The commands, queries and results of replicated machines, and their validation. */
 import type { EventObject } from 'xstate';
 import type { HostedMachine } from './hostedMachine.js';
 import { limits } from './limits.js';
@@ -6,54 +6,54 @@ import type { Packed } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
 import { unpack } from './packing/unpack.js';
 
-/** An event for the instance of a machine that has this key. */
+/** Sends an event to the instance of `machine` with this key. */
 export interface InstanceCommand {
   readonly machine: string;
   /** At most 1,024 characters. */
   readonly key: string;
-  /** As `pack` gives it: an event of plain JSON is as it is. */
+  /** Encoded with `pack`, which leaves plain JSON unchanged. */
   readonly event: EventObject;
-  /** The version of the machines that it is meant for, of which the first one in a log counts. */
+  /** The sender's version of the machines. The first command in a log sets the log's version. */
   readonly release?: number;
 }
 
-/** By which machines the states of an answer were made. */
+/** Says which version of the machines produced the states in a response. */
 export interface OfRelease {
-  /** Their version; missing: 1. */
+  /** The version of the machines; absent means 1. */
   readonly release?: number;
 }
 
-/** What an event has made of its instance. */
+/** The state of an instance after an event. */
 export interface InstanceAnswer extends InstanceView {
-  /** Of its entry in the log. */
+  /** The log index of the event. */
   readonly index: number;
 }
 
-/** Asks for the state of an instance, or for its changes. */
+/** Reads the state of an instance, or its changes. */
 export interface InstanceQuery {
   readonly machine: string;
   readonly key: string;
-  /** Asks for {@link InstanceChanges}, and may be watched. */
+  /** Requests {@link InstanceChanges}. Only such a query can be watched. */
   readonly watch?: true;
-  /** With `watch`: the version that the last answer had; missing where there was none. */
+  /** With `watch`: the version of the previous response; absent in the first request. */
   readonly after?: number;
 }
 
 /** One change to an instance. */
 export interface InstanceChange {
   readonly version: number;
-  /** Missing: the instance was removed. */
+  /** Absent if the instance was removed. */
   readonly snapshot?: PackedState;
-  /** By the step that made the change; missing if nothing was. */
+  /** The events that the step emitted; absent if there were none. */
   readonly emitted?: readonly Packed[];
-  /** An event that a timer or an activity sent, and that was refused: nothing else has changed. */
+  /** An event from a timer or an activity on which the machine threw. */
   readonly rejected?: { readonly event: Packed; readonly message: string };
 }
 
 /**
- * What has become of an instance: all its changes, in order, since the version that was asked for;
- * or, where those are not known any more or none was named, its present state if it has one.
- * Whoever asks for what comes after `version` next misses nothing and is told nothing twice.
+ * The response to a watch: the changes after the requested version, in order. If the server has
+ * dropped them, or no version was given, it holds the current state instead (`compacted`). Passing
+ * `version` as the next `after` neither skips nor repeats a change.
  */
 export type InstanceChanges = OfRelease &
   (
@@ -61,9 +61,9 @@ export type InstanceChanges = OfRelease &
     | { readonly version: number; readonly compacted: true; readonly snapshot?: PackedState }
   );
 
-/** Undefined in its place says that there is no such instance, not yet or no more. */
+/** The state of an instance. A query returns undefined if the instance does not exist. */
 export interface InstanceView extends OfRelease {
-  /** Of all changes to any instance, the last one to this: later ones have higher numbers. */
+  /** The number of the last change to this instance. */
   readonly version: number;
   readonly snapshot: PackedState;
 }
@@ -73,7 +73,7 @@ export interface ReadAddress {
   readonly key: string;
 }
 
-/** Whom it is for. Throws for a machine that is not there, or no key. */
+/** Resolves the target of a command or query. Throws for an unknown machine or an invalid key. */
 export function readAddress(
   { machine, key }: Partial<InstanceQuery>,
   machines: ReadonlyMap<string, HostedMachine>,
@@ -81,20 +81,20 @@ export function readAddress(
   const hosted = machines.get(machine as string);
   if (hosted === undefined) {
     const known = [...machines.keys()].join(', ');
-    throw new Error(`there is no machine ${String(machine)}; there are: ${known}`);
+    throw new Error(`there is no machine ${String(machine)}; known machines: ${known}`);
   }
   const isKey = typeof key === 'string' && key.length > 0 && key.length <= limits.keyLengthMax;
-  if (!isKey) throw new Error(`a key is a text of 1 to ${limits.keyLengthMax} characters`);
+  if (!isKey) throw new Error(`a key must be a string of 1 to ${limits.keyLengthMax} characters`);
   return { machine: hosted, key };
 }
 
-/** The event of a command. Throws for what is none, and for those that XState keeps for itself. */
+/** Unpacks the event of a command. Throws if it is malformed or its type is reserved by XState. */
 export function readEvent({ event: packed }: Partial<InstanceCommand>): EventObject {
   const event = unpack(packed, 'event') as Partial<EventObject> | null | undefined;
-  if (typeof event?.type !== 'string') throw new Error('an event is an object with a type');
+  if (typeof event?.type !== 'string') throw new Error('an event must be an object with a type');
   const { type } = event;
   if (type.startsWith('xstate.') || type === '*') {
-    throw new Error(`event ${type} is one of XState's own; name yours otherwise`);
+    throw new Error(`event type ${type} is reserved by XState; choose another name`);
   }
   return event as EventObject;
 }

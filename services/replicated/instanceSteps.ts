@@ -1,6 +1,6 @@
 /**
- * What happens to replicated instances: events, timers, and what has come of activities. All of it
- * follows from the log, alike on every server.
+ * Applies events, timers and activity outcomes to the instances of one server, and serves views of
+ * their state. Every change is a deterministic function of the log.
  */
 import type { EventObject } from 'xstate';
 import { outcomeEvent, waitingFor } from './activities/claims.js';
@@ -26,15 +26,15 @@ import { type Occasion, seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {
   readonly releases: Releases;
-  /** For how long a final instance stays, ms of log time. */
+  /** How long a final instance is retained, in ms of log time. */
   readonly finalKeptMs: number;
   readonly isSimulated?: boolean | undefined;
 }
 
-/** What has sent an event that nobody waits for. */
+/** The timer or activity that sent an event. */
 interface Origin {
   readonly at: number;
-  /** Of the timer or activity. */
+  /** The sequence number of the timer or activity. */
   readonly number: number;
   readonly activity?: Activity;
 }
@@ -43,7 +43,7 @@ export class InstanceSteps extends InstanceViews {
   readonly #finalKeptMs: number;
   readonly #failed: (instance: Instance) => void;
 
-  /** `failed` is told of each instance that fails. */
+  /** `onFailure` is called for each instance that fails. */
   constructor(
     { releases, finalKeptMs, isSimulated = false }: InstanceStepsOptions,
     failed: (instance: Instance) => void,
@@ -53,7 +53,10 @@ export class InstanceSteps extends InstanceViews {
     this.#finalKeptMs = finalKeptMs;
   }
 
-  /** Throws what the machine throws, and then nothing has happened. */
+  /**
+   * Applies an event, and creates the instance if needed. If the machine throws, the event has no
+   * effect.
+   */
   send(command: InstanceCommand, index: number, at: number): InstanceView {
     const release = this.release(command.release ?? 1);
     this.population.release = release.version;
@@ -61,7 +64,7 @@ export class InstanceSteps extends InstanceViews {
     const { machine, key } = readAddress(command, release.machines);
     const event = readEvent(command);
     const address = addressOf(machine.name, key);
-    // What was due before this event comes before it, also where more is due than fits.
+    // This instance's overdue timers fire before the event, even beyond the per-entry limit.
     this.#fireOwn(address, at);
     const occasion = this.occasion(at, seedOf(index, address));
     const instance = this.population.get(address);
@@ -73,7 +76,10 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /** What was done under an older claim, or is wanted no longer, changes nothing. */
+  /**
+   * Applies the outcome of an activity. Ignores it if its claim is stale or the activity was
+   * cancelled.
+   */
   settle(settled: Settled, at: number): void {
     const { number, token } = settled;
     const waiting = waitingFor(this.population, number);
@@ -85,9 +91,8 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * Lets an instance go on that has failed, from where it was: its machine takes the event again at
-   * which it threw, and an activity that has failed is done again. Throws where it fails as before,
-   * and nothing has happened then.
+   * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
+   * failed activity. Throws, with no effect, if the instance fails again.
    */
   retry(instance: Instance, index: number, at: number): InstanceView {
     const { address } = instance;
@@ -107,8 +112,8 @@ export class InstanceSteps extends InstanceViews {
   // ---- timers
 
   /**
-   * Fires what is due, at most so many; the rest stays due. What is armed on the way waits for the
-   * next entry, or one that arms itself at once would leave no room for others.
+   * Fires up to `firedMax` due timers. Timers armed meanwhile wait for the next entry, so that a
+   * timer that re-arms itself cannot starve the others.
    */
   fireDue(at: number, firedMax: number): void {
     this.at = at;
@@ -120,7 +125,10 @@ export class InstanceSteps extends InstanceViews {
     }
   }
 
-  /** An instance has been final for long enough. One that failed under the first rules stays. */
+  /**
+   * Removes a final instance whose retention has expired. An instance that ended in an error under
+   * rules 1 becomes a failed instance instead, if the log has moved to rules 2.
+   */
   #end(instance: Instance): void {
     const { error, ...state } = parsedState(instance.text);
     if (state.status !== 'error' || this.population.rules === 1) return this.forget(instance);
@@ -131,7 +139,7 @@ export class InstanceSteps extends InstanceViews {
     this.population.change({ ...instance, text, timers: [], failure, reason, lastNumber });
   }
 
-  /** Removes an instance, whatever it is in: the next event for its key begins another. */
+  /** Removes an instance in any state. The next event for its key creates a new one. */
   forget(instance: Instance): void {
     this.population.remove(instance);
     const { address } = instance;
@@ -143,7 +151,7 @@ export class InstanceSteps extends InstanceViews {
     const due = this.population.get(address)?.timers.filter(({ dueMs }) => dueMs <= at) ?? [];
     for (const { number } of due.toSorted(byTime)) {
       const instance = this.population.get(address);
-      // One that fired before may have cancelled it, or ended the instance.
+      // An earlier timer may have cancelled this one or removed the instance.
       const timer = instance?.timers.find((one) => one.number === number);
       if (timer !== undefined) this.#fire(instance!, timer, at);
     }
@@ -165,16 +173,16 @@ export class InstanceSteps extends InstanceViews {
     occasion: Occasion,
   ): InstanceView {
     if (this.population.instances >= limits.instancesMax) {
-      throw new Error(`there are ${limits.instancesMax} instances already`);
+      throw new Error(`the limit of ${limits.instancesMax} instances is reached`);
     }
     const initial = machine.begin(key, occasion);
     const { lastNumber } = this.population;
     const { state } = initial;
     const empty: Draft = { state, timers: [], activities: [], emitted: [], lastNumber };
     const begun = this.#followed(empty, initial, occasion);
-    // A machine that is final from its beginning takes no event.
+    // A machine whose initial state is final receives no event.
     const isActive = state.status === 'active';
-    // Its first state is what a text says, as all later ones are.
+    // Round-trip the initial state through JSON, like every later state.
     const stepped = isActive
       ? machine.step(parsedState(textOf(state)), event, occasion)
       : undefined;
@@ -183,13 +191,13 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * An event that nobody waits for: what the machine throws is told to those who watch. `instance`
-   * lacks what has sent the event already.
+   * Applies an event from a timer or an activity, which must already be removed from `instance`.
+   * There is no caller to throw to, so errors go to the watchers.
    */
   #happen(instance: Instance, event: EventObject, { at, number, activity }: Origin): void {
     const { address } = instance;
     const { lastNumber } = this.population;
-    // A server that has not got the machines stops; that is no refusal.
+    // Outside the `try`: a server that lacks this version must stop, not reject the event.
     const release = this.release();
     try {
       const occasion = this.occasion(at, seedOf(-number, address));
@@ -208,7 +216,7 @@ export class InstanceSteps extends InstanceViews {
     }
   }
 
-  /** What an event is about to make of an instance; undefined if nothing. */
+  /** Computes the effect of an event without storing it. Returns undefined if nothing changes. */
   #drafted(
     release: Release,
     instance: Instance,
@@ -239,7 +247,7 @@ export class InstanceSteps extends InstanceViews {
     const { state, timers, activities, emitted, lastNumber } = draft;
     const text = textOf(state);
     if (this.population.timers + timers.length > limits.timersMax) {
-      throw new Error(`more than ${limits.timersMax} timers wait already`);
+      throw new Error(`the limit of ${limits.timersMax} pending timers is reached`);
     }
     const { release } = this.population;
     const successor = { address, text, timers, activities, lastNumber, release };

@@ -8,8 +8,8 @@ function instance(key: number, version: number): Instance {
   return createInstance({ address: `order/${key}`, version, text: '{}', ...waiting });
 }
 
-describe('the table of instances', () => {
-  it('has views that stay as they were, whatever happens after', () => {
+describe('InstanceTable', () => {
+  it('keeps frozen views unchanged by later writes', () => {
     const step = fc.record({
       key: fc.nat(12),
       act: fc.constantFrom('put', 'put', 'remove', 'view'),
@@ -45,7 +45,7 @@ describe('the table of instances', () => {
     );
   });
 
-  it('has a digest of what is in it, by whatever way that came there', () => {
+  it('has a digest that depends only on its contents', () => {
     const one = new InstanceTable();
     const other = new InstanceTable();
     one.put(instance(1, 1));

@@ -1,19 +1,19 @@
 /**
- * All instances by address. A view of them is taken in constant time: from then on, a page that
- * changes is copied once, and what has not changed is shared.
+ * A copy-on-write map from address to instance. `freeze` takes constant time; afterwards each page
+ * is copied on its first write.
  */
 import { type Digest, type Instance, minus, noDigest, plus } from './instance.js';
 
-/** With a million instances a page has 250. */
+/** With a million instances, a page holds about 250. */
 const pagesMax = 4_096;
 
 interface Page {
-  /** It may be changed in this generation alone; views hold it in later ones. */
+  /** The only generation in which this page may be mutated. Later, frozen views share it. */
   readonly generation: number;
   readonly instances: Map<string, Instance>;
 }
 
-/** The instances as they were, in an order that follows from what happened to them. */
+/** An immutable view of the table. Its iteration order is deterministic. */
 export interface FrozenTable {
   readonly size: number;
   readonly digest: Digest;
@@ -27,22 +27,20 @@ export class InstanceTable {
   #size = 0;
   #digest = noDigest;
 
-  /** How many there are. */
   get size(): number {
     return this.#size;
   }
 
-  /** Of all instances. */
+  /** The sum of the digests of all instances. */
   get digest(): Digest {
     return this.#digest;
   }
 
-  /** The instance of an address, if there is one. */
   get(address: string): Instance | undefined {
     return this.#pages[pageOf(address)]?.instances.get(address);
   }
 
-  /** Puts an instance in the place of what had its address. */
+  /** Inserts or replaces the instance at its address. */
   put(instance: Instance): void {
     const page = this.#changeable(pageOf(instance.address));
     const before = page.get(instance.address);
@@ -52,21 +50,21 @@ export class InstanceTable {
     this.#digest = plus(this.#digest, instance.digest);
   }
 
-  /** Takes out what is there. */
+  /** Removes the instance, if it is present. */
   remove({ address, digest }: Instance): void {
     if (!this.#changeable(pageOf(address)).delete(address)) return;
     this.#size--;
     this.#digest = minus(this.#digest, digest);
   }
 
-  /** All of them, for as long as nothing changes. */
+  /** Iterates over the live table, which must not change meanwhile. */
   instances(): Iterable<Instance> {
     return instancesOf(this.#pages);
   }
 
   /**
-   * Those of some pages from `first` on, at least `least` of them, and which page comes next;
-   * undefined after the last. An instance never changes its page.
+   * Returns whole pages from `firstPage` on until they hold at least `countMin` instances, and the
+   * next page (undefined after the last). An instance never moves to another page.
    */
   pagesFrom(first: number, least: number): { instances: Instance[]; next: number | undefined } {
     const instances: Instance[] = [];
@@ -77,7 +75,7 @@ export class InstanceTable {
     return { instances, next: undefined };
   }
 
-  /** All as they are now. */
+  /** Returns an immutable view in constant time. */
   freeze(): FrozenTable {
     this.#generation++;
     const pages = this.#pages;

@@ -1,4 +1,4 @@
-/** The instances of a server, and how it tells them: as the machines of its log have them. */
+/** The read side of the instances: their states in the log's version of the machines. */
 import type { Update } from './changes/watchable.js';
 import { Watchers } from './changes/watchers.js';
 import type { Instance } from './instance.js';
@@ -11,12 +11,13 @@ import { objectionTo, unfitIn } from './unfit.js';
 import type { UpgradeAnswer, UpgradeQuery } from './upgrade.js';
 import type { Occasion } from './validation/stepContext.js';
 
+/** The read side of `InstanceSteps`: presents states in the log's version of the machines. */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;
   readonly #isSimulated: boolean;
   #population = new Population();
-  /** Log time as it was last told, ms. */
+  /** The latest log time, in ms. */
   protected at = 0;
 
   constructor(releases: Releases, isSimulated: boolean) {
@@ -28,21 +29,21 @@ export class InstanceViews {
     return this.#population;
   }
 
-  /** Everything is as a snapshot says. */
+  /** Replaces all instances with those of a snapshot. */
   become(population: Population): void {
     this.#population = population;
     this.watchers.tellAll(population.version, (address) => this.updateOf(address));
   }
 
   /**
-   * The machines that the log is at; before its first command those that the command is for. Throws
-   * where this server has not got them.
+   * Returns the log's version of the machines, or `fallbackVersion` if the log has none yet. Throws
+   * if this server lacks that version.
    */
   release(wanted = this.#releases.own.version): Release {
     return this.#releases.at(this.#population.release || wanted);
   }
 
-  /** By which machines the states are that are told. */
+  /** Tags a response with the log's version of the machines. */
   get ofRelease(): OfRelease {
     const { release } = this.#population;
     return release > 1 ? { release } : {};
@@ -59,23 +60,23 @@ export class InstanceViews {
     return { version, state, emitted: [], ...this.ofRelease };
   }
 
-  /** The instances of some pages that an upgrade could not take along. */
+  /** Counts the instances in some pages that the new version cannot resolve. */
   unfitFor({ upgrade, page }: UpgradeQuery): UpgradeAnswer {
     const { version, release, table } = this.#population;
     if (upgrade <= release) return { unfit: {}, version };
     if (!this.#releases.has(upgrade)) {
       const has = `the leader has version ${this.#releases.own.version} of the machines`;
-      throw new Error(`${has}: give all servers version ${upgrade} first`);
+      throw new Error(`${has}: deploy version ${upgrade} to all servers first`);
     }
     const { instances, next } = table.pagesFrom(page, limits.examinedAtOnce);
     const unfit = unfitIn(instances, this.#releases.at(upgrade), this.occasion(this.at, 0));
     return { unfit, version, ...(next === undefined ? {} : { next }) };
   }
 
-  /** Throws where instances that have changed since cannot be taken along by an upgrade. */
+  /** Throws if an instance changed after version `since` is incompatible with the upgrade. */
   assertFit(upgrade: number, since: number): void {
     const { rules, table } = this.#population;
-    // Servers of the first release do not look at them.
+    // Servers of the first release skip this check, and all servers must agree.
     if (rules === 1) return;
     const changed = function* () {
       for (const instance of table.instances()) if (instance.version > since) yield instance;
@@ -94,7 +95,7 @@ export class InstanceViews {
     return instance.reason === undefined ? state : { ...state, error: instance.reason };
   }
 
-  /** Whoever watches must not stop what is applied: that a state cannot be had is told as one. */
+  /** A watcher must not interrupt `apply`, so a failed migration is reported as an error state. */
   #stateToTell(instance: Instance): PackedState {
     try {
       return this.#stateOf(instance);

@@ -28,7 +28,7 @@ const counter = setup({
 });
 
 describe('an instance', () => {
-  it('begins with its first event, and each key has its own', () => {
+  it('is created by its first event, one per key', () => {
     const log = new Log(counter);
     expect(log.state()).toBeUndefined();
     expect(log.send({ type: 'add' })).toEqual({
@@ -42,14 +42,14 @@ describe('an instance', () => {
     expect(log.instances.size).toMatchObject({ instances: 2, timers: 0 });
   });
 
-  it('shares nothing with others, also where a machine changes its context in place', () => {
+  it('shares no state with others, even if the machine mutates its context', () => {
     const log = new Log(counter);
     expect(log.send({ type: 'push' }).snapshot.context).toEqual({ n: 0, list: [1] });
     expect(log.send({ type: 'push' }, 0, 'other').snapshot.context).toEqual({ n: 0, list: [1] });
     expect(log.send({ type: 'push' }).snapshot.context).toEqual({ n: 0, list: [1, 1] });
   });
 
-  it('begins with a context of its own, also where its first state changes that in place', () => {
+  it('gets its own initial context, even if an entry action mutates it', () => {
     const machine = createMachine({
       context: { list: [] as number[] },
       entry: assign(({ context }) => {
@@ -63,7 +63,7 @@ describe('an instance', () => {
     }
   });
 
-  it('is as it was where its machine throws, and the proposer is told', () => {
+  it('is unchanged if its machine throws, and the caller gets the error', () => {
     const log = new Log(counter);
     expect(() => log.send({ type: 'half' })).toThrow('half done');
     expect(log.state()).toBeUndefined();
@@ -76,7 +76,7 @@ describe('an instance', () => {
     expect(seen).toHaveLength(1);
   });
 
-  it('has no new version where an event changes nothing', () => {
+  it('keeps its version if an event changes nothing', () => {
     const log = new Log(counter);
     const { version } = log.send({ type: 'add' });
     expect(log.send({ type: 'unheard' })).toMatchObject({ index: 2, version });
@@ -84,22 +84,25 @@ describe('an instance', () => {
   });
 
   it.each([
-    [{ machine: 'x', key: 'k', event: { type: 'add' } }, 'there is no machine x; there are: m'],
-    [{ machine: 'm', key: '', event: { type: 'add' } }, 'a key is a text'],
-    [{ machine: 'm', key: 7, event: { type: 'add' } }, 'a key is a text'],
-    [{ machine: 'm', key: 'k'.repeat(1_025), event: { type: 'add' } }, 'a key is a text'],
-    [{ machine: 'm', key: 'k', event: 'add' }, 'an event is an object with a type'],
-    [{ machine: 'm', key: 'k' }, 'an event is an object with a type'],
-    [{ machine: 'm', key: 'k', event: { type: 'xstate.stop' } }, 'one of XState'],
-    [{ machine: 'm', key: 'k', event: { type: '*' } }, 'one of XState'],
-  ])('refuses %j', (command, message) => {
+    [
+      { machine: 'x', key: 'k', event: { type: 'add' } },
+      'there is no machine x; known machines: m',
+    ],
+    [{ machine: 'm', key: '', event: { type: 'add' } }, 'a key must be a string'],
+    [{ machine: 'm', key: 7, event: { type: 'add' } }, 'a key must be a string'],
+    [{ machine: 'm', key: 'k'.repeat(1_025), event: { type: 'add' } }, 'a key must be a string'],
+    [{ machine: 'm', key: 'k', event: 'add' }, 'an event must be an object with a type'],
+    [{ machine: 'm', key: 'k' }, 'an event must be an object with a type'],
+    [{ machine: 'm', key: 'k', event: { type: 'xstate.stop' } }, 'reserved by XState'],
+    [{ machine: 'm', key: 'k', event: { type: '*' } }, 'reserved by XState'],
+  ])('rejects %j', (command, message) => {
     const { instances } = new Log(counter);
     const entry = { index: 1, term: 1, at: 0, random: () => 0 };
     expect(() => instances.apply(command as never, entry)).toThrow(message);
     expect(instances.size.instances).toBe(0);
   });
 
-  it('takes no event once it is final, stays for a while, and begins anew after that', () => {
+  it('rejects events once final, is retained for a while, and can then be recreated', () => {
     const log = new Log(counter);
     log.send({ type: 'add' }, 1_000);
     log.send({ type: 'end' }, 1_000);
@@ -116,7 +119,7 @@ describe('an instance', () => {
     expect(log.send({ type: 'add' }, 1_200).snapshot.context).toEqual({ n: 1, list: [] });
   });
 
-  it('emits in order, to those who watch', () => {
+  it('emits events to its watchers in order', () => {
     const log = new Log(counter);
     const seen = log.watch();
     log.send({ type: 'add' });
@@ -130,7 +133,7 @@ describe('an instance', () => {
   });
 });
 
-describe('what a step may not do', () => {
+describe('a step', () => {
   function refusal(actions: unknown, options: object = {}) {
     const log = new Log(createMachine({ on: { go: { actions } } } as never), options);
     log.send({ type: 'begin' });
@@ -145,7 +148,7 @@ describe('what a step may not do', () => {
   }
 
   it.each([
-    ['keep a function', assign({ run: () => () => 1 }), 'context.run: a function'],
+    ['store a function', assign({ run: () => () => 1 }), 'context.run: a function'],
     ['enqueue a function', enqueueActions(({ enqueue }) => enqueue(() => {})), 'every server'],
     [
       'enqueue an event for others',
@@ -165,11 +168,11 @@ describe('what a step may not do', () => {
       assign(({ spawn }) => ({ child: (spawn as any)(createMachine({}), { id: 'c' }).id })),
       'child actor c would run on every server',
     ],
-    ['ask for the time', assign({ at: () => Date.now() }), 'use now()'],
+    ['read the clock', assign({ at: () => Date.now() }), 'use now()'],
     ['draw', assign({ drawn: () => Math.random() }), 'use random()'],
-    ['wait for ever', raise({ type: 'x' }, { delay: Number.POSITIVE_INFINITY }), 'a delay of'],
-    ['wait for nothing', raise({ type: 'x' }, { delay: Number.NaN }), 'a delay of NaN'],
-    ['run for ever', raise({ type: 'go' }), 'Infinite loop'],
+    ['wait forever', raise({ type: 'x' }, { delay: Number.POSITIVE_INFINITY }), 'a delay of'],
+    ['wait for NaN ms', raise({ type: 'x' }, { delay: Number.NaN }), 'a delay of NaN'],
+    ['loop forever', raise({ type: 'go' }), 'Infinite loop'],
     [
       'arm too many timers',
       enqueueActions(({ enqueue }) => {
@@ -177,18 +180,18 @@ describe('what a step may not do', () => {
           enqueue.raise({ type: 'x' }, { delay: 1 });
         }
       }),
-      '257 timers of one instance',
+      'an instance has 257 timers',
     ],
     ['grow too large', assign({ text: () => 'x'.repeat(2 ** 20) }), 'stateLengthMax'],
-  ])('it may not %s', (_, actions, message) => {
+  ])('may not %s', (_, actions, message) => {
     expect(refusal(actions)).toContain(message);
   });
 
-  it('it may ask for the time where the traps are off', () => {
+  it('may read the clock if traps are disabled', () => {
     expect(refusal(assign({ at: () => Date.now() }), { traps: false })).toBe('nothing');
   });
 
-  it('now() and random() are those of the entry, alike on every server', () => {
+  it('gets the same now() and random() on every server', () => {
     const machine = createMachine({
       on: { go: { actions: assign({ at: () => now(), drawn: () => [random(), random()] }) } },
     });

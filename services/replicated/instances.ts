@@ -1,11 +1,11 @@
 /**
- * Replicated instances of statecharts: the state machine that is fed with events for them.
+ * The Raft state machine that hosts the instances of replicated statecharts. See `replicate.ts` for
+ * an overview.
  *
- * An instance begins with its first event. Its `after` transitions and delayed `raise` are kept
- * here and fire by log time, in the order in which they are due, each once. What it invokes the
- * leader does. When an instance is final it stays for a while, so that whoever asks or watches
- * learns how it ended; events for it are refused then. After that it is removed, and the next event
- * for its key begins another.
+ * The first event for a key creates its instance. `after` transitions and delayed `raise` become
+ * timers, which fire once each, by log time and in deadline order. The leader runs the invoked
+ * activities. A final instance is retained for `finalKeptMs`, so that readers and watchers see how
+ * it ended, and rejects events meanwhile. After that it is removed, and its key can be used again.
  */
 import type { LeaveOffice, Office } from '../../actors/applying/office.js';
 import {
@@ -40,11 +40,13 @@ import { newestRules, type RuledVersion, ruledVersion } from './rules.js';
 import { compare, StateChecks } from './stateChecks.js';
 import type { UpgradeQuery } from './upgrade.js';
 
-/** The same on every server. */
+/** Must be identical on every server. */
 export interface InstancesOptions extends InstanceStepsOptions {
-  /** How often a leader has the states of the servers compared, ms, where anything happens. */
+  /**
+   * Interval between comparisons of the servers' state digests, in ms. An idle cluster skips them.
+   */
   readonly compareEveryMs: number;
-  /** How activities are done; as promises unless given. */
+  /** Runs activities. The default awaits their promises. */
   readonly doWork?: DoWork | undefined;
 }
 
@@ -55,16 +57,16 @@ type Machine = StateMachine<
   InstanceView | InstanceChanges | undefined
 >;
 
-/** Those of one server. */
+/** The instances of one server. */
 export class Instances implements Machine, Watchable {
   readonly #options: InstancesOptions;
   readonly #steps: InstanceSteps;
   readonly #changes: Changes;
   readonly #digests = new RecentDigests();
   #tellFailed: (failed: FailedInstance) => void = () => {};
-  /** What is applied may have been applied here before, in an earlier run of this server. */
+  /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
-  /** What falls to this server while it leads. */
+  /** Set only while this server is the leader. */
   #duties: { readonly runner: ActivityRunner; readonly checks: StateChecks } | undefined;
 
   constructor(options: InstancesOptions) {
@@ -150,7 +152,7 @@ export class Instances implements Machine, Watchable {
   lead(office: Office<InstanceCommand | Duty>): LeaveOffice {
     const { releases, compareEveryMs, doWork } = this.#options;
     const { version } = releases.own;
-    // A log that nothing is in yet is for the newest machines.
+    // An empty log starts at the newest version of the machines.
     if (this.#steps.population.release === 0 && version > 1) {
       office.propose({ duty: 'upgrade', release: version });
     }
@@ -168,7 +170,7 @@ export class Instances implements Machine, Watchable {
   }
 
   watch(query: InstanceQuery, answer: (changes: InstanceChanges) => void) {
-    if (query.watch !== true) throw new Error('what is watched is a query with watch: true');
+    if (query.watch !== true) throw new Error('only a query with watch: true can be watched');
     return this.#changes.next(this.#addressOf(query), readAfter(query), answer);
   }
 
@@ -181,12 +183,14 @@ export class Instances implements Machine, Watchable {
     });
   }
 
-  /** Of the state of all instances: the same on all servers that have applied the same entries. */
+  /**
+   * The digest of all instances. Servers that have applied the same entries have the same digest.
+   */
   digest(): string {
     return digestText(this.#steps.population.digest);
   }
 
-  /** How many there are, and what they wait for. */
+  /** The numbers of instances, pending timers and pending activities. */
   get size(): {
     readonly instances: number;
     readonly timers: number;
@@ -201,7 +205,7 @@ export class Instances implements Machine, Watchable {
     return addressOf(machine.name, key);
   }
 
-  /** What it answers besides its index. */
+  /** Applies a system command, and returns the fields of its result other than `index`. */
   #perform(duty: Duty, { index, term, at }: AppliedEntry): Partial<InstanceView> | undefined {
     this.#steps.fireDue(at, limits.firedPerCommandMax);
     switch (duty.duty) {
@@ -214,7 +218,7 @@ export class Instances implements Machine, Watchable {
         this.#steps.settle(duty, at);
         return undefined;
       case 'check':
-        // What a leader had once is no measure of machines that were mended since.
+        // Skip during replay: the machines may have been fixed since the digest was recorded.
         if (!this.#isReplaying) compare(this.#digests, duty, term);
         return undefined;
       case 'upgrade':
@@ -228,7 +232,7 @@ export class Instances implements Machine, Watchable {
   #treat({ duty, ...query }: Treatment, index: number, at: number) {
     const { population } = this.#steps;
     if (population.rules === 1) {
-      throw new Error(`${duty}: some server of the cluster has an earlier release of raftchart`);
+      throw new Error(`${duty}: a server of the cluster runs an earlier release of raftchart`);
     }
     const address = this.#addressOf(query);
     const instance = population.get(address);
@@ -240,7 +244,10 @@ export class Instances implements Machine, Watchable {
     return this.#steps.retry(instance, index, at);
   }
 
-  /** A claim is of the leader of its entry's term: here, if this server is in office. */
+  /**
+   * Starts a claimed activity if this server is the leader. The claim belongs to the leader of its
+   * entry's term.
+   */
   #granted({ instance, activity }: Waiting): void {
     if (this.#duties === undefined) return;
     const { number, source, input, claim } = activity;
@@ -257,7 +264,7 @@ export class Instances implements Machine, Watchable {
   #upgrade({ release: version, rules }: RuledVersion, since: number | undefined): void {
     const { population } = this.#steps;
     if (rules > newestRules) {
-      const has = `the log is at rules ${rules}, and this release knows ${newestRules}`;
+      const has = `the log uses rules ${rules}, and this release supports up to ${newestRules}`;
       throw new CannotApply('RAFT_VERSION', `${has}: start it with a newer release of raftchart`);
     }
     if (rules > 1) {
@@ -272,12 +279,12 @@ export class Instances implements Machine, Watchable {
     if (isNewer && since !== undefined) this.#steps.assertFit(version, since);
     population.release = version;
     this.#steps.release();
-    // What is remembered is of machines that those who watch may have no code of.
+    // Drop the recent changes: watchers may lack the code of the version that produced them.
     if (isNewer) this.#steps.watchers.recent.begin(population.version);
   }
 }
 
-/** Whoever has seen a change before was told what it emitted: only the state is of use again. */
+/** Strips the events from a replayed change: they were delivered before the restart. */
 function replayed(update: Update): Update {
   return { ...update, emitted: [], rejected: undefined };
 }

@@ -13,7 +13,7 @@ const turnstile = setup({}).createMachine({
 const count = triesAll ? 100_000 : 5_000;
 
 describe(`${count} instances`, () => {
-  it('with a timer each are in one snapshot, and what is due fires where it is restored', () => {
+  it('with a timer each fit in one snapshot, and their timers fire after a restore', () => {
     const machines = replicate({ m: turnstile }, { traps: false });
     const [one, other] = ['s1', 's2'].map(
       (id) => new InstancesLog(machines(id) as unknown as Instances),
@@ -22,7 +22,7 @@ describe(`${count} instances`, () => {
     expect(one.instances.size).toMatchObject({ instances: count, timers: count });
     other.instances.restore(one.instances.snapshot());
     expect(other.instances.digest()).toBe(one.instances.digest());
-    // Of those armed at 0 ms and up to 499, the first tenth is due.
+    // Timers were armed from 0 to 499 ms, so the first tenth is due.
     let ticks = 0;
     for (; other.instances.dueMs()! < 1_050; ticks++) other.instances.tick(1_049);
     expect(ticks).toBe(Math.ceil(count / 10 / limits.firedPerTickMax));

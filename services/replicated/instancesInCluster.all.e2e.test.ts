@@ -1,4 +1,4 @@
-/** As many instances as a cluster is promised to hold, made one by one, each by its first event. */
+/** Creates the documented number of instances in a cluster, each by its first event. */
 import { expect, it } from 'vitest';
 import { setup } from 'xstate';
 import { createServer, foundServer, type RaftEvent } from '../../actors/server.js';
@@ -22,7 +22,7 @@ const defer = (run: () => void) => clock.defer(run);
 const network = memoryNetwork({ defer });
 const held = new Map<string, Instances>();
 
-/** Founded, and not started yet; what it holds is in `held` from then on. */
+/** Bootstraps a server without starting it. Its instances are recorded in `instancesById`. */
 async function founded(id: string) {
   const founding = { id, cluster: 'memory', servers: { s1: 's1', s2: 's2', s3: 's3' } };
   const store = memoryStore({ defer });
@@ -30,7 +30,7 @@ async function founded(id: string) {
   return createServer({
     ...founding,
     store,
-    // On a busy machine all of them take long to commit.
+    // Commits are slow under CPU contention.
     timeoutMs: 120_000,
     transport: network.transport(id),
     stateMachine(...where) {
@@ -38,12 +38,12 @@ async function founded(id: string) {
       held.set(id, made as unknown as Instances);
       return made;
     },
-    // One that comes late finds no entries of the beginning.
+    // Compact the log, so that the late server needs a snapshot.
     settings: { snapshotAfterEntries: 0.3 * count, trailingEntriesMax: 100 },
   });
 }
 
-it(`${count} instances are alike on all servers, and on one that comes late`, async () => {
+it(`${count} instances are identical on all servers, including one that starts late`, async () => {
   const [first, second, late] = await Promise.all([founded('s1'), founded('s2'), founded('s3')]);
   const seen: RaftEvent['type'][] = [];
   late.events$.subscribe(({ type }) => seen.push(type));

@@ -1,4 +1,4 @@
-/** For tests: the instances of one server, and a log that feeds them. */
+/** Test fixture: the instances of one server, driven by a fake log. */
 import type { LeaveOffice } from '../../actors/applying/office.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { Duty } from './activities/systemCommand.js';
@@ -8,7 +8,7 @@ import { Instances } from './instances.js';
 import { replicate } from './replicate.js';
 import { newestRules, ruledNumber } from './rules.js';
 
-/** Every command is an entry; `at` is log time, ms. */
+/** Applies each command as one entry. `at` is the log time, in ms. */
 export class InstancesLog {
   readonly instances: Instances;
   readonly clock = new ManualClock();
@@ -17,7 +17,7 @@ export class InstancesLog {
   #proposed: { readonly duty: Duty; readonly ended: (isApplied: boolean) => void }[] = [];
   #leave: LeaveOffice | undefined;
 
-  /** Of a machine, `m`; or of instances that there are. */
+  /** Takes a machine, which is replicated as `m`, or existing `Instances`. */
   constructor(machine: object, options: object = {}) {
     if (machine instanceof Instances) {
       this.instances = machine;
@@ -31,13 +31,13 @@ export class InstancesLog {
     return this.apply({ machine: 'm', key, event }, at) as InstanceAnswer;
   }
 
-  /** An entry with any command. */
+  /** Applies any command as the next entry. */
   apply(command: object, at = 0) {
     const entry = { index: ++this.#index, term: this.#term, at, random: () => 0 };
     return this.instances.apply(command as never, entry);
   }
 
-  /** From here on the newest rules apply. */
+  /** Moves the log to the newest rules. */
   adoptsRules(): this {
     this.apply({ duty: 'upgrade', release: ruledNumber({ release: 0, rules: newestRules }) });
     return this;
@@ -47,9 +47,9 @@ export class InstancesLog {
     return this.#index;
   }
 
-  // ---- the office of its server
+  // ---- leadership
 
-  /** Its server leads, and what it proposes waits for `commit`. */
+  /** Makes the server the leader. Its proposals are queued until `commit`. */
   takesOffice(term = this.#term): this {
     this.#term = term;
     this.#leave = this.instances.lead({
@@ -65,12 +65,12 @@ export class InstancesLog {
     return this;
   }
 
-  /** What it has proposed and nobody has committed. */
+  /** The proposals that are not committed yet. */
   get proposed(): readonly Duty[] {
     return this.#proposed.map(({ duty }) => duty);
   }
 
-  /** Applies what its server has proposed, and what it proposes of that. */
+  /** Applies the queued proposals, including those that they trigger. */
   commit(at = 0): this {
     this.clock.settle();
     for (let next = this.#proposed.shift(); next !== undefined; next = this.#proposed.shift()) {
@@ -81,7 +81,7 @@ export class InstancesLog {
     return this;
   }
 
-  /** What its server has proposed is lost. */
+  /** Fails all queued proposals. */
   loses(): this {
     for (const { ended } of this.#proposed.splice(0)) ended(false);
     return this;

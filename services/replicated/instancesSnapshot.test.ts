@@ -60,7 +60,7 @@ function* cut(bytes: Uint8Array, size: number): Generator<Uint8Array> {
 }
 
 describe('a snapshot of instances', () => {
-  it('is the same, to the byte, where the server began from another snapshot', () => {
+  it('is byte-identical on a server that started from an earlier snapshot', () => {
     const steps = fc.array(step, { maxLength: 60, size: 'max' });
     fc.assert(
       fc.property(steps, fc.nat(60), fc.integer({ min: 1, max: 99 }), (drawn, half, size) => {
@@ -80,7 +80,7 @@ describe('a snapshot of instances', () => {
     );
   });
 
-  it('is frozen: what is applied while it is pulled is not in it', () => {
+  it('excludes entries applied while it is being written', () => {
     const instances = make();
     play(instances, [{ key: '1', type: 'add', at: 1 }]);
     const before = bytesOf(instances);
@@ -91,7 +91,7 @@ describe('a snapshot of instances', () => {
     expect(Buffer.concat([...view])).toEqual(before);
   });
 
-  it('comes in slices of about 64 KiB', () => {
+  it('is written in chunks of about 64 KiB', () => {
     const instances = make();
     const steps = Array.from({ length: 3_000 }, (_, n) => ({ key: `${n}`, type: 'add', at: 1 }));
     play(instances, steps);
@@ -104,7 +104,7 @@ describe('a snapshot of instances', () => {
     expect(bytesOf(other).equals(Buffer.concat(slices))).toBe(true);
   });
 
-  it('has all instances in the same order, whichever snapshots were taken on the way', () => {
+  it('lists instances in the same order, regardless of earlier restores', () => {
     const [one, other] = [make(), make()];
     const keys = Array.from({ length: 6_000 }, (_, n) => `${n}`);
     const everyThird = (type: string, at: number) =>
@@ -123,7 +123,7 @@ describe('a snapshot of instances', () => {
   });
 });
 
-describe('a snapshot that is not whole', () => {
+describe('a damaged snapshot', () => {
   const source = make();
   play(source, [
     { key: '1', type: 'add', at: 1 },
@@ -137,22 +137,26 @@ describe('a snapshot that is not whole', () => {
     ['nothing', '', 'its end is missing'],
     ['without its end', lines.slice(0, 3).join('\n'), 'its end is missing'],
     ['cut within its end', text.slice(0, -2), 'its end is missing'],
-    ['with more after its end', `${text}x\n`, 'something follows its end'],
+    ['with data after its end', `${text}x\n`, 'data follows its end'],
     ['without an instance', [lines[0], ...lines.slice(2)].join('\n'), '1 instances where 2 were'],
     ['with a changed state', text.replace('"n":1', '"n":2'), 'its state digest is'],
     ['with a changed timer', text.replace('"dueMs":21', '"dueMs":22'), 'its state digest is'],
-    ['with a timer that is none', text.replace('"dueMs":21', '"dueMs":"x"'), 'is no instance'],
+    ['with an invalid timer', text.replace('"dueMs":21', '"dueMs":"x"'), 'is not a valid instance'],
     ['of another machine', text.replaceAll('order/', 'lamp/'), 'instances of lamp, which this'],
     [
       'of a newer format',
       text.replace('"formatVersion":1', '"formatVersion":2'),
       'a newer release',
     ],
-    ['of something else', '{"format":"kv"}\n', 'it is none of instances'],
-    ['of no JSON', 'KV\n', 'KV is no JSON'],
-    ['that counts wrong', text.replace('"size":2', '"size":-2'), 'its first line counts wrong'],
-    ['with a line that is none', `${lines[0]}\n{"a":1}\tx\n`, 'is no instance'],
-  ])('%s is refused, and the state stays as it was', (_, bad, message) => {
+    ['of something else', '{"format":"kv"}\n', 'it is not a snapshot of instances'],
+    ['that is not JSON', 'KV\n', 'KV is not valid JSON'],
+    [
+      'with a negative size',
+      text.replace('"size":2', '"size":-2'),
+      'its header has an invalid count',
+    ],
+    ['with an invalid line', `${lines[0]}\n{"a":1}\tx\n`, 'is no instance'],
+  ])('%s is rejected, and the state is unchanged', (_, bad, message) => {
     const instances = make();
     play(instances, [{ key: '3', type: 'add', at: 1 }]);
     const before = bytesOf(instances);
@@ -160,16 +164,16 @@ describe('a snapshot that is not whole', () => {
     expect(bytesOf(instances)).toEqual(before);
   });
 
-  it('stays refused', () => {
+  it('keeps throwing the first error', () => {
     const restoring = make().beginRestore();
-    expect(() => restoring.push(new TextEncoder().encode('KV\n'))).toThrow('KV is no JSON');
-    expect(() => restoring.push(new Uint8Array(0))).toThrow('KV is no JSON');
-    expect(() => restoring.finish()).toThrow('KV is no JSON');
+    expect(() => restoring.push(new TextEncoder().encode('KV\n'))).toThrow('KV is not valid JSON');
+    expect(() => restoring.push(new Uint8Array(0))).toThrow('KV is not valid JSON');
+    expect(() => restoring.finish()).toThrow('KV is not valid JSON');
   });
 });
 
-describe('whoever watches', () => {
-  it('is told what a snapshot has brought, if it is news', () => {
+describe('a watcher', () => {
+  it('is notified if a snapshot changes its instance', () => {
     const source = make();
     play(source, [{ key: '1', type: 'add', at: 1 }]);
     const instances = make();

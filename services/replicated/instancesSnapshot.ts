@@ -1,13 +1,12 @@
 /**
- * Snapshots of instances: the same bytes on every server that has applied the same entries, in
- * slices of about 64 KiB. Lines of UTF-8:
+ * The snapshot format of instances. Servers that have applied the same entries write the same
+ * bytes, apart from the error messages of failed instances. A snapshot is written in chunks of
+ * about 64 KiB, and consists of UTF-8 lines:
  *
- * - `{"format":"raftchart instances","formatVersion":1,"version":…,"lastNumber":…,"release":…,
- *   "size":…}`
- *   where `release` has the rules in it (`rules.ts`)
- * - a line for each instance: address, version, and what it waits for as JSON, a tab, and its state
- *   as JSON
- * - `{"digest":"…"}`, of all instances; nothing follows it
+ * - a header: `{"format":"raftchart instances","formatVersion":1,"version":…,"lastNumber":…,
+ *   "release":…,"size":…}`, where `release` also encodes the rules (`rules.ts`)
+ * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
+ * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 import type { Restoring } from '../../actors/applying/stateMachine.js';
 import { LineReader } from './changes/lineReader.js';
@@ -28,12 +27,12 @@ import { ruledNumber, ruledVersion } from './rules.js';
 const format = 'raftchart instances';
 const formatVersion = 1;
 const sliceLength = 64 * 1024;
-/** A state in UTF-8, and what stands before it: timers above all, whose events are commands. */
+/** Limit for one line. Most of it is for timers, whose events can be as large as commands. */
 const lineBytesMax = 512 * 1024 * 1024;
 
 const encoder = new TextEncoder();
 
-/** A snapshot, made as its slices are pulled. A slice is longer where a single instance is. */
+/** Serializes lazily, as the chunks are pulled. A large instance makes its chunk longer. */
 export function writeSnapshot(view: FrozenPopulation): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => slices(view) };
 }
@@ -57,7 +56,7 @@ function* lines({ table, version, lastNumber, ...ruled }: FrozenPopulation): Gen
   yield `${JSON.stringify({ digest: digestText(table.digest) })}\n`;
 }
 
-/** What stands before the tab: the head, and after it why the instance has failed. */
+/** The part of a line before the tab: the instance's header, plus its failure reason if any. */
 function lineHeadOf(instance: Instance): string {
   const head = headOf(instance);
   if (instance.reason === undefined) return head;
@@ -70,7 +69,7 @@ interface Head extends Omit<Counted, 'rules'> {
   readonly size: number;
 }
 
-/** Thrown for a snapshot that cannot be read. */
+/** Thrown for a corrupt or unsupported snapshot. */
 export class UnreadableInstances extends Error {
   constructor(what: string) {
     super(`The snapshot of the instances cannot be read: ${what}.`);
@@ -78,9 +77,7 @@ export class UnreadableInstances extends Error {
   }
 }
 
-/**
- * Reads a snapshot, however it is cut. Each error is thrown again by every call that follows.
- */
+/** Restores a snapshot from chunks of any size. After an error, every call throws it again. */
 export class SnapshotReader implements Restoring {
   readonly #releases: Releases;
   readonly #finish: (population: Population) => void;
@@ -90,7 +87,7 @@ export class SnapshotReader implements Restoring {
   #isWhole = false;
   #error: Error | undefined;
 
-  /** `finish` is given the population once it is whole. */
+  /** `onRestored` receives the instances once the whole snapshot is verified. */
   constructor(releases: Releases, finish: (population: Population) => void) {
     this.#releases = releases;
     this.#finish = finish;
@@ -120,7 +117,7 @@ export class SnapshotReader implements Restoring {
   }
 
   #read(line: string): void {
-    if (this.#isWhole) throw new UnreadableInstances('something follows its end');
+    if (this.#isWhole) throw new UnreadableInstances('data follows its end');
     if (this.#head === undefined) return this.#readHead(line);
     const tab = line.indexOf('\t');
     if (tab < 0) return this.#readEnd(line);
@@ -136,14 +133,14 @@ export class SnapshotReader implements Restoring {
 
   #readHead(line: string): void {
     const head = parsed(line) as Head;
-    if (head.format !== format) throw new UnreadableInstances('it is none of instances');
+    if (head.format !== format) throw new UnreadableInstances('it is not a snapshot of instances');
     if (head.formatVersion !== formatVersion) {
       const versions = `${String(head.formatVersion)}, and this release reads ${formatVersion}`;
       throw new UnreadableInstances(`its format is ${versions}; use a newer release`);
     }
     const { version, lastNumber, release, size } = head;
     if (![version, lastNumber, release, size].every(isCount)) {
-      throw new UnreadableInstances('its first line counts wrong');
+      throw new UnreadableInstances('its header has an invalid count');
     }
     this.#head = head;
     this.#population = new Population({ version, lastNumber, ...ruledVersion(release) });
@@ -173,13 +170,13 @@ function readInstanceHead(json: string): Omit<Instance, 'text' | 'digest'> {
   const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
   const hasFailed = failure !== undefined;
   if (!isInstance || !isWaiting({ timers, activities }) || (hasFailed && !isWaiting(failure))) {
-    throw new UnreadableInstances(`${json.slice(0, 60)} is no instance`);
+    throw new UnreadableInstances(`${json.slice(0, 60)} is not a valid instance`);
   }
   const failed = hasFailed ? { failure, reason: reason as Packed } : {};
   return { address, version, release, timers, activities, ...failed };
 }
 
-/** Whether these are timers and activities. */
+/** Whether `value` has valid `timers` and `activities` arrays. */
 function isWaiting(waiting: unknown): boolean {
   const { timers, activities } = Object(waiting) as Partial<Instance>;
   const areTimers = Array.isArray(timers) && timers.every(isTimer);
@@ -190,7 +187,7 @@ function parsed(json: string): object {
   try {
     return Object(JSON.parse(json)) as object;
   } catch {
-    throw new UnreadableInstances(`${json.slice(0, 60)} is no JSON`);
+    throw new UnreadableInstances(`${json.slice(0, 60)} is not valid JSON`);
   }
 }
 

@@ -37,7 +37,7 @@ describe('the timers of an instance', () => {
   });
   const rung = (log: Log) => (log.state()!.context as any).rung;
 
-  it('fire in the order in which they are due, each once, with log time', () => {
+  it('fire once each, in deadline order, and see log time', () => {
     const log = new Log(bell);
     log.send({ type: 'arm', name: 'b', delay: 20 } as never, 1_000);
     log.send({ type: 'arm', name: 'a', delay: 10 } as never, 1_000);
@@ -56,7 +56,7 @@ describe('the timers of an instance', () => {
     ]);
   });
 
-  it('come before an event that is applied after they were due', () => {
+  it('fire before an event that is applied after their deadline', () => {
     const log = new Log(bell);
     log.send({ type: 'arm', name: 'a', delay: 10 } as never, 1_000);
     const answer = log.send({ type: 'ring', name: 'event' } as never, 1_010);
@@ -66,7 +66,7 @@ describe('the timers of an instance', () => {
     ]);
   });
 
-  it('come before it even where more is due than one entry fires', () => {
+  it('fire before that event even if more are due than one entry may fire', () => {
     const log = new Log(bell);
     const count = limits.firedPerCommandMax + 5;
     for (let n = 0; n < count; n++) {
@@ -83,7 +83,7 @@ describe('the timers of an instance', () => {
     expect(log.instances.dueMs()).toBe(1_100);
   });
 
-  it('fire no more than so many with one entry, and the rest stays due', () => {
+  it('fire up to a limit per entry, and the rest stay due', () => {
     const log = new Log(bell);
     const count = limits.firedPerTickMax + 10;
     for (let n = 0; n < count; n++) {
@@ -96,7 +96,7 @@ describe('the timers of an instance', () => {
     expect(log.instances.dueMs()).toBe(1_100);
   });
 
-  it('are taken back by leaving a state, by cancel, and by another of the same name', () => {
+  it('are cancelled by leaving the state, by cancel(), and by a timer with the same id', () => {
     const log = new Log(bell);
     log.send({ type: 'armNamed' }, 1_000);
     log.send({ type: 'armNamed' }, 1_030);
@@ -112,7 +112,7 @@ describe('the timers of an instance', () => {
     expect(log.state()).toMatchObject({ status: 'done', value: 'off' });
   });
 
-  it('that arm themselves at once leave room for others', () => {
+  it('do not starve others by re-arming with no delay', () => {
     const log = new Log(bell);
     log.send({ type: 'again' }, 1_000);
     const before = log.instances.query({ machine: 'm', key: 'k' })!.version;
@@ -121,7 +121,7 @@ describe('the timers of an instance', () => {
     expect(log.instances.dueMs()).toBe(1_000);
   });
 
-  it('are gone also where the machine throws, and those who watch are told', () => {
+  it('are consumed even if the machine throws, and watchers are notified', () => {
     const log = new Log(bell);
     log.send({ type: 'failLater' }, 1_000);
     const seen = log.watch();

@@ -1,36 +1,35 @@
-/** What is bounded of instances, and by how much. Beyond it a step is refused, alike everywhere. */
+/** Limits on instances. A step that exceeds one is rejected, identically on every server. */
 export const limits = {
-  /** Characters of a key. */
+  /** Maximum length of a key, in characters. */
   keyLengthMax: 1_024,
-  /** Characters of the state of an instance, as JSON. */
+  /** Maximum length of an instance's state as JSON, in characters. */
   stateLengthMax: 1_024 * 1_024,
   timersPerInstanceMax: 256,
   activitiesPerInstanceMax: 256,
-  /** Activities that a leader runs at a time; the others wait. */
+  /** Maximum number of activities that the leader runs concurrently. The others wait. */
   activitiesAtOnceMax: 256,
-  /** A thousand years, in ms of log time. */
+  /** Maximum delay of a timer: a thousand years. */
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,
-  /** Digits of a bigint. */
   bigintDigitsMax: 10_000,
-  /** Transitions that one event leads to, before the machine comes to rest. */
+  /** Maximum number of transitions that one event may trigger. */
   microstepsMax: 1_000,
-  /** JavaScript's maps end at 16 million. */
+  /** A JavaScript Map holds at most 16 million entries. */
   instancesMax: 8_000_000,
   timersMax: 8_000_000,
-  /** Instances that are looked at in one go before an upgrade, or a few more. */
+  /** Approximate number of instances that one query checks before an upgrade. */
   examinedAtOnce: 1_000,
-  /** Timers that fire with one entry: a tick, which a leader repeats until nothing is due, */
+  /** Maximum timers fired by a tick entry. The leader proposes ticks until none is due. */
   firedPerTickMax: 128,
-  /** or a command, of which there may be many at once. */
+  /** Maximum timers fired by a command entry. It is low because commands come in batches. */
   firedPerCommandMax: 4,
   /**
-   * Recent changes that a server has for those who watch from elsewhere, and their characters:
-   * whoever is further behind is told the present state instead. These bound no step.
+   * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
+   * that is further behind receives the current state instead. These limits reject no step.
    */
   changesMax: 10_000,
   changesLengthMax: 16 * 1024 * 1024,
-  /** Characters of one change, with what was emitted: a longer one is forgotten at once. */
+  /** Maximum characters of one change, including emitted events. A longer one is not kept. */
   changeLengthMax: 4 * 1024 * 1024,
-  /** Characters of one answer to a watch, give or take a change; the next has the rest. */
+  /** Approximate maximum characters of one watch response. The next response has the rest. */
   answerLengthMax: 1024 * 1024,
 } as const;

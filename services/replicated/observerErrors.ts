@@ -1,11 +1,10 @@
-/** Failures of replicated actors, which are told to those alone who listen for errors. */
+/** Delivers the errors of replicated actors only to observers that handle errors. */
 import type { AnyActorScope } from 'xstate';
 import { observersOf } from '../../machines/xstateInternals.js';
 
 /**
- * An error that nobody listens for XState throws at the whole process; but programs stop
- * connections on purpose, and an instance that fails would end all processes that watch it. So it
- * is told to those alone who listen for errors.
+ * Gives every observer a no-op error handler. XState rethrows unobserved errors globally, so a
+ * deliberately stopped connection or a failed instance would crash every process that watches it.
  */
 export function excuse(self: AnyActorScope['self']): void {
   self.subscribe({ error: () => {} });
@@ -13,8 +12,8 @@ export function excuse(self: AnyActorScope['self']): void {
 }
 
 /**
- * An instance that has failed is told to its actors by those who watch it, once they listen; and
- * somebody may have let it go on since the snapshot was taken.
+ * Makes an error snapshot active. The actor learns of a failure from its subscription, once its
+ * observers are attached, and the instance may have been retried since the snapshot was taken.
  */
 export function waking<S extends object>(snapshot: S): S {
   const { status } = snapshot as { readonly status?: string };

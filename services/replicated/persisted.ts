@@ -1,14 +1,10 @@
-/**
- * The snapshot of a replicated actor as `getPersistedSnapshot` gives it: in XState's form, so that
- * `createActor` takes it with the replicated logic and with the machine itself. As JSON it is
- * packed, and nothing of a context is lost.
- */
+/** Persisted snapshots of replicated actors. */
 import type { AnyMachineSnapshot, Snapshot } from 'xstate';
 import { remembered } from '../../machines/xstateInternals.js';
 import { type Packed, pack } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
 
-/** What XState keeps of a snapshot. */
+/** The shape of XState's persisted snapshots. */
 interface Persisted extends Omit<PackedState, 'context' | 'output' | 'history'> {
   readonly context: unknown;
   readonly output: unknown;
@@ -16,6 +12,10 @@ interface Persisted extends Omit<PackedState, 'context' | 'output' | 'history'> 
   readonly historyValue: Readonly<Record<string, readonly { readonly id: string }[]>>;
 }
 
+/**
+ * Implements `getPersistedSnapshot` in XState's format, so `createActor` accepts the result with
+ * either the replicated logic or the plain machine. Its `toJSON` packs the context losslessly.
+ */
 export function persisted(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   const { status, value, context, output } = snapshot;
   const { error } = snapshot as { readonly error?: unknown };
@@ -35,12 +35,12 @@ export function persisted(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   return Object.defineProperty(kept, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
 }
 
-/** What was persisted, by this release or the first, as it is or as JSON. */
+/** Converts a persisted snapshot of this release or the first, live or parsed from JSON. */
 export function packedOf(state: object): PackedState {
   const { children: _, historyValue, ...rest } = state as Persisted;
   if (historyValue === undefined) return state as PackedState;
   const history = remembered({ historyValue });
-  // Only what never was JSON has this function, and values as programs know them.
+  // Only a snapshot that never went through JSON has `toJSON`, and its values are unpacked.
   const values = Object.hasOwn(state, 'toJSON') ? packedValues(rest) : rest;
   return { ...rest, ...values, history } as PackedState;
 }

@@ -1,4 +1,7 @@
-/** All that is replicated of instances: who there is, which timers wait, and what was counted. */
+/**
+ * The replicated state of all instances: the instances, their timer and activity indexes, and the
+ * counters.
+ */
 import { ActivityIndex } from './activities/activityIndex.js';
 import { createInstance, type Instance, type Timer } from './instance.js';
 import { type FrozenTable, InstanceTable } from './instanceTable.js';
@@ -12,13 +15,13 @@ export interface FrozenPopulation {
   readonly rules: number;
 }
 
-/** What is to become of an instance, besides its version. */
+/** The next state of an instance, before it gets a version and a digest. */
 export interface Successor extends Omit<Instance, 'version' | 'digest'> {
-  /** That of the last timer or activity. */
+  /** The highest timer or activity number assigned so far. */
   readonly lastNumber: number;
 }
 
-/** What was counted, the version of the machines (0 before the first command), and the rules. */
+/** The counters, the version of the machines (0 before the first command), and the rules. */
 export type Counted = Omit<FrozenPopulation, 'table'>;
 
 const nothingCounted: Counted = { version: 0, lastNumber: 0, release: 0, rules: 1 };
@@ -26,13 +29,13 @@ const nothingCounted: Counted = { version: 0, lastNumber: 0, release: 0, rules: 
 export class Population {
   readonly #table = new InstanceTable();
   readonly #queue = new TimerQueue();
-  /** What the leader has to do, or is at. */
+  /** The activities that are waiting or running. */
   readonly activities = new ActivityIndex();
-  /** The version of the machines that the log is at; 0 before its first command. */
+  /** The log's version of the machines; 0 before its first command. */
   release: number;
-  /** What a step does: as in `rules.ts`. */
+  /** The version of the step semantics; see `rules.ts`. */
   rules: number;
-  /** The addresses of instances that have failed, in the order in which this server saw it. */
+  /** The addresses of failed instances, in the order in which this server saw them fail. */
   readonly failed = new Set<string>();
   #version: number;
   #lastNumber: number;
@@ -52,12 +55,12 @@ export class Population {
     return this.#queue.length;
   }
 
-  /** The number of the last change. */
+  /** The number of the last change to any instance. */
   get version(): number {
     return this.#version;
   }
 
-  /** That of the last timer or activity. */
+  /** The highest timer or activity number assigned so far. */
   get lastNumber(): number {
     return this.#lastNumber;
   }
@@ -70,19 +73,19 @@ export class Population {
     return this.#table.get(address);
   }
 
-  /** As the table has them. */
+  /** Read-only access to the table. */
   get table(): Pick<InstanceTable, 'instances' | 'pagesFrom'> {
     return this.#table;
   }
 
-  /** What is due first, and whose it is. */
+  /** Returns the timer with the earliest deadline, and its instance. */
   earliest(): { readonly instance: Instance; readonly timer: Timer } | undefined {
     const pending = this.#queue.earliest;
     if (pending === undefined) return undefined;
     return { instance: this.#table.get(pending.address)!, timer: pending.timer };
   }
 
-  /** Takes the successor of an instance, or a new one. */
+  /** Stores a new or changed instance under the next version. */
   change({ lastNumber, ...parts }: Successor): Instance {
     this.#lastNumber = lastNumber;
     const instance = createInstance({ ...parts, version: ++this.#version });
@@ -90,7 +93,7 @@ export class Population {
     return instance;
   }
 
-  /** The instance has one timer less. */
+  /** Removes one timer from an instance. */
   forget(instance: Instance, timer: Timer): Instance {
     const timers = instance.timers.filter((one) => one !== timer);
     return this.change({ ...instance, timers, lastNumber: this.#lastNumber });
@@ -113,7 +116,7 @@ export class Population {
     this.failed.delete(instance.address);
   }
 
-  /** As it is now, in constant time. */
+  /** Returns an immutable view in constant time. */
   freeze(): FrozenPopulation {
     return {
       table: this.#table.freeze(),

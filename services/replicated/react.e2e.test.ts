@@ -5,7 +5,7 @@ import { buildPage, isWithoutBrowser, type OpenPage, openPage } from './reactPag
 
 const script = fileURLToPath(new URL('reactHooks.jsx', import.meta.url));
 
-/** What the page offers. */
+/** The globals that the page exposes. */
 interface Scenarios {
   runScenario(name: string, where: string): Promise<{ mountedFollowers: number } | undefined>;
 }
@@ -23,48 +23,48 @@ describe.skipIf(isWithoutBrowser)('in React', () => {
       [name, where] as const,
     );
 
-  it('is tried in StrictMode, which mounts twice', async () => {
+  it('runs under StrictMode, which mounts twice', async () => {
     await run('strictMode', 'here');
   });
 
   describe.each(['here', 'elsewhere'])('an actor whose servers are %s', (where) => {
-    /** On each server of the page; from elsewhere, by one request that waits. */
+    /** Local actors subscribe on each of the three servers; remote ones use one long poll. */
     const perActor = where === 'here' ? 3 : 1;
 
-    it('shows and sends with useActor, and lets go of its instance', async () => {
+    it('renders and sends with useActor, and unsubscribes on unmount', async () => {
       expect(await run('useActor', where)).toEqual({ mountedFollowers: perActor });
     });
 
-    it('shows and sends with useActorRef and useSelector', async () => {
+    it('renders and sends with useActorRef and useSelector', async () => {
       expect(await run('useActorRef', where)).toEqual({ mountedFollowers: perActor });
     });
 
-    it('is mounted again and again, and is up to date each time', async () => {
+    it('is up to date each time it is remounted', async () => {
       await run('mountedAgain', where);
     });
 
-    it('may be one of many of the same logic', async () => {
+    it('can share its logic with many other actors', async () => {
       expect(await run('manyActorsOfOneLogic', where)).toEqual({ mountedFollowers: 50 * perActor });
     });
 
-    it('is followed once for many components with useSelector', async () => {
+    it('subscribes once for many components with useSelector', async () => {
       expect(await run('manySelectorsOfOneActor', where)).toEqual({ mountedFollowers: perActor });
     });
 
-    it('outlives renders that make its logic anew', async () => {
+    it('survives renders that recreate its logic', async () => {
       await run('logicMadeAtEachRender', where);
     });
 
-    it('makes room for that of another key, where the component has the key as well', async () => {
+    it('is replaced when the key of the component and the instance changes', async () => {
       expect(await run('otherKey', where)).toEqual({ mountedFollowers: perActor });
     });
 
-    it('shows how its machine ended, also to components that come late', async () => {
+    it('shows its final state, also in components that mount later', async () => {
       await run('final', where);
     });
   });
 
-  it('leaves React with nothing to complain of', () => {
+  it('causes no React warnings', () => {
     expect(opened.faults).toEqual([]);
   });
 });

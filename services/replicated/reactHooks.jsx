@@ -1,6 +1,6 @@
 /**
- * What React does with replicated actors, for the tests that run it in a browser: each scenario
- * mounts components under StrictMode, and answers what they showed, and how many follow instances.
+ * Browser-side scenarios for `react.e2e.test.ts`. Each mounts components under StrictMode, checks
+ * what they render, and may return the number of active subscriptions.
  */
 import { useActor, useActorRef, useSelector } from '@xstate/react';
 import { createCluster, replicate } from 'raftchart';
@@ -28,10 +28,10 @@ const door = setup({}).createMachine({
 
 const machines = replicate({ door });
 const starting = createCluster({ servers: 3, stateMachine: machines });
-/** How many follow an instance on a server of this page, now. */
+/** The current number of subscriptions to instances. */
 let followers = 0;
 
-/** From now on somebody follows an instance, until what is answered is called. */
+/** Counts a subscription until the returned function is called. */
 function countFollower() {
   followers++;
   let isOver = false;
@@ -41,7 +41,10 @@ function countFollower() {
   };
 }
 
-/** A cluster in this page, and whom its servers tell. A symbol in a query asks to look into one. */
+/**
+ * A connection to the in-page servers that counts subscriptions. A symbol in a query requests
+ * direct access to a server's instances.
+ */
 function here(cluster) {
   const servers = [...cluster.servers].map(([id, server]) => {
     const query = (asked, options) => {
@@ -67,7 +70,7 @@ function counting(watchable) {
   };
 }
 
-/** A cluster as a client elsewhere has it: no server is at hand, and changes are asked for. */
+/** A connection that behaves like a remote client: it has no local servers, and long-polls. */
 function elsewhere(cluster) {
   return {
     execute: (command, options) => cluster.execute(command, options),
@@ -130,7 +133,7 @@ function Opened({ actor }) {
 
 const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
 
-/** Each is called with a connection, and throws when something is not as it should be. */
+/** Each scenario takes a connection, and throws if a check fails. */
 const scenarios = {
   async strictMode() {
     let mounts = 0;

@@ -1,6 +1,6 @@
 /**
- * Pages in a real browser, for tests of what runs there: built by Vite, as a user's would be, and
- * with the development build of React, whose StrictMode mounts everything twice.
+ * Test fixture: builds a page with Vite, as a user would, and opens it in a real browser. It uses
+ * React's development build, whose StrictMode mounts everything twice.
  */
 import { existsSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
@@ -17,22 +17,22 @@ const chromiumPath = [
   '/usr/bin/google-chrome',
 ].find((file) => existsSync(file));
 
-/** Whether there is no browser to test with; says so if there is none. */
+/** True if no browser is installed, in which case a warning is logged. */
 export const isWithoutBrowser = chromiumPath === undefined;
 if (isWithoutBrowser) {
-  console.warn('there is no Chromium here (or where CHROMIUM says): pages are not tried');
+  console.warn('Chromium not found (set CHROMIUM to its path): skipping the page tests');
 }
 
 export interface BuiltPage {
-  /** By path, what a server has to answer. */
+  /** The content to serve, by URL path. */
   readonly files: ReadonlyMap<string, string | Uint8Array>;
-  /** All scripts. */
+  /** All scripts, concatenated. */
   readonly code: string;
-  /** What Vite had to say against it. */
+  /** Vite's build warnings. */
   readonly warnings: readonly string[];
 }
 
-/** Builds a page, in memory: from a folder with an index.html, or from a script alone. */
+/** Builds a page in memory, from a folder with an index.html or from a single script. */
 export async function buildPage(source: string): Promise<BuiltPage> {
   const isScript = source.endsWith('x');
   const warnings: string[] = [];
@@ -51,8 +51,7 @@ export async function buildPage(source: string): Promise<BuiltPage> {
       ...(isScript && { rolldownOptions: { input: source } }),
     },
   });
-  if (!('output' in built))
-    throw new Error('Vite was asked to build once, and does something else');
+  if (!('output' in built)) throw new Error('expected a single build output from Vite');
   const files = new Map<string, string | Uint8Array>();
   let code = '';
   for (const one of built.output) {
@@ -71,12 +70,12 @@ function pageOf(script: string): string {
 
 export interface OpenPage {
   readonly page: Page;
-  /** What was written to its console as a warning or error, or was thrown and not caught. */
+  /** Console warnings, console errors and uncaught exceptions. */
   readonly faults: readonly string[];
   close(): Promise<void>;
 }
 
-/** Opens a page in a browser of its own. */
+/** Opens a page in a new browser. */
 export async function openPage({ files }: BuiltPage, query = ''): Promise<OpenPage> {
   const server = await serve(files);
   const { port } = server.address() as AddressInfo;

@@ -1,15 +1,13 @@
-/**
- * The state digests after the latest commands, by index: what a server has to remember so that it
- * can compare itself with another one that is further.
- */
+/** A ring buffer of state digests by log index. */
 import type { Digest } from './instance.js';
 
+/** A ring buffer of state digests by log index, for comparison with the leader's earlier digest. */
 export class RecentDigests {
   readonly #indexes: Float64Array;
   readonly #halves: Int32Array;
   #last = 0;
 
-  /** Of so many commands. */
+  /** `size` is the number of log indexes to remember. */
   constructor(size = 4_096) {
     this.#indexes = new Float64Array(size);
     this.#halves = new Int32Array(2 * size);
@@ -28,14 +26,14 @@ export class RecentDigests {
     this.#last = index;
   }
 
-  /** Undefined where it is too long ago, before a snapshot, or of no command. */
+  /** Returns undefined if the index is too old, precedes a snapshot, or is not a command. */
   get(index: number): Digest | undefined {
     const place = index % this.#indexes.length;
     if (index === 0 || this.#indexes[place] !== index) return undefined;
     return { low: this.#halves[2 * place]!, high: this.#halves[2 * place + 1]! };
   }
 
-  /** The state is that of a snapshot. */
+  /** Called when a snapshot replaces the state. */
   clear(): void {
     this.#indexes.fill(0);
     this.#last = 0;

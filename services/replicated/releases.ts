@@ -1,7 +1,6 @@
 /**
- * The versions of the machines that a server has the code of. Which one applies is in the log: an
- * entry is applied by the machines that its log is at, on every server and at every replay, or not
- * at all.
+ * The versions of the machines whose code a server has. The log determines which version applies to
+ * an entry, on every server and at every replay. A server that lacks that version stops.
  */
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
@@ -13,49 +12,49 @@ import { unpack } from './packing/unpack.js';
 import { areTrapsSet, withTraps } from './validation/platformTraps.js';
 import { type Occasion, onOccasion } from './validation/stepContext.js';
 
-/** An instance as an earlier version of the machines has left it. */
+/** An instance as an earlier version of the machines left it. */
 export interface OldInstance {
   readonly machine: string;
   readonly key: string;
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly value: StateValue;
-  /** As that version has it. */
+  /** The context in that version's shape. */
   readonly context: any;
   readonly output?: unknown;
   readonly error?: unknown;
-  /** By history state, the ids of the states to go back to. */
+  /** For each history state, the ids of the states to return to. */
   readonly history?: { readonly [id: string]: readonly string[] };
 }
 
 /**
- * Makes of what version `from` has left what this version understands. Deterministic: it runs on
- * every server, at the next event for the instance, and for whoever reads it before; and at clients
- * for as long as the log is for older machines than theirs.
+ * Converts an instance of version `from` to this version. Must be deterministic: every server runs
+ * it at the instance's next event and for reads before that. Clients run it while the log is at an
+ * older version than theirs.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 
 export interface Release {
-  /** 1 and more. */
+  /** 1 or higher. */
   readonly version: number;
   readonly machines: ReadonlyMap<string, HostedMachine>;
-  /** Without it, states stay as they are. */
+  /** If undefined, states are used unchanged. */
   readonly migrate: Migrate | undefined;
-  /** As `areTrapsSet` has it. */
+  /** The `traps` option of `replicate`; see `areTrapsEnabled`. */
   readonly traps: boolean | undefined;
 }
 
 export class Releases {
-  /** The newest one. */
+  /** The newest version. */
   readonly own: Release;
   readonly #byVersion: ReadonlyMap<number, Release>;
 
-  /** From the newest to the oldest; at least one. */
+  /** Takes at least one version, newest first. */
   constructor(releases: readonly Release[]) {
     this.own = releases[0]!;
     this.#byVersion = new Map(releases.map((release) => [release.version, release]));
   }
 
-  /** All, from the newest to the oldest. */
+  /** All versions, newest first. */
   all(): readonly Release[] {
     return [...this.#byVersion.values()];
   }
@@ -64,7 +63,7 @@ export class Releases {
     return this.#byVersion.has(version);
   }
 
-  /** Throws a {@link CannotApply} for one that this server does not have. */
+  /** Returns a version. Throws {@link CannotApply} if this server lacks it. */
   at(version: number): Release {
     const release = this.#byVersion.get(version);
     if (release !== undefined) return release;
@@ -80,20 +79,22 @@ export class Releases {
   }
 }
 
-/** The state of an instance as `release` understands it. Throws what `migrate` throws. */
+/** Returns the state of an instance, migrated to `release`. Errors from `migrate` propagate. */
 export function stateIn(release: Release, instance: Instance, occasion: Occasion): PackedState {
   const { address, text, release: from } = instance;
   return migrated(release, { address, state: parsedState(text), from }, occasion);
 }
 
-/** A state, whose it is, and which version of the machines has made it. */
+/** A state, its instance's address, and the version of the machines that produced it. */
 export interface Made {
   readonly address: string;
   readonly state: PackedState;
   readonly from: number;
 }
 
-/** A state as `release` understands it; as it is, where that is older. Throws as `migrate` does. */
+/**
+ * Migrates a state to `release` if it comes from an older version. Errors from `migrate` propagate.
+ */
 export function migrated(
   release: Omit<Release, 'machines'>,
   { address, state, from }: Made,

@@ -1,4 +1,4 @@
-/** Tests of what a server does with the log that it finds when it starts. */
+/** Tests how a server replays its log at startup. */
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, emit, setup } from 'xstate';
 import { eventually } from '../../properties/support/eventually.js';
@@ -30,14 +30,14 @@ const shop = setup({ types: { context: {} as { sold: number } } }).createMachine
 const sell = { type: 'sell' };
 
 describe('entries that were in the log when the server started', () => {
-  it('emit nothing again to who watches here, and are told to others as ever', () => {
+  it('emit nothing again to local observers, but reach remote watchers as usual', () => {
     const log = new InstancesLog(shop);
     const end = log.instances.replay();
     const seen = log.watch();
     log.send(sell);
     log.send(sell, 100);
     end();
-    // What has become due since is told, although no command has come.
+    // A timer that fires after the replay is reported, even without a new command.
     log.instances.tick(200);
     log.send(sell, 300);
     const told = seen.map(({ state, emitted, rejected }) => [
@@ -59,7 +59,7 @@ describe('entries that were in the log when the server started', () => {
     });
   });
 
-  it('compare nothing, as the machines may have been mended since', () => {
+  it('skip digest checks, because the machines may have been fixed since', () => {
     const log = new InstancesLog(shop);
     const end = log.instances.replay();
     log.send(sell);
@@ -70,9 +70,9 @@ describe('entries that were in the log when the server started', () => {
   });
 });
 
-describe('a server that is started again', () => {
-  it('tells who watches it what is new, and no receipt twice', async () => {
-    // It never breaks, however long this takes.
+describe('a restarted server', () => {
+  it('notifies observers of new events, and repeats none', async () => {
+    // This machine has no timers, so the test's duration does not matter.
     const lasting = createMachine({ ...shop.config, states: { open: {} } } as never) as typeof shop;
     const machines = replicate({ m: lasting });
     const rolling = await Rolling.start(machines);
@@ -94,7 +94,7 @@ describe('a server that is started again', () => {
     }
   });
 
-  it('goes on with machines that are mended, where those before had it stop', async () => {
+  it('recovers from a divergence once the machines are fixed', async () => {
     let drawn = 0;
     const marked = (mark: () => number) =>
       replicate(

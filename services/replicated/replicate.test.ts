@@ -19,7 +19,7 @@ const turnstile = setup({
 });
 
 describe('a replicated machine', () => {
-  it('is an actor that lives on all servers', async () => {
+  it('is an actor whose state is on all servers', async () => {
     const machines = replicate({ turnstile });
     const cluster = await createCluster({ servers: 3, stateMachine: machines });
     try {
@@ -36,9 +36,9 @@ describe('a replicated machine', () => {
     }
   });
 
-  it('has a name without a slash, and whole numbers of ms', () => {
-    expect(() => replicate({ 'turn/stile': turnstile })).toThrow('turn/stile: a name without');
-    expect(() => replicate({ turnstile }, { finalKeptMs: -1 })).toThrow('finalKeptMs: -1 is no');
+  it('needs a name without a slash, and integer durations', () => {
+    expect(() => replicate({ 'turn/stile': turnstile })).toThrow('turn/stile: a machine name must');
+    expect(() => replicate({ turnstile }, { finalKeptMs: -1 })).toThrow('finalKeptMs: -1 is not');
     expect(() => replicate({ turnstile }, { finalKeptMs: 1e300 })).toThrow('finalKeptMs');
   });
 });

@@ -1,6 +1,36 @@
 /**
- * Any statechart as a replicated actor: machines in, a state machine out that hosts their
- * instances, and for each instance an actor that runs anywhere.
+ * Replicated actors: state machine replication for XState statecharts.
+ *
+ * `replicate()` turns a set of machines into one Raft state machine that hosts an instance per
+ * machine and key. Each event is a log entry, and every server steps the instance with it. An
+ * instance is stored as JSON and is unpacked for each step, so a step that throws has no effect.
+ * Programs use an instance through ordinary XState actor logic, on a server or at a remote client.
+ *
+ * Parts:
+ * - `instances.ts`: the Raft state machine. `instanceSteps.ts` applies events and timers,
+ *   `hostedMachine.ts` runs XState, and `instancesSnapshot.ts` defines the snapshot format.
+ * - `replicatedLogic.ts`: the actor logic, which sends events and follows changes.
+ * - `changes/`: change feeds. Local actors subscribe directly; remote actors long-poll.
+ * - `activities/`: side effects. The leader claims an activity through the log, runs it, and
+ *   proposes its outcome. The claim's log index is the fencing token.
+ * - `releases.ts`, `upgrade.ts`: versions of the user's machines, with lazy migration. `rules.ts`:
+ *   versions of this package's own step semantics.
+ * - `failure.ts`: instances that failed and wait for `retry` or `forget`.
+ * - `validation/`, `sandbox/`, `stateChecks.ts`: three defences against nondeterminism. Machines
+ *   are checked up front, the platform's clock and randomness throw during a step, and servers
+ *   compare state digests.
+ * - `state/`: the instances in memory. `packing/`: the JSON encoding of values.
+ *
+ * Invariants:
+ * - The state is a deterministic function of the log. `now()` and `random()` derive from the entry.
+ * - A timer fires at most once, by log time, and before any later event for its instance.
+ * - An activity may run more than once, but only the outcome under its latest claim is applied.
+ * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
+ * - The log determines the version of the machines. A server that lacks it stops.
+ *
+ * Limits: machines may not have child actors or plain-function actions. All instances are in
+ * memory, and each step copies the state of its instance, which may be up to 1 MiB of JSON.
+ * `sandbox/limits.ts` has the other bounds.
  */
 import type { AnyStateMachine, EventFromLogic, InputFrom } from 'xstate';
 import type { MakeStateMachine, Surroundings } from '../../actors/applying/stateMachine.js';
@@ -22,7 +52,7 @@ import { rehearse } from './validation/rehearse.js';
 
 export type Machines = Readonly<Record<string, AnyStateMachine>>;
 
-/** An event, and whom it is for. */
+/** An event and the instance that it is addressed to. */
 export type ActorCommand<Ms extends Machines> = {
   [K in keyof Ms & string]: {
     readonly machine: K;
@@ -37,33 +67,34 @@ export interface ActorQuery<Ms extends Machines> {
 }
 
 export interface ReplicateOptions<Ms extends Machines> {
-  /** What an instance is created with, by its key; `{ key }` unless given. */
+  /** For each machine, computes the input of a new instance from its key. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
-  /** For how long a final instance stays, ms of log time (an hour). */
+  /** How long a final instance is retained, in ms of log time. Default: one hour. */
   readonly finalKeptMs?: number;
   /**
-   * Whether `Date`, `performance.now`, `Math.random` and `crypto` throw while a machine steps, as
-   * `now` and `random` stand in their place, and whether first steps are taken twice and compared.
-   * Unless given: in the simulator always, elsewhere unless NODE_ENV is *production*.
+   * Enables determinism checks. During a step, `Date`, `performance.now`, `Math.random` and
+   * `crypto` throw (use `now` and `random` instead), and the first step of each kind runs twice to
+   * compare the results. Default: on in the simulator, and elsewhere unless NODE_ENV is
+   * *production*.
    */
   readonly traps?: boolean;
-  /** Of these machines (1). A change of what they do is a new version, one higher. */
+  /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
   readonly version?: number;
   /**
-   * The machines as they were, for as long as a log may hold entries that were written for them:
-   * servers can then be given the new code one by one, and `upgrade` ends it.
+   * The previous version of the machines. Keep it while a log may hold entries written for it. It
+   * allows a rolling deployment, which `upgrade` completes.
    */
   readonly before?: Replicated<any>;
-  /** What states of earlier versions become; they stay as they are unless given. */
+  /** Converts the states of earlier versions. By default they are used unchanged. */
   readonly migrate?: Migrate;
   /**
-   * How often the states of running servers are compared where something has changed, ms (10,000).
-   * A server that differs from its leader stops with RAFT_DIVERGED.
+   * Interval at which servers compare their states after a change, in ms. A server that differs
+   * from its leader stops with RAFT_DIVERGED. Default: 10,000.
    */
   readonly compareEveryMs?: number;
 }
 
-/** The same on all servers of a cluster, its options as well. */
+/** A state machine factory. All servers of a cluster must use the same machines and options. */
 export interface Replicated<Ms extends Machines>
   extends MakeStateMachine<
     ActorCommand<Ms>,
@@ -72,8 +103,8 @@ export interface Replicated<Ms extends Machines>
     InstanceView | undefined
   > {
   /**
-   * The instance with this key, for `createActor`; on a server, a cluster or a client. Throws for a
-   * machine that is not there, and for a key that is none.
+   * Returns actor logic for the instance with this key, to pass to `createActor`. The connection
+   * may be a server, a cluster or a client. Throws for an unknown machine or an invalid key.
    */
   actor<K extends keyof Ms & string>(
     connection: ActorConnection,
@@ -81,10 +112,10 @@ export interface Replicated<Ms extends Machines>
     key: string,
   ): ReplicatedLogic<Ms[K]>;
   /**
-   * From here on the log is for this version of the machines. Each server has to have its code by
-   * now: one that has not stops with RAFT_VERSION, and goes on once it is started with it. Does
-   * nothing where the log is at this version already; rejects where it is further, and where there
-   * are instances in states that this version does not have (RAFT_VERSION, with their number).
+   * Switches the log to this version of the machines. Deploy the code to every server first: a
+   * server without it stops with RAFT_VERSION until it is restarted with it. Does nothing if the
+   * log is at this version. Rejects if the log is at a later one, or if instances are in states
+   * that this version lacks (RAFT_VERSION, with their count).
    */
   upgrade(connection: ActorConnection, options?: CallOptions): Promise<void>;
 }
@@ -95,10 +126,9 @@ const compareEveryMsDefault = 10_000;
 const releasesOf = new WeakMap<Replicated<any>, Releases>();
 
 /**
- * Makes machines replicable. Throws {@link NotReplicable} with all that is wrong with them, for
- * which it begins an instance of each and forgets it. What an
- * instance keeps is copied at each step, and at most 1 MiB as JSON: what grows without end belongs
- * into instances of its own.
+ * Turns statecharts into a replicated state machine. Validates each machine and creates a throwaway
+ * instance of it; throws {@link NotReplicable} with all problems found. The state of an instance is
+ * copied at each step and limited to 1 MiB of JSON, so put unbounded data into separate instances.
  */
 export function replicate<Ms extends Machines>(
   machines: Ms,
@@ -131,7 +161,8 @@ function releaseOf<Ms extends Machines>(machines: Ms, options: ReplicateOptions<
   assertWhole('version', version, 1, versionsMax - 1);
   const named = Object.entries(machines);
   const unnamable = named.find(([name]) => name === '' || name.includes('/'));
-  if (unnamable !== undefined) throw new RangeError(`${unnamable[0]}: a name without a slash`);
+  if (unnamable !== undefined)
+    throw new RangeError(`${unnamable[0]}: a machine name must be non-empty and have no slash`);
   const inputs: Readonly<Record<string, ((key: string) => unknown) | undefined>> =
     options.input ?? {};
   const hosted = new Map<string, HostedMachine>();
@@ -148,17 +179,17 @@ function releaseOf<Ms extends Machines>(machines: Ms, options: ReplicateOptions<
   return { version, machines: hosted, migrate, traps };
 }
 
-/** The versions before, whose instances live on. */
+/** Returns the earlier versions, after checking that `newest` can host their instances. */
 function earlier(own: Release, before: Replicated<any> | undefined): readonly Release[] {
   if (before === undefined) return [];
   const releases = releasesOf.get(before)!;
   if (releases.own.version >= own.version) {
-    throw new RangeError(`version: ${own.version} comes not after ${releases.own.version}`);
+    throw new RangeError(`version: ${own.version} must be higher than ${releases.own.version}`);
   }
   const lost = [...releases.own.machines.keys()].filter((name) => !own.machines.has(name));
   if (lost.length > 0) {
     throw new RangeError(
-      `${lost.join()}: it may have instances, and version ${own.version} lacks it`,
+      `${lost.join()}: it may have instances, but version ${own.version} lacks it`,
     );
   }
   return releases.all();
@@ -166,10 +197,10 @@ function earlier(own: Release, before: Replicated<any> | undefined): readonly Re
 
 function assertWhole(name: string, value: number, min: number, max: number): void {
   if (Number.isSafeInteger(value) && value >= min && value <= max) return;
-  throw new RangeError(`${name}: ${value} is no whole number from ${min} to ${max}`);
+  throw new RangeError(`${name}: ${value} is not an integer from ${min} to ${max}`);
 }
 
-/** How tests do the work of activities. */
+/** The key of a test-only option that replaces how activities are run. */
 export const doingWork = Symbol('how activities are done');
 
 function testing(options: object): { readonly doWork: DoWork | undefined } {

@@ -58,7 +58,7 @@ const order = setup({
 
 const machines = replicate({ order });
 
-/** As a client elsewhere has it: nothing but JSON gets through, and no server is at hand. */
+/** Simulates a remote client: only JSON gets through, and there is no local server. */
 function remote(cluster: ActorConnection): ActorConnection {
   const carried = (value: unknown) => jsonCodec.decode(jsonCodec.encode(value)) as never;
   return {
@@ -83,7 +83,7 @@ describe.each([
 ])('an actor on %s', (name, connection) => {
   const logicOf = (key = `${name} ${++made}`) => machines.actor(connection(), 'order', key);
 
-  it('has snapshots as any other actor', async () => {
+  it('has snapshots like any other actor', async () => {
     const actor = createActor(logicOf('o1'));
     expect(actor.getSnapshot().context.id).toBe('o1');
     expect(actor.getSnapshot().matches('open')).toBe(true);
@@ -111,7 +111,7 @@ describe.each([
     actor.stop();
   });
 
-  it('ends with the output of its machine, also for those who come late', async () => {
+  it('ends with the output of its machine, even if started after the end', async () => {
     const logic = logicOf();
     const actor = createActor(logic).start();
     actor.send({ type: 'add', item: 'apple' });
@@ -127,7 +127,7 @@ describe.each([
     expect(await toPromise(actor)).toEqual({ lines: 0 });
   });
 
-  it('emits a refusal of what it sent, and nothing has happened', async () => {
+  it('emits @rejected for an event that throws, and the state is unchanged', async () => {
     const logic = logicOf();
     const actor = createActor(logic).start();
     const refused = new Promise<{ event: { type: string }; error: Error }>((resolve) => {
@@ -141,13 +141,13 @@ describe.each([
     actor.stop();
   });
 
-  it('refuses an event that cannot be sent', async () => {
+  it('rejects an event that cannot be serialized', async () => {
     const logic = logicOf();
     const event = { type: 'add', item: () => 1 } as never;
     await expect(logic.execute(event)).rejects.toThrow('event.item: a function');
   });
 
-  it('answers an event with the snapshot that it has made, and its place in the log', async () => {
+  it('resolves execute with the resulting snapshot and the log index', async () => {
     const logic = logicOf();
     const first = await logic.execute({ type: 'add', item: 'apple', when: new Date(0) });
     const second = await logic.execute({ type: 'add', item: 'pear' });
@@ -186,7 +186,7 @@ describe.each([
 });
 
 describe('an actor on a cluster in this process', () => {
-  it('emits that changes were missed, where a server has forgotten them', async () => {
+  it('emits @compacted if the server has dropped the changes', async () => {
     const far = remote(cluster);
     let forgets = false;
     const watch: ActorConnection['watch'] = async (asked, options) => {
@@ -206,7 +206,7 @@ describe('an actor on a cluster in this process', () => {
     actor.stop();
   });
 
-  it('goes on where the server that leads is gone', async () => {
+  it('continues after the leader stops', async () => {
     const own = await createCluster({ servers: 3, stateMachine: machines });
     try {
       const logic = machines.actor(own, 'order', 'lasting');
@@ -220,13 +220,13 @@ describe('an actor on a cluster in this process', () => {
     }
   });
 
-  it('knows at once what is known on this machine', async () => {
+  it('starts with the state of the local servers', async () => {
     const logic = machines.actor(cluster, 'order', 'known');
     await logic.execute({ type: 'add', item: 'apple' });
     expect(createActor(logic).getSnapshot().context.lines.size).toBe(1);
   });
 
-  it('can be kept as JSON and taken up again', () => {
+  it('can be persisted as JSON and restored', () => {
     const logic = machines.actor(cluster, 'order', 'kept');
     const kept = JSON.parse(JSON.stringify(createActor(logic).getPersistedSnapshot()));
     const actor = createActor(logic, { snapshot: kept });
@@ -234,7 +234,7 @@ describe('an actor on a cluster in this process', () => {
     expect(actor.getSnapshot().matches('open')).toBe(true);
   });
 
-  it('fails where the instance ended so long ago that nobody knows how', async () => {
+  it('fails if the instance was removed before the actor saw its final state', async () => {
     const short = replicate({ order }, { finalKeptMs: 0 });
     const own = await createCluster({ servers: 1, stateMachine: short });
     try {
@@ -258,7 +258,7 @@ describe('an actor on a cluster in this process', () => {
       while ((await own.query({ machine: 'order', key: 'gone' })) !== undefined);
       tell();
       expect(await failed).toMatchObject({
-        message: 'order/gone was final, and is kept no longer',
+        message: 'order/gone was removed before this actor saw its final state',
       });
       expect(actor.getPersistedSnapshot()).toMatchObject({ status: 'error' });
     } finally {
@@ -266,7 +266,7 @@ describe('an actor on a cluster in this process', () => {
     }
   });
 
-  it('starts again where it was stopped, as a view does that is mounted twice', async () => {
+  it('restarts after a stop, as when React mounts twice', async () => {
     const logic = machines.actor(cluster, 'order', 'mounted twice');
     const actor = createActor(logic).start();
     const before = actor.getSnapshot();
@@ -278,9 +278,9 @@ describe('an actor on a cluster in this process', () => {
     actor.stop();
   });
 
-  it('is refused for a machine that is not there, or no key', () => {
+  it('cannot be created for an unknown machine or an invalid key', () => {
     expect(() => machines.actor(cluster, 'lamp' as never, '1')).toThrow('there is no machine lamp');
-    expect(() => machines.actor(cluster, 'order', '')).toThrow('a key is a text');
+    expect(() => machines.actor(cluster, 'order', '')).toThrow('a key must be a string');
   });
 
   it('has the types of its machine', () => {

@@ -1,21 +1,19 @@
 /**
- * The front of a replicated instance: actor logic, so that what `createActor` makes of it is an
- * XState actor like any other, and yet lives on all servers at once.
+ * The client side of a replicated instance: XState actor logic that acts as its proxy.
  *
- * Its snapshots are those of the instance, as they are known here; `send` has the event replicated,
- * once what this actor has sent before is answered, and answers nothing: a refusal is emitted as
- * `{ type: '@rejected', event, error }`.
+ * The actor's snapshots are the latest known states of the instance. `send` proposes an event after
+ * the actor's previous event has completed, and returns nothing: a rejection is emitted as `{ type:
+ * '@rejected', event, error }`.
  *
- * Each change is seen, and what the machine emits is emitted, in the order of the log and at most
- * once: on a server, in a cluster in this process, and at a remote client, which is told by some
- * server and goes on from where it is with another one when that is lost. Of what a server of this
- * process has in its log when it starts, actors see the states alone.
+ * Changes and emitted events arrive in log order and at most once, whether the connection is a
+ * server, an in-process cluster or a remote client. A client that loses its server resumes from the
+ * same position at another. Entries that a local server replays at startup deliver states but no
+ * events.
  *
- * Who falls behind by more than a server remembers (10,000 changes to all its instances, or 16 MiB
- * of them), or watches a server that gets a snapshot from its leader or has restarted meanwhile,
- * sees the latest state next: what was emitted before it is lost, and `{ type: '@compacted' }` is
- * emitted in its place. When the connection stops, its actors fail with RAFT_STOPPED; when the
- * instance fails, with what it has failed at.
+ * An actor skips to the latest state, and emits `{ type: '@compacted' }` in place of the missed
+ * events, if its server installs a snapshot, restarts, or has dropped the changes (it keeps 10,000
+ * changes or 16 MiB, across all instances). Actors fail with RAFT_STOPPED when their connection
+ * stops, and with the instance's error when the instance fails.
  */
 import type {
   ActorLogic,
@@ -57,30 +55,30 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
     EmittedFrom<M> | RejectedEvent | CompactedEvent
   > {
   /**
-   * Sends an event, and answers with what it has made of the instance. Rejects with a `RaftError`;
-   * what the machine throws, and the refusal of an event to a final instance, is RAFT_APPLY_THREW.
+   * Sends an event and resolves with the resulting state. Rejects with a `RaftError`:
+   * RAFT_APPLY_THREW if the machine throws or the instance is final.
    */
   execute(
     event: EventFromLogic<M>,
     options?: CallOptions,
   ): Promise<{ readonly index: number; readonly snapshot: SnapshotFrom<M> }>;
   /**
-   * Lets an instance go on that has failed, from where it was: its machine takes the event again at
-   * which it threw, and an activity that has failed is done again. Rejects where it fails as before
-   * (RAFT_APPLY_THREW), and for one that has not failed; nothing has happened then.
+   * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
+   * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if the instance fails again
+   * or had not failed.
    */
   retry(
     options?: CallOptions,
   ): Promise<{ readonly index: number; readonly snapshot: SnapshotFrom<M> }>;
   /**
-   * Removes the instance, whatever it is in, with its timers and activities: the next event for its
-   * key begins another.
+   * Removes the instance in any state, with its timers and activities. The next event for its key
+   * creates a new one.
    */
   forget(options?: CallOptions): Promise<void>;
   /**
-   * The instance at a linearizable point, or as *local* says; one that has not begun as it would
-   * begin now. For an actor that is to begin with what there is:
-   * `createActor(logic, { snapshot: await logic.read() })`.
+   * Reads the instance, linearizably unless the consistency is *local*. Returns the initial state
+   * if the instance does not exist. To start an actor at the current state: `createActor(logic, {
+   * snapshot: await logic.read() })`.
    */
   read(options?: ReadOptions): Promise<SnapshotFrom<M>>;
 }
@@ -88,16 +86,16 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
 export interface ReplicatedLogicOptions {
   readonly connection: ActorConnection;
   readonly hosted: HostedMachine;
-  /** The user's own. */
+  /** The user's original machine. */
   readonly machine: AnyStateMachine;
   readonly key: string;
-  /** The version of the machines, and what it makes of states of earlier ones. */
+  /** This side's version of the machines, with its migration function. */
   readonly release: Omit<Release, 'machines'>;
-  /** The machine's. */
+  /** Default: the connection's clock, or else the system clock. */
   readonly clock?: Clock;
 }
 
-/** What the front sends to itself; no machine has events of such names. */
+/** Events that the proxy sends to its own actor. The `xstate.` prefix avoids clashes. */
 type Notice =
   | { readonly type: 'xstate.replicated.updated'; readonly update: Update }
   | {
@@ -108,7 +106,7 @@ type Notice =
   | { readonly type: 'xstate.replicated.lost'; readonly error: Error }
   | { readonly type: 'xstate.stop' };
 
-/** The logic of one instance: many actors may run it. */
+/** Creates the actor logic for one instance. Any number of actors may share it. */
 export function replicatedLogic<M extends AnyStateMachine>(
   options: ReplicatedLogicOptions,
 ): ReplicatedLogic<M> {
@@ -120,10 +118,10 @@ type Self = AnyActorScope['self'];
 class Front {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
-  /** One logic may be behind several actors, and an actor may be started by a view that is not. */
+  /** One subscription per actor: actors share this logic, and React restarts them on remount. */
   readonly #following = new WeakMap<Self, Cancel>();
   readonly #inTurn = new InTurn();
-  /** The version of the instance that `retry` or `forget` made last. */
+  /** The version that the last `retry` or `forget` produced. Older updates are ignored. */
   #treatedAt = 0;
 
   constructor(options: ReplicatedLogicOptions) {
@@ -141,7 +139,7 @@ class Front {
       getInitialSnapshot: () => this.#initial(),
       start: (_: unknown, scope: AnyActorScope) => this.#start(scope.self),
       getPersistedSnapshot: (snapshot: AnyMachineSnapshot) => persisted(snapshot),
-      // One that was read is whole; one that was persisted is packed.
+      // A snapshot from `read` is already resolved; a persisted one must be unpacked.
       restoreSnapshot: (state: object) =>
         waking('machine' in state ? state : this.#resolved(packedOf(state))),
       execute: async (event: EventObject, call?: CallOptions) => {
@@ -198,23 +196,25 @@ class Front {
     return after;
   }
 
-  /** How it ended was to be had for a while, and this actor has missed it. */
+  /** The instance was removed before this actor saw its final state. */
   #gone(before: AnyMachineSnapshot): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
-    const error = new Error(`${hosted.name}/${key} was final, and is kept no longer`);
+    const error = new Error(
+      `${hosted.name}/${key} was removed before this actor saw its final state`,
+    );
     return { ...before, status: 'error', error } as never;
   }
 
   #send(event: EventObject, self: Self): void {
     const refused = (error: unknown) => {
-      // Who is stopped, or has seen the end, has nobody left to tell.
+      // An actor that has stopped or ended has no listeners left.
       if (!this.#following.has(self)) return;
       self.send({ type: 'xstate.replicated.refused', event, error } as never);
     };
     try {
-      // As it is now, whatever becomes of it while it waits for its turn.
+      // Copy the event, because the caller may mutate it while it is queued.
       const packed = JSON.parse(JSON.stringify(pack(event, 'event'))) as Packed;
-      // What it does is seen as all other changes are, in their order and with what was emitted.
+      // The result arrives through the subscription, in order with all other changes.
       this.#inTurn.send(self, () => this.#execute(packed).catch(refused));
     } catch (error) {
       this.#clock.defer(() => refused(error));
@@ -239,7 +239,7 @@ class Front {
     const { connection } = this.#options;
     const follower: Follower = {
       take: (update) => {
-        // The server that tells may not have come so far, and what failed is alive again.
+        // A lagging server may still report the failure that `retry` or `forget` resolved.
         if (update.version < this.#treatedAt) return;
         self.send({ type: 'xstate.replicated.updated', update } as never);
       },
@@ -258,7 +258,7 @@ class Front {
     return { machine: hosted.name, key };
   }
 
-  /** What is known here, or what an instance is like that has not begun. */
+  /** Returns the locally known state, or else the machine's initial state. */
   #initial(): AnyMachineSnapshot {
     const known = knownHere(this.#options.connection, this.#query());
     return known?.state === undefined
@@ -271,7 +271,7 @@ class Front {
     return hosted.begin(key, { at: this.#clock.wallMs(), seed: 0 }).state;
   }
 
-  /** A state that servers have told: the log may be for earlier machines than these still. */
+  /** Resolves a state from a server, migrating it if the log is at an older version. */
   #told(state: PackedState, { release: from = 1 }: OfRelease): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
     const made = { address: addressOf(hosted.name, key), state, from };

@@ -1,4 +1,4 @@
-/** Tests of an actor and its connection: what it sends in which order, and how it ends. */
+/** Tests how an actor uses its connection: the order of its events, and how it ends. */
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup, toPromise, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
@@ -30,7 +30,7 @@ const machines = replicate({ order });
 
 type Own = Cluster<any, any, any, any>;
 
-/** No server is at hand. */
+/** A connection without local servers. */
 function far(own: Own): ActorConnection {
   return {
     execute: (command) => own.execute(command),
@@ -40,7 +40,7 @@ function far(own: Own): ActorConnection {
 }
 
 describe('an actor', () => {
-  it('sends one event after another, each as it was, also after a refusal', async () => {
+  it('sends one event at a time, each as it was when sent, even after a rejection', async () => {
     const asked: { event: unknown; answer: (error?: Error) => void }[] = [];
     const execute = ({ event }: { event: unknown }) =>
       new Promise<never>((resolve, reject) => {
@@ -68,7 +68,7 @@ describe('an actor', () => {
     for (const one of [actor, other]) one.stop();
   });
 
-  it('begins with what was read, where it would else show an instance that begins', async () => {
+  it('starts from a snapshot that was read, instead of the initial state', async () => {
     const own = await createCluster({ servers: 1, stateMachine: machines });
     const logic = machines.actor(far(own), 'order', 'there');
     await logic.execute({ type: 'add', item: 'apple' });
@@ -87,7 +87,7 @@ describe('an actor', () => {
     ['cluster', (own: Own) => own],
     ['server', (own: Own) => own.servers.get('s1')!],
     ['client', far],
-  ])('fails once its %s has stopped, for those who listen', async (_, connectionTo) => {
+  ])('fails once its %s has stopped, without an unhandled error', async (_, connectionTo) => {
     const own = await createCluster({ servers: 1, stateMachine: machines });
     const logic = machines.actor(connectionTo(own), 'order', 'left');
     const [silent, actor] = [createActor(logic).start(), createActor(logic).start()];

@@ -1,4 +1,4 @@
-/** For tests: a cluster in this process, whose servers are stopped and started with other code. */
+/** Test fixture: an in-process cluster whose servers can be restarted with other machines. */
 
 import { createServer, foundServer, type Server } from '../../actors/server.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
@@ -12,7 +12,7 @@ const clock = { defer: (run: () => void) => systems.defer(run) };
 
 export const ids = ['s1', 's2', 's3'] as const;
 
-/** Three servers; what they know stays where it is. */
+/** Three servers whose stores survive restarts. */
 export class Rolling {
   readonly #stores = new Map(ids.map((id) => [id as string, memoryStore(clock)]));
   readonly #servers = new Map<string, Server<any, any, any, any>>();
@@ -45,7 +45,7 @@ export class Rolling {
     return this.#servers.get(id)!;
   }
 
-  /** How it stopped by itself, once it has. */
+  /** Resolves with the error once the server has failed. */
   failure(id: string): Promise<Error> {
     return this.#failures.get(id)!;
   }

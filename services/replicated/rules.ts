@@ -1,37 +1,36 @@
 /**
- * What a step does, as it changes from one release of this package to the next. Servers of two
- * releases may run in one cluster, and each must make the same of the same log: so the log says
- * which rules it is at, and a leader puts the next ones into it once all servers know them.
+ * Rules: versions of this package's step semantics. Servers of two releases may share a cluster and
+ * must compute the same state, so the log records which rules apply. The leader moves the log to
+ * newer rules once every server supports them.
  *
- * 1. The first release. An event of a timer or an activity at which a machine throws changes
- *    nothing but that it is gone; a machine that ends in an error is removed as if it were final.
- *    A delayed `raise` takes the place of an earlier one with the same id.
- * 2. Such an instance has failed, and stays until somebody acts. Each `raise` comes, as in XState.
+ * 1. The first release. If a machine throws on an event from a timer or an activity, the event is
+ *    dropped. A machine that ends in an error is removed like a final one. A delayed `raise`
+ *    replaces an earlier one with the same id.
+ * 2. In both error cases the instance fails, and is retained until `retry` or `forget`. Every
+ *    delayed `raise` fires, as in XState.
  *
- * In commands and snapshots the rules stand in the number of the machines' version, above all that
- * a version may be: a server of the first release stops there with RAFT_VERSION, and says that it
- * needs newer code.
+ * Commands and snapshots encode the rules in the version number of the machines, above any valid
+ * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
  */
 
-/** The newest rules that this release knows. */
+/** The newest rules that this release supports. */
 export const newestRules = 2;
 
-/** Versions of machines are lower. */
+/** Exclusive upper bound for versions of machines. */
 export const versionsMax = 10 ** 15;
 
-/** The version of the machines, and the rules. */
 export interface RuledVersion {
-  /** 0: none yet. */
+  /** The version of the machines; 0 if the log has none yet. */
   readonly release: number;
   readonly rules: number;
 }
 
-/** Both in one number; under the first rules it is the version. */
+/** Encodes both in one number. Under rules 1 it equals the version of the machines. */
 export function ruledNumber({ release, rules }: RuledVersion): number {
   return (rules - 1) * versionsMax + release;
 }
 
-/** What `ruledNumber` was given. */
+/** The inverse of `encodeRelease`. */
 export function ruledVersion(number: number): RuledVersion {
   return { release: number % versionsMax, rules: Math.floor(number / versionsMax) + 1 };
 }

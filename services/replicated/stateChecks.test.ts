@@ -12,8 +12,8 @@ const counter = setup({ types: { context: {} as { count: number } } }).createMac
 });
 const add = { type: 'add' };
 
-describe('the states of running servers', () => {
-  it('are compared by what the leader says, a while after something has changed', () => {
+describe('state digests', () => {
+  it('are proposed by the leader some time after a change', () => {
     const leader = new InstancesLog(counter, { compareEveryMs: 500 }).takesOffice(7);
     const follower = new InstancesLog(counter);
     for (const log of [leader, follower]) log.send(add);
@@ -30,7 +30,7 @@ describe('the states of running servers', () => {
     expect(leader.proposed).toMatchObject([{ duty: 'check', index: 3 }]);
   });
 
-  it('are not compared again while they are the same', () => {
+  it('are not proposed again while the state is unchanged', () => {
     const leader = new InstancesLog(counter, { compareEveryMs: 500 }).takesOffice();
     leader.send(add);
     leader.clock.advance(500);
@@ -46,7 +46,7 @@ describe('the states of running servers', () => {
     expect(leader.clock.timers).toBe(0);
   });
 
-  it('stop a server that differs, with both digests and what to do', () => {
+  it('stop a diverged server with an error that has both digests and a remedy', () => {
     const log = new InstancesLog(counter);
     log.send(add);
     const own = log.instances.digest();
@@ -60,7 +60,7 @@ describe('the states of running servers', () => {
     }
   });
 
-  it('are remembered for so many commands, and no longer than the state lives', () => {
+  it('are kept for a limited number of commands, and cleared by a snapshot', () => {
     const digests = new RecentDigests(4);
     for (let index = 1; index <= 6; index++) digests.note(index, { low: index, high: -index });
     expect(digests.last).toBe(6);
@@ -78,7 +78,7 @@ describe('the states of running servers', () => {
     expect(() => log.apply({ duty: 'check', index: 1, digest: 'another' })).not.toThrow();
   });
 
-  it('of a machine that is not deterministic differ, and the followers stop', async () => {
+  it('stop the followers if a machine is nondeterministic', async () => {
     let times = 0;
     const odd = setup({ types: { context: {} as { seen: number } } }).createMachine({
       context: { seen: 0 },

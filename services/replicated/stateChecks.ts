@@ -1,6 +1,6 @@
 /**
- * Compares the states of running servers: while one leads, it says every few seconds what its state
- * digest was after a command, and whoever had another one after that command stops.
+ * Divergence detection. The leader periodically proposes its state digest at a log index, and a
+ * server that had a different digest at that index stops.
  */
 
 import type { Office } from '../../actors/applying/office.js';
@@ -15,7 +15,7 @@ export class StateChecks {
   readonly #digests: RecentDigests;
   readonly #everyMs: number;
   #cancel: Cancel | undefined;
-  /** The same state again is nothing to compare. */
+  /** The last digest proposed. An unchanged state is not compared again. */
   #said: string | undefined;
 
   constructor(office: Office<Duty>, digests: RecentDigests, everyMs: number) {
@@ -25,7 +25,7 @@ export class StateChecks {
     this.noted();
   }
 
-  /** A command was applied: in a while there is something to compare, if the state has changed. */
+  /** Schedules a comparison, unless one is pending. Called after each command. */
   noted(): void {
     this.#cancel ??= this.#office.clock.schedule(this.#everyMs, () => {
       this.#cancel = undefined;
@@ -43,7 +43,7 @@ export class StateChecks {
   }
 }
 
-/** Throws a {@link CannotApply} if this server had another digest than the leader that says so. */
+/** Throws {@link CannotApply} if this server's digest at `index` differs from the leader's. */
 export function compare(
   digests: RecentDigests,
   { index, digest: said }: Duty & { readonly duty: 'check' },
@@ -53,8 +53,9 @@ export function compare(
   if (own === undefined || digestText(own) === said) return;
   throw new CannotApply(
     'RAFT_DIVERGED',
-    `after entry ${index} the state digest is ${digestText(own)} here, and ${said} where the ` +
-      `leader of term ${term} is: the machines are not deterministic, or not the same. Mend ` +
-      'them, and start all servers with the same: each applies its log again. Remove no folder',
+    `after entry ${index} the state digest is ${digestText(own)} here, but ${said} on the ` +
+      `leader of term ${term}: the machines are nondeterministic or differ between servers. ` +
+      'Fix them and restart all servers with the same code; each replays its log. Do not ' +
+      'delete any data folder',
   );
 }

@@ -1,14 +1,14 @@
-/** What a step of an instance comes to, and what it wants of the world. */
+/** The result of a step: the new state, and the effects as data. */
 import type { EventObject } from 'xstate';
 import type { Activity } from './instance.js';
 import type { Packed } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
 
-/** What a step wants of the timers of its instance. */
+/** A request from a step to arm or cancel a timer. */
 export type TimerOrder =
   | {
       readonly type: 'arm';
-      /** Without one it cannot be cancelled. */
+      /** Undefined if the timer cannot be cancelled. */
       readonly id: string | undefined;
       readonly delayMs: number;
       readonly event: Packed;
@@ -17,13 +17,12 @@ export type TimerOrder =
 
 export interface Stepped {
   readonly state: PackedState;
-  /** In order. */
   readonly emitted: readonly EventObject[];
-  /** In order. */
+  /** The timer commands, in execution order. */
   readonly timers: readonly TimerOrder[];
-  /** The ids of all activities that the present states invoke, */
+  /** The ids of all activities that the active states invoke. */
   readonly invocations: readonly string[];
-  /** and those of them that were invoked in this step. */
+  /** The subset of those activities that this step started. */
   readonly begun: readonly Begun[];
 }
 

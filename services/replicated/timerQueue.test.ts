@@ -7,8 +7,8 @@ function instance(address: string, timers: readonly Timer[]): Instance {
   return { address, timers } as Instance;
 }
 
-describe('the queue of timers', () => {
-  it('has in front what is due first, whatever was armed and cancelled', () => {
+describe('TimerQueue', () => {
+  it('yields timers in deadline order after any sequence of arming and cancelling', () => {
     const step = fc.record({ key: fc.nat(4), dueMs: fc.nat(20), cancel: fc.nat(3) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {

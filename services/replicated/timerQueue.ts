@@ -1,13 +1,13 @@
 /**
- * The timers of all instances, the one that is due first in front: by time, and then by number, so
- * that the order is the same on every server, however its queue was filled.
+ * A priority queue of the timers of all instances, ordered by deadline and then by sequence number,
+ * so the order is the same on every server.
  *
- * A binary heap that knows the place of each timer by its number, so that one that is cancelled
- * leaves at once, and the queue is never longer than the timers that there are.
+ * It is a binary heap with an index from timer number to position, so a cancelled timer is removed
+ * immediately.
  */
 import type { Instance, Timer } from './instance.js';
 
-/** A timer, and whose it is. */
+/** A timer and the address of its instance. */
 export interface Pending {
   readonly address: string;
   readonly timer: Timer;
@@ -21,12 +21,12 @@ export class TimerQueue {
     return this.#heap.length;
   }
 
-  /** What is due first. */
+  /** The timer that fires next. */
   get earliest(): Pending | undefined {
     return this.#heap[0];
   }
 
-  /** The timers of an instance were those of `before`, and are those of `after`. */
+  /** Replaces the timers of `before` with those of `after`. */
   change(before: Instance | undefined, after: Instance | undefined): void {
     const had = before?.timers ?? [];
     const has = after?.timers ?? [];

@@ -5,7 +5,7 @@ import { InstancesLog } from './instancesLog.fixture.js';
 
 type Ring = { readonly type: 'ring'; readonly name: string };
 
-/** Arms bells under two ids, cancels them, and writes down which have rung. */
+/** Arms and cancels timers that share an id, and records which ones fire. */
 const bells = setup({
   types: {
     context: {} as { rung: readonly string[] },
@@ -41,21 +41,21 @@ const bells = setup({
 
 const rung = (log: InstancesLog) => (log.state()!.context as { rung: string[] }).rung;
 
-it('a bell that is armed twice under one id rings twice', () => {
+it('two timers with the same id both fire', () => {
   const log = new InstancesLog(bells).adoptsRules();
   log.send({ type: 'twice' });
   log.instances.tick(1_000);
   expect(rung(log)).toEqual(['one', 'other']);
 });
 
-it('one that is armed twice under one id rings once under the first rules', () => {
+it('under rules 1, a timer replaces an earlier one with the same id', () => {
   const log = new InstancesLog(bells);
   log.send({ type: 'twice' });
   log.instances.tick(1_000);
   expect(rung(log)).toEqual(['other']);
 });
 
-it('timers come, and are cancelled, as those of an actor of XState', () => {
+it('timers fire and are cancelled as in a plain XState actor', () => {
   const deed = fc.oneof(
     fc.record({ type: fc.constant('arm'), delay: fc.integer({ min: 1, max: 40 }) }),
     fc.record({ type: fc.constant('cancel') }),

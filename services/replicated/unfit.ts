@@ -1,24 +1,21 @@
-/**
- * Before an upgrade: instances in states that the next version of the machines does not have, which
- * it could not take on.
- */
+/** Finds instances whose states the next version of the machines lacks. */
 
 import { type Instance, partsOf } from './instance.js';
 import { type PackedState, parsedState } from './packing/packedState.js';
 import { migrated, type Release } from './releases.js';
 import type { Occasion } from './validation/stepContext.js';
 
-/** How many instances there are in a state, by machine and state: `order in "packing"`. */
+/** Counts of incompatible instances, keyed by machine and state: `order in "packing"`. */
 export type Unfit = Readonly<Record<string, number>>;
 
-/** Those of these instances that `release` does not have the states of. */
+/** Counts the instances whose states `release` cannot resolve, even after migration. */
 export function unfitIn(
   instances: Iterable<Instance>,
   release: Release,
   occasion: Occasion,
 ): Unfit {
   const counts: Record<string, number> = {};
-  // Of thousands of instances, most are in the same few states.
+  // Cache the result per state: most instances share a few states.
   const known = new Map<string, boolean>();
   for (const { address, text, release: from } of instances) {
     const state = parsedState(text);
@@ -35,7 +32,7 @@ export function unfitIn(
   return counts;
 }
 
-/** Undefined where `migrate` throws. */
+/** Returns undefined if `migrate` throws. */
 function stateAfter(
   release: Release,
   made: Parameters<typeof migrated>[1],
@@ -48,7 +45,7 @@ function stateAfter(
   }
 }
 
-/** Why an upgrade to `version` is refused; undefined if nothing stands against it. */
+/** Returns the reason to reject an upgrade to `version`, or undefined if there is none. */
 export function objectionTo(version: number, unfit: Unfit): string | undefined {
   const places = Object.entries(unfit);
   if (places.length === 0) return undefined;

@@ -23,7 +23,7 @@ const migrating = replicate(
   },
 );
 
-/** A log with 3,000 instances, of which every third is being packed. */
+/** A log with 3,000 instances, every third of them in the state `packing`. */
 function logOf(machines: typeof stricter): InstancesLog {
   const log = new InstancesLog(machines('s1') as unknown as Instances).adoptsRules();
   for (let n = 0; n < 3_000; n++) send(log, n, n % 3 === 0 ? 'pack' : 'send');
@@ -42,7 +42,7 @@ const connectionTo = (log: InstancesLog, meanwhile = () => {}) => ({
   },
 });
 
-it('is refused, and changes nothing, where instances are in states that are gone', async () => {
+it('is rejected, with no effect, if instances are in removed states', async () => {
   const log = logOf(stricter);
   await expect(upgrade(connectionTo(log) as never, 2)).rejects.toMatchObject({
     code: 'RAFT_VERSION',
@@ -55,7 +55,7 @@ it('is refused, and changes nothing, where instances are in states that are gone
   });
 });
 
-it('is done where they are migrated', async () => {
+it('succeeds if those instances are migrated', async () => {
   const log = logOf(migrating);
   await upgrade(connectionTo(log) as never, 2);
   expect(log.instances.query({ machine: 'order', key: '0' })).toMatchObject({
@@ -64,17 +64,17 @@ it('is done where they are migrated', async () => {
   });
 });
 
-it('is refused for an instance that has come to such a state meanwhile', async () => {
+it('is rejected if an instance enters a removed state after the check', async () => {
   const log = new InstancesLog(stricter('s1') as unknown as Instances).adoptsRules();
   send(log, 1, 'look');
   const late = upgrade(connectionTo(log, () => send(log, 1, 'pack')) as never, 2);
   await expect(late).rejects.toThrow('the states of 1 instance: 1 of order in "packing"');
 });
 
-it('is refused while the leader has not got the new machines', async () => {
+it('is rejected while the leader lacks the new version', async () => {
   const log = new InstancesLog(before('s1') as unknown as Instances).adoptsRules();
   send(log, 1, 'look');
   await expect(upgrade(connectionTo(log) as never, 2)).rejects.toThrow(
-    'the leader has version 1 of the machines: give all servers version 2 first',
+    'the leader has version 1 of the machines: deploy version 2 to all servers first',
   );
 });

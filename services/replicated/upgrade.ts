@@ -1,27 +1,30 @@
-/** Brings a log to the next version of the machines, if all instances can be taken along. */
+/**
+ * Upgrades the log to a new version of the machines, after checking that the new version can
+ * resolve the state of every instance.
+ */
 import type { CallOptions } from '../../actors/client/promisingClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ActorConnection } from './changes/follow.js';
 import { objectionTo, type Unfit } from './unfit.js';
 
-/** Asks for the instances that an upgrade could not take along, some pages at a time. */
+/** Counts the instances that are incompatible with an upgrade, a few pages at a time. */
 export interface UpgradeQuery {
   readonly upgrade: number;
-  /** Where to begin: 0, or the `next` of the last answer. */
+  /** The first page: 0, or `next` of the previous response. */
   readonly page: number;
 }
 
 export interface UpgradeAnswer {
   readonly unfit: Unfit;
-  /** Of all changes, the last one that this answer knows. */
+  /** The number of the last change to any instance at the time of this response. */
   readonly version: number;
-  /** Missing: these were the last pages. */
+  /** The next page; absent after the last one. */
   readonly next?: number;
 }
 
 /**
- * Looks at all instances first, in steps that hold nobody up; those that change meanwhile are
- * looked at again when the upgrade is applied.
+ * Checks all instances in small batches, so that no server blocks, and then proposes the upgrade.
+ * Instances that change meanwhile are checked again when the upgrade is applied.
  */
 export async function upgrade(
   connection: ActorConnection,

@@ -23,7 +23,7 @@ const first = setup({ types: { context: {} as { cups: number } } }).createMachin
   },
 });
 
-/** Counts them by kind, and is called otherwise. */
+/** Counts cups by kind, and renames the states. */
 const second = setup({ types: { context: {} as { kinds: Map<string, number> } } }).createMachine({
   context: () => ({ kinds: new Map<string, number>() }),
   initial: 'running',
@@ -57,7 +57,7 @@ const both = replicate(
 ) as Replicated<any>;
 const onlyTwo = replicate({ m: second as never }, { version: 2, migrate, traps: true });
 
-/** A log of its own, of servers that have this code. */
+/** Creates the log of a server that runs these machines. */
 function logOf(make: Replicated<any>): InstancesLog {
   return new InstancesLog(make('s1') as unknown as Instances);
 }
@@ -66,7 +66,7 @@ const brew = { type: 'brew' };
 const upgrade = { duty: 'upgrade', release: 2 };
 
 describe('versions of replicated machines', () => {
-  it('apply from their place in the log on, and states are migrated as they are needed', () => {
+  it('apply from their log index on, and states are migrated lazily', () => {
     const log = logOf(both);
     log.send(brew);
     log.send(brew, 0, 'other');
@@ -87,7 +87,7 @@ describe('versions of replicated machines', () => {
     expect(log.state('other')!.context).toEqual({ kinds: { $map: [['any', 1]] } });
   });
 
-  it('are the same on a server that was there and on one that begins from a snapshot', () => {
+  it('give the same state with or without a snapshot restore', () => {
     const log = logOf(both);
     log.send(brew);
     log.send(brew, 0, 'other');
@@ -102,7 +102,7 @@ describe('versions of replicated machines', () => {
     expect(late.state('other')).toEqual(log.state('other'));
   });
 
-  it('of another version than the log needs a server has to have, or it stops and says so', () => {
+  it('stop a server that lacks the version of the log, with a remedy', () => {
     const old = logOf(one);
     old.send(brew);
     expect(() => old.apply(upgrade)).toThrow(CannotApply);
@@ -120,7 +120,7 @@ describe('versions of replicated machines', () => {
     expect(() => young.state()).toThrow(wrong);
   });
 
-  it('do not go back', () => {
+  it('cannot be downgraded', () => {
     const log = logOf(both);
     log.apply(upgrade);
     log.apply(upgrade);
@@ -128,7 +128,7 @@ describe('versions of replicated machines', () => {
     expect(() => log.apply({ duty: 'upgrade', release: 1 })).not.toThrow(CannotApply);
   });
 
-  it('of a log that is empty are those of its first command, or of its first leader', () => {
+  it('are set in an empty log by its first command or its first leader', () => {
     const named = logOf(onlyTwo);
     named.apply({ machine: 'm', key: 'k', event: brew, release: 2 });
     expect(named.state()!.value).toBe('running');
@@ -138,14 +138,14 @@ describe('versions of replicated machines', () => {
     led.send(brew);
     expect(led.state()!.value).toBe('running');
     expect(logOf(one).takesOffice().proposed).toEqual([]);
-    // Whoever says nothing means the first version.
+    // A command without `release` means version 1.
     const log = logOf(both);
     log.send(brew);
     expect(log.state()!.value).toBe('on');
     expect(log.takesOffice().proposed).toEqual([]);
   });
 
-  it('whose states cannot be migrated refuse events, alike everywhere, and lose nothing', () => {
+  it('reject events if the migration throws, and keep the old state', () => {
     const failing = replicate(
       { m: second as never },
       {
@@ -166,7 +166,7 @@ describe('versions of replicated machines', () => {
     expect(log.instances.digest()).toBe(digest);
   });
 
-  it('are migrated by log time and without the platform’s clock', () => {
+  it('are migrated with log time, and cannot read the platform’s clock', () => {
     const times: unknown[] = [];
     const timed = replicate(
       { m: second as never },
@@ -188,14 +188,14 @@ describe('versions of replicated machines', () => {
     expect(times).toEqual([300]);
   });
 
-  it('refuses a version that comes not after the one before, and a machine that is lost', () => {
+  it('must increase, and must keep every machine', () => {
     const { m } = { m: second as never };
-    expect(() => replicate({ m }, { before: one })).toThrow('version: 1 comes not after 1');
+    expect(() => replicate({ m }, { before: one })).toThrow('version: 1 must be higher than 1');
     expect(() => replicate({ n: m }, { version: 2, before: one })).toThrow('m: it may have');
     expect(() => replicate({ m }, { version: 0 })).toThrow('version: 0');
   });
 
-  it('are changed while the cluster serves: code, server by server, then the log', async () => {
+  it('allow a rolling upgrade: first the code on each server, then the log', async () => {
     const rolling = await Rolling.start(one);
     try {
       const old = one.actor(rolling.entrance, 'm', 'k');
@@ -214,7 +214,7 @@ describe('versions of replicated machines', () => {
       expect((snapshot.context as any).kinds).toEqual(new Map([['any', 5]]));
       await expect(one.upgrade(rolling.entrance)).rejects.toThrow('cannot go back');
       await expect(old.read()).rejects.toMatchObject({ code: 'RAFT_VERSION' });
-      // Entries of the first version are in its log still.
+      // Its log still has entries for version 1.
       await rolling.restart('s1', onlyTwo);
       expect(await rolling.failure('s1')).toMatchObject({ code: 'RAFT_VERSION' });
       await rolling.restart('s1', both);
@@ -225,7 +225,9 @@ describe('versions of replicated machines', () => {
   });
 });
 
-/** What is asked, told and watched is as the new machines have it, while the log is for the old. */
+/**
+ * Checks that reads, results and subscriptions are migrated while the log is at the old version.
+ */
 async function seesMigrated(logic: ReplicatedLogic<any>, cups: number): Promise<void> {
   const migrated = { value: 'running', context: { kinds: new Map([['any', cups]]) } };
   expect(await logic.read()).toMatchObject(migrated);

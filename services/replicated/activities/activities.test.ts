@@ -6,7 +6,7 @@ import { activity } from './activity.js';
 import { charge, logOf } from './orderLog.fixture.js';
 
 describe('an activity', () => {
-  it('is begun by the leader alone, once the log has granted it', () => {
+  it('is started only by the leader, once its claim is committed', () => {
     const { log, works } = logOf();
     log.send({ type: 'pay' });
     log.commit();
@@ -36,7 +36,7 @@ describe('an activity', () => {
     expect(log.proposed.filter(({ duty }) => duty === 'claim')).toEqual([]);
   });
 
-  it('that fails is an error as a context can hold it', () => {
+  it('delivers its failure as a serializable error', () => {
     const { log, works, context } = logOf();
     log.takesOffice();
     const errors = [
@@ -53,11 +53,11 @@ describe('an activity', () => {
     expect(context().failures).toEqual([
       { name: 'TypeError', message: 'no card', code: 'E_CARD' },
       { name: 'Error', message: 'a text' },
-      { name: 'Error', message: 'it was rejected with undefined' },
+      { name: 'Error', message: 'rejected with undefined' },
     ]);
   });
 
-  it('whose outcome no context can hold has failed, and says where', () => {
+  it('fails with the path of the value if its output cannot be serialized', () => {
     const { log, works, context } = logOf();
     log.takesOffice();
     const outputs = [{ call: () => 1 }, 'x'.repeat(limits.stateLengthMax)];
@@ -72,7 +72,7 @@ describe('an activity', () => {
     expect(other!.message).toContain(`stateLengthMax is ${limits.stateLengthMax}`);
   });
 
-  it('is aborted when its state is left, and what comes of it is not looked at', () => {
+  it('is aborted when its state is exited, and its outcome is ignored', () => {
     const { log, works, context } = logOf();
     log.takesOffice().send({ type: 'pay' });
     log.commit();
@@ -85,7 +85,7 @@ describe('an activity', () => {
     expect(log.instances.size.activities).toBe(0);
   });
 
-  it('is another one when its state is entered again, under a higher token', () => {
+  it('runs again with a higher token when its state is re-entered', () => {
     const { log, works, context } = logOf();
     log.takesOffice().send({ type: 'pay' });
     log.commit();
@@ -100,7 +100,7 @@ describe('an activity', () => {
     expect(context().receipts).toEqual(['second']);
   });
 
-  it('goes on while its state stays', () => {
+  it('keeps running while its state is active', () => {
     const { log, works } = logOf();
     log.takesOffice().send({ type: 'pay' });
     log.commit();
@@ -110,7 +110,7 @@ describe('an activity', () => {
     expect(works[0]!.signal.aborted).toBe(false);
   });
 
-  it('is one of several, each for itself, inline ones as well', () => {
+  it('runs independently of its siblings, including inline ones', () => {
     const { log, works, context } = logOf();
     log.takesOffice().send({ type: 'both' });
     log.commit();
@@ -124,14 +124,14 @@ describe('an activity', () => {
     expect(context().receipts).toEqual(['two', 'one']);
   });
 
-  it('does not begin where its state is left in the same step', () => {
+  it('does not start if its state is exited in the same step', () => {
     const { log, works } = logOf();
     log.takesOffice().send({ type: 'blink' });
     log.commit();
     expect([works, log.instances.size.activities]).toEqual([[], 0]);
   });
 
-  it('waits where too many are under way', () => {
+  it('waits while too many are running', () => {
     const { log, works } = logOf();
     log.takesOffice();
     const max = limits.activitiesAtOnceMax;
@@ -147,7 +147,7 @@ describe('an activity', () => {
     expect(works).toHaveLength(max + 2);
   });
 
-  it('is in snapshots, with its claim, and not in the next machine’s way', () => {
+  it('is stored in snapshots with its claim, and can be settled after a restore', () => {
     const { log, works } = logOf();
     log.takesOffice().send({ type: 'pay' });
     log.commit();
@@ -159,7 +159,7 @@ describe('an activity', () => {
     expect(others).toEqual([]);
   });
 
-  it('whose outcome makes the machine throw is over, and those who watch are told', () => {
+  it('ends if the machine throws on its outcome, and watchers are notified', () => {
     const fragile = setup({
       actors: { charge },
       actions: {
@@ -185,7 +185,7 @@ describe('an activity', () => {
     expect(log.instances.size.activities).toBe(0);
   });
 
-  it('that fails where nobody listens ends the instance, as in any machine', () => {
+  it('ends the instance if it fails without onError under rules 1', () => {
     const careless = setup({ actors: { charge } }).createMachine({
       initial: 'charging',
       states: { charging: { invoke: { id: 'card', src: 'charge', input: { amount: 1 } } } },
@@ -199,7 +199,7 @@ describe('an activity', () => {
     expect(() => log.send({ type: 'any' })).toThrow('is final');
   });
 
-  it('is like a promise of XState outside a cluster', async () => {
+  it('behaves like fromPromise outside a cluster', async () => {
     const tokens: number[] = [];
     const work = activity<number, number>(({ input, token }) => {
       tokens.push(token);
@@ -210,7 +210,7 @@ describe('an activity', () => {
   });
 });
 
-describe('what is invoked and no activity', () => {
+describe('an invoked actor that is not an activity', () => {
   const invoking = (logic: object, more: object = {}) =>
     setup({ actors: { work: logic as never } }).createMachine({
       id: 'm',
@@ -218,9 +218,9 @@ describe('what is invoked and no activity', () => {
       states: { busy: { invoke: { src: 'work', ...more } as never } },
     });
 
-  it('is refused by name, before a cluster starts', () => {
+  it('is rejected by name before a cluster starts', () => {
     expect(() => new Log(invoking(fromPromise(() => Promise.resolve(1))))).toThrow(
-      'm.busy: invokes work, which would run on every server; make it with activity()',
+      'm.busy: invokes work, which would run on every server; wrap it in activity()',
     );
     const systemId = { systemId: 'worker' };
     expect(() => new Log(invoking(charge, systemId))).toThrow('work has the systemId worker');

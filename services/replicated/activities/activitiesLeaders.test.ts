@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { logOf } from './orderLog.fixture.js';
 
-describe('an activity of leaders that come and go', () => {
-  it('is done again by the next leader, whose token is higher and whose outcome counts', () => {
+describe('an activity across leader changes', () => {
+  it('is rerun by the next leader with a higher token, and only that outcome is applied', () => {
     const { log, works, context } = logOf();
     log.takesOffice(1).send({ type: 'pay' });
     log.commit();
@@ -19,7 +19,7 @@ describe('an activity of leaders that come and go', () => {
     expect(context().receipts).toEqual(['of the second']);
   });
 
-  it('is claimed and settled again where the proposal was lost, and done once', () => {
+  it('runs once even if its claim and outcome must be proposed again', () => {
     const { log, works, context } = logOf();
     log.takesOffice().send({ type: 'pay' });
     for (let lost = 0; lost < 3; lost++) {
@@ -40,7 +40,7 @@ describe('an activity of leaders that come and go', () => {
     expect(context().receipts).toEqual(['paid']);
   });
 
-  it('is granted once a term, however often it is claimed, and counts once', () => {
+  it('is granted once per term and settled once, despite duplicate commands', () => {
     const { log, works, context } = logOf();
     log.takesOffice().send({ type: 'pay' });
     log.commit();

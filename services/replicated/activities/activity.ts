@@ -1,21 +1,21 @@
 /**
- * Work of the world for a replicated machine: a machine that invokes an activity waits, while the
- * leader alone does the work, and what comes of it is an event in the log, alike on every server.
+ * Activities: the side effects of replicated machines. Only the leader runs an activity. Its
+ * outcome goes into the log, and every server applies it as an event.
  */
 import { fromPromise, type PromiseActorLogic } from 'xstate';
 
-/** What an activity is told. */
+/** The argument of an activity's function. */
 export interface ActivityCall<I = unknown> {
   readonly input: I;
   /**
-   * Aborts when the instance waits no longer, or when this server leads no more: somebody else may
-   * begin the same work then, and what this call comes to is not looked at.
+   * Aborts when the invoking state is exited or this server loses leadership. The outcome of this
+   * call is then ignored, and a new leader may start the same work.
    */
   readonly signal: AbortSignal;
   /**
-   * A fencing token: higher for each run of an activity of an instance than for all before it. A
-   * resource that refuses a token lower than one that it has seen is safe from leaders of the past.
-   * 0 outside a cluster.
+   * A fencing token, higher for each run of an instance's activity than for all earlier runs. A
+   * resource that rejects tokens lower than the highest it has seen is safe from deposed leaders. 0
+   * outside a cluster.
    */
   readonly token: number;
 }
@@ -25,12 +25,13 @@ export type ActivityWork<O = unknown, I = unknown> = (call: ActivityCall<I>) => 
 const works = new WeakMap<object, ActivityWork>();
 
 /**
- * Logic for `invoke`. In a replicated machine the leader does the work, at least once: when it
- * fails or loses its office, the next leader does it again, under a higher token. One outcome
- * counts, that of the latest run: `onDone` or `onError`, whose event carries what was resolved or,
- * of an error, `{ name, message }` and a `code` that is text. Both must be what a context may hold.
+ * Creates actor logic for `invoke`. In a replicated machine the leader runs `work` at least once:
+ * if the leader crashes or steps down, the next one runs it again with a higher token. Only the
+ * outcome of the latest run is applied. `onDone` receives the resolved value, which must be
+ * serializable like a context; `onError` receives `{ name, message }` and the error's `code` if it
+ * is a string.
  *
- * Outside a cluster it is as XState's `fromPromise`.
+ * Outside a cluster it behaves like XState's `fromPromise`.
  */
 export function activity<O, I = unknown>(work: ActivityWork<O, I>): PromiseActorLogic<O, I> {
   const logic = fromPromise<O, I>(({ input, signal }) => work({ input, signal, token: 0 }));
@@ -38,7 +39,7 @@ export function activity<O, I = unknown>(work: ActivityWork<O, I>): PromiseActor
   return logic;
 }
 
-/** The work of an activity; undefined for any other logic. */
+/** Returns the function of an activity, or undefined for any other logic. */
 export function workOf(logic: unknown): ActivityWork | undefined {
   return typeof logic === 'object' && logic !== null ? works.get(logic) : undefined;
 }

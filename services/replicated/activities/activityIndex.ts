@@ -1,11 +1,12 @@
-/** The activities of all instances, by number: what a leader has to do, or is at. */
+/** Maps the number of each pending activity to the address of its instance. */
 import type { Instance } from '../instance.js';
 
+/** Maps the number of each pending activity to the address of its instance. */
 export class ActivityIndex {
   readonly #addresses = new Map<number, string>();
   #revision = 0;
 
-  /** Higher after each change. */
+  /** Increments at each change. */
   get revision(): number {
     return this.#revision;
   }
@@ -14,17 +15,17 @@ export class ActivityIndex {
     return this.#addresses.size;
   }
 
-  /** Whose activity it is; undefined if nobody waits for it any more. */
+  /** Returns the address of the activity's instance, or undefined if the activity has ended. */
   get(number: number): string | undefined {
     return this.#addresses.get(number);
   }
 
-  /** In the order in which they began, as far as this server has seen it. */
+  /** The numbers of all activities, in this server's insertion order. */
   numbers(): Iterable<number> {
     return this.#addresses.keys();
   }
 
-  /** The activities of an instance were those of `before`, and are those of `after`. */
+  /** Replaces the activities of `before` with those of `after`. */
   change(before: Instance | undefined, after: Instance | undefined): void {
     const had = before?.activities ?? [];
     const has = after?.activities ?? [];

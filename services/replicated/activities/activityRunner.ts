@@ -1,7 +1,7 @@
 /**
- * Does the work of activities while this server leads: claims what nobody in its term has claimed,
- * begins what the log has granted, and has the outcome put into the log, until it is there or the
- * office is lost.
+ * Runs activities on the leader. It proposes a claim for each pending activity, starts the activity
+ * once the claim is applied, and proposes the outcome, retrying until that is applied or leadership
+ * is lost.
  */
 
 import type { Office } from '../../../actors/applying/office.js';
@@ -13,18 +13,18 @@ import type { ActivityCall, ActivityWork } from './activity.js';
 import type { ActivityIndex } from './activityIndex.js';
 import type { Duty, Settled } from './systemCommand.js';
 
-/** An activity that the log has granted to this server. */
+/** An activity whose claim by this server has been applied. */
 export interface Granted {
   readonly number: number;
   readonly token: number;
   readonly input: unknown;
-  /** Undefined if the machine has no such activity any more. */
+  /** Undefined if this version of the machine lacks the activity. */
   readonly work: ActivityWork | undefined;
-  /** Machine, key and activity, for people. */
+  /** Names the activity and its instance in error messages. */
   readonly title: string;
 }
 
-/** Does a work, and answers once, later. The clock is the server's. */
+/** Runs an activity and calls `done` once, asynchronously. `clock` is the server's clock. */
 export type DoWork = (
   work: ActivityWork,
   call: ActivityCall,
@@ -34,7 +34,7 @@ export type DoWork = (
 
 export type WorkOutcome = { readonly output: unknown } | { readonly error: unknown };
 
-/** What could not be proposed is proposed again after so long, ms. */
+/** Delay before a failed proposal is retried. */
 const againMs = 100;
 
 interface Running {
@@ -47,7 +47,7 @@ export class ActivityRunner {
   readonly #doWork: DoWork;
   readonly #index: () => ActivityIndex;
   readonly #running = new Map<number, Running>();
-  /** Claimed, and not granted yet. */
+  /** The activities whose claims are proposed but not applied yet. */
   readonly #claimed = new Set<number>();
   #revision = -1;
   #cancelAgain: Cancel | undefined;
@@ -60,7 +60,7 @@ export class ActivityRunner {
     this.look();
   }
 
-  /** An entry was applied: activities may have begun, or be wanted no longer. */
+  /** Aborts cancelled activities and claims new ones. Called after each applied entry. */
   look(): void {
     const { revision } = this.#index();
     if (revision === this.#revision || this.#isOver) return;
@@ -68,12 +68,13 @@ export class ActivityRunner {
     for (const [number, { abort, isDone }] of this.#running) {
       if (this.#index().get(number) !== undefined) continue;
       this.#running.delete(number);
-      if (!isDone) this.#office.clock.defer(() => abort.abort(new Error('nobody waits for it')));
+      if (!isDone)
+        this.#office.clock.defer(() => abort.abort(new Error('the activity was cancelled')));
     }
     this.#claim();
   }
 
-  /** The log has granted this to the leader of this term. */
+  /** Starts an activity whose claim was applied in this term. */
   granted({ number, token, input, work, title }: Granted): void {
     this.#claimed.delete(number);
     if (this.#running.has(number) || this.#isOver) return;
@@ -86,17 +87,18 @@ export class ActivityRunner {
     };
     this.#office.clock.defer(() => {
       if (this.#running.get(number) !== running) return;
-      if (work === undefined) return settle({ error: new Error(`there is no ${title} any more`) });
+      if (work === undefined)
+        return settle({ error: new Error(`${title} is not defined in this version`) });
       const call = { input, token, signal: running.abort.signal };
       this.#doWork(work, call, settle, this.#office.clock);
     });
   }
 
-  /** This server leads no more: what is under way is somebody else's now. */
+  /** Aborts all running activities. Called when this server loses leadership. */
   leave(): void {
     this.#isOver = true;
     this.#cancelAgain?.();
-    const reason = new Error('this server leads no more');
+    const reason = new Error('this server lost leadership');
     for (const { abort, isDone } of this.#running.values()) {
       if (!isDone) this.#office.clock.defer(() => abort.abort(reason));
     }
@@ -114,13 +116,13 @@ export class ActivityRunner {
     if (numbers.length === 0) return;
     for (const number of numbers) this.#claimed.add(number);
     this.#office.propose({ duty: 'claim', numbers }, () => {
-      // What was not granted is wanted no longer, or the claim was lost.
+      // Any activity that was not granted has been cancelled, or the proposal was lost.
       for (const number of numbers) this.#claimed.delete(number);
       this.#again();
     });
   }
 
-  /** Looks again in a while whether there is something to claim. */
+  /** Schedules another attempt to claim activities. */
   #again(): void {
     if (this.#isOver) return;
     this.#cancelAgain ??= this.#office.clock.schedule(againMs, () => {
@@ -140,7 +142,7 @@ export class ActivityRunner {
 }
 
 const doPromise: DoWork = (work, call, done) => {
-  // What throws at once is an outcome like any other.
+  // A synchronous throw counts as a rejection.
   new Promise((resolve) => resolve(work(call))).then(
     (output) => done({ output }),
     (error: unknown) => done({ error }),

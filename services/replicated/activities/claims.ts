@@ -1,17 +1,17 @@
-/** Activities by their numbers: who waits for them, and who does them. */
+/** The replicated side of activities: claims, and the events that report outcomes. */
 import type { EventObject } from 'xstate';
 import type { Activity, Instance } from '../instance.js';
 import { unpack } from '../packing/unpack.js';
 import type { Population } from '../population.js';
 import type { Settled } from './systemCommand.js';
 
-/** An activity, and who waits for it. */
+/** An activity and the instance that invoked it. */
 export interface Waiting {
   readonly instance: Instance;
   readonly activity: Activity;
 }
 
-/** Undefined for an activity that nobody waits for any more. */
+/** Looks up an activity by number. Returns undefined if it has ended. */
 export function waitingFor(population: Population, number: number): Waiting | undefined {
   const address = population.activities.get(number);
   if (address === undefined) return undefined;
@@ -19,7 +19,10 @@ export function waitingFor(population: Population, number: number): Waiting | un
   return { instance, activity: instance.activities.find((one) => one.number === number)! };
 }
 
-/** The leader of `term` is about to do these: answers those that are still to be done. */
+/**
+ * Assigns activities to the leader of `term` and returns them. Skips those that have ended or were
+ * already claimed in this term.
+ */
 export function claim(
   population: Population,
   numbers: readonly number[],
@@ -39,7 +42,7 @@ export function claim(
   });
 }
 
-/** What a machine hears of the outcome of the activity that it knows by this id. */
+/** Builds XState's done or error event for the invocation with this id. */
 export function outcomeEvent(id: string, { output, error }: Settled): EventObject {
   const done = { type: `xstate.done.actor.${id}`, output: unpack(output, 'output'), actorId: id };
   const failed = { type: `xstate.error.actor.${id}`, error: unpack(error, 'error'), actorId: id };

@@ -1,4 +1,4 @@
-/** For tests: a machine with activities, and a log whose leader does work when the test says so. */
+/** Test fixture: a machine with activities, and a log whose activities the test completes. */
 import { assign, emit, setup } from 'xstate';
 import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import { doingWork } from '../replicate.js';
@@ -9,7 +9,7 @@ export const charge = activity<string, { amount: number }>(() => Promise.resolve
 
 const inline = activity(() => Promise.resolve('never asked either'));
 
-/** Charges a card, and asks a second one at the same time where it is told to. */
+/** Charges one card, or two concurrently on the event `both`. */
 const order = setup({
   types: {
     context: {} as { amount: number; receipts: string[]; failures: unknown[] },
@@ -57,12 +57,12 @@ const order = setup({
   },
 });
 
-/** Work under way, and how it ends. */
+/** A running activity, which the test completes with `done`. */
 export interface Work extends ActivityCall {
   readonly done: (outcome: WorkOutcome) => void;
 }
 
-/** A log, the works that its leader was given, and the context of its instance. */
+/** Returns a log, the activities that its leader has started, and a getter for the context. */
 export function logOf(machine: object = order, options: object = {}) {
   const works: Work[] = [];
   const doWork: DoWork = (_, call, done) => works.push({ ...call, done });

@@ -1,52 +1,52 @@
 /**
- * Commands that are no events: what a server that leads has put into the log by itself, and what an
- * operator asks for.
+ * System commands: log entries other than events, proposed by the leader or an operator. The field
+ * `duty` is their type tag in the log.
  */
 import type { Packed } from '../packing/pack.js';
 
 export type Duty =
-  /** The leader of the entry's term is about to do these activities. */
+  /** The leader of the entry's term claims these activities. */
   | { readonly duty: 'claim'; readonly numbers: readonly number[] }
   | Settled
-  /** What the state digest was after the command at `index`, where the entry's leader has it. */
+  /** The leader's state digest after the command at `index`. */
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
   /**
-   * From here on the log is for this version of the machines; or, where there are rules in the
-   * number (`rules.ts`), at those.
+   * Switches the log to the version of the machines, or the rules, encoded in `release` (see
+   * `rules.ts`).
    */
   | {
       readonly duty: 'upgrade';
       readonly release: number;
-      /** All instances were looked at as of this change; missing: they were not. */
+      /** The change number up to which all instances were checked; absent if they were not. */
       readonly since?: number;
     }
   | Treatment;
 
-/** What becomes of an instance: one that has failed goes on, or any is removed. */
+/** Resumes a failed instance (`retry`), or removes any instance (`forget`). */
 export interface Treatment {
   readonly duty: 'retry' | 'forget';
   readonly machine: string;
   readonly key: string;
 }
 
-/** What has come of an activity. */
+/** The outcome of an activity. */
 export interface Settled {
   readonly duty: 'settle';
   readonly number: number;
-  /** Of the claim under which it was done. */
+  /** The token of the claim under which the activity ran. */
   readonly token: number;
   readonly output?: Packed;
-  /** Instead of an output. */
+  /** Set instead of `output` if the activity failed. */
   readonly error?: Packed;
 }
 
-/** The duty that a command is, if it is one. Throws for what is a duty of no known kind. */
+/** Returns undefined for an event command. Throws for a malformed or unknown system command. */
 export function dutyOf(command: unknown): Duty | undefined {
   const { duty } = Object(command) as { readonly duty?: unknown };
   if (duty === undefined) return undefined;
   const read = readers[duty as Duty['duty']];
   const known = read?.(command as never);
-  if (known === undefined) throw new Error(`there is no such duty: ${JSON.stringify(command)}`);
+  if (known === undefined) throw new Error(`invalid system command: ${JSON.stringify(command)}`);
   return known;
 }
 
@@ -55,7 +55,7 @@ const readers: { readonly [D in Duty['duty']]: (of: Duty & { duty: D }) => Duty 
   settle: (of) => (isCount(of.number) && isCount(of.token) ? of : undefined),
   check: (of) => (isCount(of.index) && typeof of.digest === 'string' ? of : undefined),
   upgrade: (of) => (isCount(of.release) && of.release > 0 ? of : undefined),
-  // Whom they are for is looked at when they are carried out, as with events.
+  // The address is validated when the command is applied, as for events.
   retry: (of) => of,
   forget: (of) => of,
 };

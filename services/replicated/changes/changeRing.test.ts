@@ -1,4 +1,4 @@
-/** Tests of what a server remembers of recent changes. */
+/** Tests the buffer of recent changes. */
 import { describe, expect, it } from 'vitest';
 import { limits } from '../limits.js';
 import type { PackedState } from '../packing/packedState.js';
@@ -22,7 +22,7 @@ function versions(ring: ChangeRing, after: number, address = 'order/1') {
 }
 
 describe('recent changes', () => {
-  it('are those of one instance after a version, in order', () => {
+  it('are returned for one instance after a version, in order', () => {
     const other = { address: 'order/2' };
     const ring = ringOf(change(2), change(3, other), change(5), change(6, other), change(9));
     expect([0, 1, 2, 4, 5, 8, 9, 12].map((after) => versions(ring, after))).toEqual([
@@ -39,7 +39,7 @@ describe('recent changes', () => {
     expect(versions(ring, 0, 'order/3')).toEqual([]);
   });
 
-  it('say what was emitted, refused or removed, as JSON', () => {
+  it('include emitted events, rejected events and removals as JSON', () => {
     const emitted = [{ type: 'added', at: new Date(5) }];
     const rejected = { event: { type: 'tick', n: 7n }, error: new Error('it broke') };
     const ring = ringOf(
@@ -58,7 +58,7 @@ describe('recent changes', () => {
     ]);
   });
 
-  it('are not known from before a snapshot', () => {
+  it('are unavailable from before a snapshot', () => {
     const ring = ringOf(change(2), change(4));
     ring.begin(7);
     expect(versions(ring, 6)).toBeUndefined();
@@ -67,7 +67,7 @@ describe('recent changes', () => {
     expect([versions(ring, 6), versions(ring, 7)]).toEqual([undefined, [8]]);
   });
 
-  it('are forgotten one by one when there are too many, and that is known', () => {
+  it('are dropped oldest first when there are too many, and the gap is reported', () => {
     const ring = new ChangeRing();
     const { changesMax } = limits;
     for (let version = 1; version <= changesMax; version++) ring.add(change(version));
@@ -83,7 +83,7 @@ describe('recent changes', () => {
     expect(versions(ring, 2 * changesMax)).toHaveLength(changesMax);
   });
 
-  it('are forgotten when they are too long', () => {
+  it('are dropped when their total length exceeds the limit', () => {
     const long = 'x'.repeat(1024 * 1024);
     const ring = new ChangeRing();
     const emitted = [{ type: 'told', long }];
@@ -93,7 +93,7 @@ describe('recent changes', () => {
     expect([versions(ring, 24), versions(ring, 25)?.length]).toEqual([undefined, 1]);
   });
 
-  it('are answered in parts where they are long', () => {
+  it('are returned in batches if they are long', () => {
     const emitted = [{ type: 'told', long: 'x'.repeat(limits.answerLengthMax / 4) }];
     const ring = new ChangeRing();
     for (let version = 1; version <= 10; version++) ring.add(change(version, { emitted }));
@@ -109,7 +109,7 @@ describe('recent changes', () => {
     expect(parts).toEqual([4, 4, 2]);
   });
 
-  it('are forgotten where one alone is too long, with what came before', () => {
+  it('are all dropped if a single change is too long', () => {
     const long = 'x'.repeat(limits.changeLengthMax);
     const ring = ringOf(
       change(1),

@@ -1,9 +1,9 @@
 /**
- * The recent changes to the instances of one server, for those who watch from elsewhere and go on
- * from where they were. It is no part of the replicated state: it begins anew with each run of the
- * server and with each snapshot that is installed, and what it forgets it says that it forgot.
+ * A bounded buffer of recent changes, from which remote watchers resume. It is not replicated: it
+ * starts empty after a restart or a snapshot installation, and reports when a requested change has
+ * been dropped.
  *
- * All who watch share it, and nothing waits for any of them.
+ * All watchers share the buffer, and a slow watcher never causes backpressure.
  */
 import type { EventObject } from 'xstate';
 import type { InstanceChange } from '../instanceCommand.js';
@@ -11,46 +11,46 @@ import { limits } from '../limits.js';
 import { pack } from '../packing/pack.js';
 import { parsedState } from '../packing/packedState.js';
 
-/** What has become of an instance, as the step that did it knows it. */
+/** One change to an instance, as a step produces it. */
 export interface Change {
   readonly address: string;
-  /** Of all changes to any instance. */
+  /** The number of this change among the changes to all instances. */
   readonly version: number;
-  /** The state as JSON; undefined if there is no such instance any more. */
+  /** The state as JSON; undefined if the instance was removed. */
   readonly text: string | undefined;
   readonly emitted: readonly EventObject[];
-  /** An event that a timer or an activity sent, and that was refused. */
+  /** An event from a timer or an activity on which the machine threw. */
   readonly rejected?: { readonly event: EventObject; readonly error: Error } | undefined;
 }
 
-/** What is kept of a change. */
+/** A change in serialized form. */
 interface Kept extends Pick<Change, 'address' | 'version' | 'text'> {
-  /** `emitted` and `rejected` as JSON; most changes have neither. */
+  /** `emitted` and `rejected` as JSON. Most changes have neither. */
   readonly rest: string | undefined;
   readonly length: number;
 }
 
-/** The changes that were asked for, or the first of them. */
+/** The requested changes, or a prefix of them. */
 export interface Recent {
   readonly changes: readonly InstanceChange[];
-  /** There are more after the last of these. */
+  /** True if more changes follow. */
   readonly isCut: boolean;
 }
 
 export class ChangeRing {
   #kept: Kept[] = [];
-  /** The oldest that is not forgotten. */
+  /** The position of the oldest retained change. */
   #first = 0;
   #length = 0;
-  /** Every later change is here. */
+  /** Every change after this version is retained. */
   #since = 0;
 
-  /** How many changes it has, and the characters of all of them. */
+  /** The number of retained changes, and their total length in characters. */
   get size(): { readonly changes: number; readonly length: number } {
     return { changes: this.#kept.length - this.#first, length: this.#length };
   }
 
-  /** Everything is as of this version, and how it came to be is not known. */
+  /** Drops all changes, and starts recording after `version`. */
   begin(version: number): void {
     this.#kept = [];
     this.#first = 0;
@@ -58,7 +58,7 @@ export class ChangeRing {
     this.#since = version;
   }
 
-  /** Versions grow. */
+  /** Appends a change. Versions must increase. */
   add({ address, version, text, emitted, rejected }: Change): void {
     const hasRest = emitted.length > 0 || rejected !== undefined;
     const rest = hasRest ? restOf(emitted, rejected) : undefined;
@@ -71,8 +71,8 @@ export class ChangeRing {
   }
 
   /**
-   * The changes of an instance that came after this version, the oldest first; undefined if some of
-   * them may be forgotten. Not more than about 1 MiB at once.
+   * Returns up to about 1 MiB of an instance's changes after `version`, oldest first. Returns
+   * undefined if some may have been dropped.
    */
   after(address: string, version: number): Recent | undefined {
     if (version < this.#since) return undefined;
@@ -109,7 +109,7 @@ export class ChangeRing {
   }
 }
 
-/** In the place of what is forgotten. */
+/** Replaces a dropped change, so that its strings can be garbage-collected. */
 const nothing: Kept = { address: '', version: 0, text: undefined, rest: undefined, length: 0 };
 
 function changeOf({ version, text, rest }: Kept): InstanceChange {

@@ -1,4 +1,4 @@
-/** Tests of the changes that watches of instances are answered with. */
+/** Tests the responses to watches of instances. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { InstanceChanges } from '../instanceCommand.js';
@@ -30,7 +30,7 @@ function versionsOf(answer: InstanceChanges | undefined) {
 const counted = (n: number) => ({ status: 'active', value: 'on', context: { n } });
 
 describe('a watch', () => {
-  it('begins with what there is, or that there is nothing', () => {
+  it('starts with the current state, or with none if the instance does not exist', () => {
     const { log, answers, watch } = startLog();
     watch();
     log.send({ type: 'add' });
@@ -41,7 +41,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('goes on right after the version that it has, without loss or doubling', () => {
+  it('resumes right after its version, with no gaps or duplicates', () => {
     const { log, answers, watch } = startLog();
     for (let n = 0; n < 3; n++) log.send({ type: 'add' });
     for (const after of [0, 1, 2]) watch(after);
@@ -52,7 +52,7 @@ describe('a watch', () => {
     });
   });
 
-  it('waits where there is nothing new, for the next change to its instance', () => {
+  it('waits for the next change to its instance', () => {
     const { log, answers, watch } = startLog();
     log.send({ type: 'add' });
     watch(1);
@@ -63,7 +63,7 @@ describe('a watch', () => {
     expect(answers).toMatchObject([{ version: 3, changes: [{ version: 3 }] }]);
   });
 
-  it('is told nothing any more once it is taken back', () => {
+  it('receives nothing after it is cancelled', () => {
     const { log, answers, watch } = startLog();
     log.send({ type: 'add' });
     const cancel = watch(1);
@@ -73,7 +73,7 @@ describe('a watch', () => {
     expect(answers).toEqual([]);
   });
 
-  it('hears of what timers do, of refusals, and of the end', () => {
+  it('receives timer steps, rejected events, the final state and the removal', () => {
     const { log, answers, watch } = startLog();
     log.send({ type: 'wait' });
     log.instances.tick(10);
@@ -90,7 +90,7 @@ describe('a watch', () => {
     });
   });
 
-  it('of a server that is behind waits until that has come further', () => {
+  it('waits until a lagging server has caught up', () => {
     const { log, answers, watch } = startLog();
     log.send({ type: 'add' });
     watch(3);
@@ -101,7 +101,7 @@ describe('a watch', () => {
     expect(answers.map(versionsOf)).toEqual([[4]]);
   });
 
-  it('asked for what there is says how far to go on from', () => {
+  it('returns the version to resume from when it is run as a query', () => {
     const { log, present } = startLog();
     log.send({ type: 'add' });
     for (let n = 0; n < 5; n++) log.send({ type: 'add' }, 0, 'another');
@@ -110,7 +110,7 @@ describe('a watch', () => {
     expect(versionsOf(present(0))).toEqual([1]);
   });
 
-  it('starts from the state where changes are forgotten', () => {
+  it('restarts from the current state if changes were dropped', () => {
     const { log, answers, watch } = startLog();
     for (let n = 0; n < 3; n++) log.send({ type: 'add' });
     log.instances.restore([...log.instances.snapshot()]);
@@ -121,7 +121,7 @@ describe('a watch', () => {
     expect(versionsOf(answers[1])).toEqual([4]);
   });
 
-  it('that waits is told that a snapshot has come, if its instance is another there', () => {
+  it('is answered when a snapshot changes its instance', () => {
     const { log, answers, watch } = startLog();
     log.send({ type: 'add' });
     const other = startLog().log;
@@ -135,7 +135,7 @@ describe('a watch', () => {
     expect(answers).toEqual([{ version: 4, compacted: true, snapshot: counted(2) }]);
   });
 
-  it('starts from the state, as it is now, where the machines have another version', () => {
+  it('restarts from the migrated state after an upgrade', () => {
     const before = replicate({ m: counter });
     const migrate = (old: OldInstance) => ({ ...old, context: { n: 100 } });
     const make = replicate({ m: counter }, { version: 2, before, migrate });
@@ -154,7 +154,7 @@ describe('a watch', () => {
     expect(versionsOf(after(2))).toEqual([3]);
   });
 
-  it('of nothing is told that there is nothing, beside one of what a snapshot has changed', () => {
+  it('of a missing instance gets no state when a snapshot changes another instance', () => {
     const { log, answers, watch } = startLog();
     log.send({ type: 'add' });
     watch(1);
@@ -168,7 +168,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('misses nothing while others change more than is remembered', () => {
+  it('misses nothing while other instances overflow the buffer', () => {
     const { log, answers, watch, present } = startLog();
     log.send({ type: 'add' });
     watch(1);
@@ -179,14 +179,14 @@ describe('a watch', () => {
     expect(answers.map(versionsOf)).toEqual([[limits.changesMax + 3]]);
   });
 
-  it.each([-1, 1.5, Number.NaN, '1', null, {}])('is refused for after: %j', (after) => {
+  it.each([-1, 1.5, Number.NaN, '1', null, {}])('is rejected for after: %j', (after) => {
     const { log } = startLog();
     const asked = { ...query, after: after as number };
-    expect(() => log.instances.watch(asked, () => {})).toThrow('after is a version');
-    expect(() => log.instances.query(asked)).toThrow('after is a version');
+    expect(() => log.instances.watch(asked, () => {})).toThrow('after must be a version');
+    expect(() => log.instances.query(asked)).toThrow('after must be a version');
   });
 
-  it('waits, is answered or is refused, whatever is asked, and leaves nothing behind', () => {
+  it('waits, responds or throws for any query, and never changes the state', () => {
     const { log } = startLog();
     log.send({ type: 'add' });
     const digest = log.instances.digest();
@@ -219,11 +219,11 @@ describe('a watch', () => {
     expect(log.instances.digest()).toBe(digest);
   });
 
-  it('is refused for what is no such query', () => {
+  it('is rejected for a malformed query', () => {
     const { log } = startLog();
     const watching = (asked: object) => () => log.instances.watch(asked as never, () => {});
     expect(watching({ machine: 'm', key: 'k' })).toThrow('watch: true');
     expect(watching({ ...query, machine: 'x' })).toThrow('there is no machine x');
-    expect(watching({ ...query, key: '' })).toThrow('a key is a text');
+    expect(watching({ ...query, key: '' })).toThrow('a key must be a string');
   });
 });

@@ -1,31 +1,31 @@
 /**
- * Answers those who watch an instance from elsewhere: with its changes since the version that they
- * have come to, or with its state where those are forgotten.
+ * Serves the long polls of remote watchers: returns an instance's changes after a version, or its
+ * current state if those changes have been dropped.
  */
 import type { InstanceChanges, InstanceQuery, OfRelease } from '../instanceCommand.js';
 import type { Population } from '../population.js';
 import type { Cancel, Update } from './watchable.js';
 import type { Watchers } from './watchers.js';
 
-/** The instances of a server. */
+/** The parts of a server's instances that watches read. */
 export interface Watched {
   readonly watchers: Watchers;
   readonly population: Population;
-  /** Of the states that are told. */
+  /** The version of the machines to tag responses with. */
   readonly ofRelease: OfRelease;
-  /** The instance as it is. */
+  /** Returns the current state of an instance. */
   updateOf(address: string): Update;
 }
 
-/** Where a watch begins; undefined: with what there is. Throws for what is no version. */
+/** Validates the version after which a watch resumes. Undefined requests the current state. */
 export function readAfter({ after }: Pick<InstanceQuery, 'after'>): number | undefined {
   if (after === undefined || (Number.isSafeInteger(after) && after >= 0)) return after;
-  throw new Error('after is a version that a watch was answered with');
+  throw new Error('after must be a version from an earlier watch response');
 }
 
 export class Changes {
   readonly #watched: Watched;
-  /** The latest change, as all who wait for it are told: thousands may. */
+  /** Caches the response for the latest change, which thousands of watchers may be waiting for. */
   #latest:
     | { readonly address: string; readonly version: number; readonly told: InstanceChanges }
     | undefined;
@@ -34,18 +34,18 @@ export class Changes {
     this.#watched = watched;
   }
 
-  /** What has become of the instance after this version, as far as it is known here. */
+  /** Returns the instance's changes after a version, without waiting. */
   now(address: string, after: number | undefined): InstanceChanges {
     const { version } = this.#watched.population;
     if (after === undefined) return this.#present(address);
-    // This server may be behind the one that was asked before.
+    // This server may lag behind the one that the watcher used before.
     if (after >= version) return { version: after, changes: [] };
     const changed = this.#watched.population.get(address)?.version;
     if (changed !== undefined && changed <= after) return { version, changes: [] };
     return this.#since(address, after);
   }
 
-  /** The same, once there is something to tell. Calls `answer` at most once. */
+  /** Like `read`, but waits until there is a change. Calls `respond` at most once. */
   next(
     address: string,
     after: number | undefined,
@@ -56,7 +56,7 @@ export class Changes {
       answer(now);
       return () => {};
     }
-    // Nothing has happened to it until this version, whatever is forgotten meanwhile.
+    // The instance is unchanged up to this version, even if the buffer drops older changes.
     const since = now.version;
     const cancel = this.#watched.watchers.add(address, (version) => {
       if (version <= since) return;
@@ -78,7 +78,7 @@ export class Changes {
     const recent = watchers.recent.after(address, after);
     if (recent === undefined) return this.#present(address);
     const { changes, isCut } = recent;
-    // All are by the same machines: with others the recent changes begin anew.
+    // One tag fits all changes, because an upgrade resets the buffer.
     const version = isCut ? changes.at(-1)!.version : population.version;
     return { version, changes, ...ofRelease };
   }

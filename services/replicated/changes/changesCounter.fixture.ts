@@ -1,7 +1,7 @@
-/** For tests of changes: a machine that makes all kinds of them. */
+/** Test fixture: a machine that produces every kind of change. */
 import { assign, emit, setup } from 'xstate';
 
-/** Counts, emits, has timers that fire, do nothing or throw, ends, and is removed. */
+/** Counts, emits, ends, and has timers that change the state, do nothing or throw. */
 export const counter = setup({
   types: { context: {} as { n: number } },
   actions: {

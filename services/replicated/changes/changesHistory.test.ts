@@ -1,4 +1,7 @@
-/** Tests of watches over whole histories: servers apply, restart, install snapshots, and forget. */
+/**
+ * Tests watches over random histories in which servers apply entries, restart and install
+ * snapshots.
+ */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { InstanceChange, InstanceChanges } from '../instanceCommand.js';
@@ -12,7 +15,7 @@ const query = { machine: 'm', key: 'k', watch: true } as const;
 
 type Entry = { readonly at: number; readonly key?: string; readonly type?: string };
 
-/** A server: what it has applied of the log, and its last snapshot. */
+/** A model of a server: its applied prefix of the log, and its last snapshot. */
 class Server {
   instances: Instances;
   applied = 0;
@@ -39,7 +42,7 @@ class Server {
       const entry = { index: this.applied, term: 1, at, random: () => 0 };
       this.instances.apply(command as never, entry);
     } catch {
-      // What is refused changes nothing, on no server.
+      // A rejected command changes nothing on any server.
     }
   }
 
@@ -61,7 +64,7 @@ class Server {
   }
 }
 
-describe('whoever watches one server after another', () => {
+describe('a watcher that switches between servers', () => {
   const server = fc.nat(2);
   const entry = fc.record({
     what: fc.constant('append' as const),
@@ -89,7 +92,7 @@ describe('whoever watches one server after another', () => {
     },
   );
 
-  it('is told each change of the log once and in order, or that some are forgotten', () => {
+  it('receives each change once and in order, or learns that some were dropped', () => {
     const sometimes = { told: 0, compacted: 0, several: 0, removed: 0, rejected: 0, waited: 0 };
     const make = replicate({ m: counter }, { finalKeptMs: 100, traps: true });
     const fresh = () => make('s') as unknown as Instances;
@@ -137,7 +140,7 @@ type Sometimes = Record<
   number
 >;
 
-/** Asks for what comes next, of any server, and writes down what it is told. */
+/** Long-polls any server, and records the responses. */
 class Watcher {
   readonly #sometimes: Sometimes;
   readonly #answers: { readonly after: number | undefined; readonly answer: InstanceChanges }[] =
@@ -172,7 +175,7 @@ class Watcher {
     };
   }
 
-  /** It has waited for long. */
+  /** Simulates the timeout of a long poll. */
   expire(): void {
     if (this.#server === undefined) return;
     const server = this.#server;
@@ -190,7 +193,7 @@ class Watcher {
     this.#after = answer.version;
   }
 
-  /** Against all changes that there were. */
+  /** Checks the responses against the complete list of changes. */
   check(truth: readonly Update[]): void {
     for (const { after, answer } of this.#answers) {
       const { version } = answer;
@@ -215,7 +218,7 @@ class Watcher {
   }
 }
 
-/** As JSON. */
+/** Converts an update to its wire form. */
 function told({ version, state, emitted, rejected }: Update): InstanceChange {
   return {
     version,

@@ -1,7 +1,4 @@
-/**
- * Tests of actors at clients on the network, while the servers that they are connected to are
- * stopped one after another.
- */
+/** Tests actors at TCP clients while their servers are stopped one after another. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { assign, createActor, emit, setup, waitFor } from 'xstate';
 import { createClient } from '../../../actors/client/createClient.js';
@@ -25,7 +22,7 @@ const counter = setup({
 const machines = replicate({ counter });
 type AnyServer = Server<any, any, any, any>;
 
-/** For commands while servers stop, or have much to do. */
+/** A long timeout for commands during restarts and under load. */
 const patiently = { timeoutMs: patienceMs };
 
 const closing: (() => Promise<void>)[] = [];
@@ -33,7 +30,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close();
 });
 
-/** Three servers on free ports, and how to stop and start each. */
+/** Starts three servers on free ports, and returns functions to stop and start each. */
 async function startServers() {
   const ids = ['a', 'b', 'c'];
   const ports = await freePorts(ids.length);
@@ -79,7 +76,7 @@ describe('an actor at a client', () => {
       actor.on('*', (event) => heard.push(event));
       return { actor, seen, heard };
     });
-    // Each of them has begun to watch before anything happens: nothing comes as one.
+    // Wait until every actor is subscribed, so that no changes are coalesced.
     let sent = 0;
     const add = async (times: number) => {
       for (let n = 0; n < times; n++) {
@@ -110,7 +107,7 @@ describe('an actor at a client', () => {
     }
   });
 
-  it('sends commands over a connection on which thousands of watches wait', async () => {
+  it('sends commands over a connection with thousands of pending watches', async () => {
     const { clientOf } = await startServers();
     const client = clientOf();
     const actors = Array.from({ length: 2_000 }, (_, n) =>

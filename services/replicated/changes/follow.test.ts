@@ -14,7 +14,7 @@ function update(version: number, rest: Partial<Update> = {}): Update {
   return { version, state, emitted: [], ...rest };
 }
 
-/** A clock that stands, and what waits for it. */
+/** A clock that never advances and records its callbacks. */
 class StandingClock implements Clock {
   readonly deferred: (() => void)[] = [];
   readonly waiting: { ms: number; run: () => void }[] = [];
@@ -29,13 +29,13 @@ class StandingClock implements Clock {
     };
   };
 
-  /** Lets what was deferred happen. */
+  /** Runs the deferred callbacks. */
   turn(): void {
     for (const run of this.deferred.splice(0)) run();
   }
 }
 
-/** A server of this process, whose changes are made by hand. */
+/** A fake local server whose changes the test makes. */
 class LocalServer implements ActorConnection, Watchable {
   readonly propose = () => {};
   readonly #watchers = new Watchers();
@@ -65,7 +65,7 @@ class LocalServer implements ActorConnection, Watchable {
     this.#watchers.tell({ ...to, address: 'order/1', text, rejected: undefined });
   }
 
-  /** A snapshot is in place of what was. */
+  /** Simulates the installation of a snapshot. */
   install(to: Update): void {
     this.#first = to;
     this.#watchers.tellAll(to.version, () => to);
@@ -83,8 +83,8 @@ function following(connection: unknown) {
   return { clock, seen, lost, cancel };
 }
 
-describe('following an instance on this machine', () => {
-  it('tells nothing while entries are applied, and each change in order after that', () => {
+describe('a local subscription', () => {
+  it('delivers changes in order, but not while entries are being applied', () => {
     const server = new LocalServer(update(3));
     const { clock, seen } = following(server);
     server.change(update(5, { emitted: [{ type: 'added' }] }));
@@ -95,7 +95,7 @@ describe('following an instance on this machine', () => {
     expect(seen[1]?.emitted).toEqual([{ type: 'added' }]);
   });
 
-  it('tells each change once where several servers do, as the first of them does', () => {
+  it('delivers each change once, from the first server that reports it', () => {
     const [one, other] = [new LocalServer(update(3)), new LocalServer(update(1))];
     const { clock, seen } = following({
       servers: new Map([
@@ -112,7 +112,7 @@ describe('following an instance on this machine', () => {
     expect(seen.flatMap(({ emitted }) => emitted)).toEqual([]);
   });
 
-  it('does not tell that there is nothing yet, but that there is nothing any more', () => {
+  it('reports the removal of an instance, but not its initial absence', () => {
     const server = new LocalServer(update(3, { state: undefined }));
     const { clock, seen } = following(server);
     server.change(update(4));
@@ -124,7 +124,7 @@ describe('following an instance on this machine', () => {
     ]);
   });
 
-  it('tells nothing once it is cancelled, also of what waited', () => {
+  it('delivers nothing after it is cancelled, not even queued updates', () => {
     const server = new LocalServer(update(3));
     const { clock, seen, cancel } = following(server);
     cancel();
@@ -133,7 +133,7 @@ describe('following an instance on this machine', () => {
     expect(seen).toEqual([]);
   });
 
-  it('tells where a snapshot has covered changes, once they could have been seen', () => {
+  it('reports changes skipped by a snapshot, unless the instance is new to it', () => {
     const server = new LocalServer(update(3, { state: undefined }));
     const { clock, seen } = following(server);
     server.install(update(4));
@@ -147,8 +147,8 @@ describe('following an instance on this machine', () => {
   });
 });
 
-describe('following an instance from elsewhere', () => {
-  /** Answers one after another, or an error; then nothing more. */
+describe('a remote subscription', () => {
+  /** Fakes a server that returns these responses or errors in order, and then hangs. */
   function remote(answers: (InstanceChanges | Error)[]) {
     const asked: { after?: number }[] = [];
     const signals: AbortSignal[] = [];
@@ -166,7 +166,7 @@ describe('following an instance from elsewhere', () => {
     return { asked, signals, ...following(connection) };
   }
 
-  /** All answers that are there come, and what they say is told. */
+  /** Lets all available responses arrive and be delivered. */
   async function round({ clock }: { clock: StandingClock }): Promise<void> {
     for (let turn = 0; turn < 20; turn++) await Promise.resolve();
     clock.turn();
@@ -175,7 +175,7 @@ describe('following an instance from elsewhere', () => {
   const absent = (version: number): InstanceChanges => ({ version, compacted: true });
   const present = (version: number): InstanceChanges => ({ ...absent(version), snapshot: state });
 
-  it('asks for what it does not know, as soon as it is answered', async () => {
+  it('polls again from the new version after each response', async () => {
     const front = remote([
       present(3),
       { version: 6, changes: [] },
@@ -188,7 +188,7 @@ describe('following an instance from elsewhere', () => {
     expect(front.seen).toEqual([update(3), update(8)]);
   });
 
-  it('tells each change in order, with what was emitted, and what was refused', async () => {
+  it('delivers each change in order, with its emitted and rejected events', async () => {
     const emitted = [{ type: 'added', at: { $date: 5 } }];
     const rejected = { event: { type: 'tick', n: { $bigint: '7' } }, message: 'it broke' };
     const changes = [
@@ -206,13 +206,13 @@ describe('following an instance from elsewhere', () => {
     ]);
   });
 
-  it('tells where changes are forgotten, but not at its beginning', async () => {
+  it('reports dropped changes, except in the first response', async () => {
     const front = remote([present(3), present(9)]);
     await round(front);
     expect(front.seen).toEqual([update(3), update(9, { isCompacted: true })]);
   });
 
-  it('does not tell that there is nothing yet, but that there is nothing any more', async () => {
+  it('reports the removal of an instance, but not its initial absence', async () => {
     const changes = [{ version: 5, snapshot: state }, { version: 6 }];
     const front = remote([absent(3), { version: 7, changes }]);
     await round(front);
@@ -222,7 +222,7 @@ describe('following an instance from elsewhere', () => {
     expect(late.seen.map(({ state: of }) => of === undefined)).toEqual([false, true]);
   });
 
-  it('asks again after a second where it is refused, from where it is', async () => {
+  it('retries a rejected watch after a second, from the same version', async () => {
     const front = remote([present(3), new Error('there is no machine order'), present(4)]);
     await round(front);
     expect(front.asked).toHaveLength(2);
@@ -232,14 +232,14 @@ describe('following an instance from elsewhere', () => {
     expect(front.asked.map(({ after }) => after)).toEqual([undefined, 3, 3, 4]);
   });
 
-  it('asks no more once its connection is stopped, and tells so', async () => {
+  it('stops polling and reports the error once its connection has stopped', async () => {
     const stopped = new RaftError('RAFT_STOPPED', 'notDone', 'the client was stopped');
     const front = remote([stopped]);
     await round(front);
     expect([front.asked.length, front.clock.waiting, front.lost]).toEqual([1, [], [stopped]]);
   });
 
-  it('asks no more once it is cancelled, and tells nothing of what was asked', async () => {
+  it('stops polling and ignores the pending response once it is cancelled', async () => {
     const front = remote([present(3)]);
     front.cancel();
     await round(front);

@@ -1,7 +1,6 @@
 /**
- * Follows one instance over a connection: each change in order, once. What is in this process tells
- * by itself; who is further away is asked for what comes next, again and again, and answers when
- * there is something.
+ * Subscribes to the changes of one instance, and delivers each once and in order. Servers in this
+ * process push their changes; remote servers are long-polled.
  */
 import type { EventObject } from 'xstate';
 import type { CallOptions, WatchOptions } from '../../../actors/client/promisingClient.js';
@@ -22,25 +21,25 @@ import { unpack } from '../packing/unpack.js';
 import { type Cancel, instancesHere, type Update, type Watchable } from './watchable.js';
 
 /**
- * A server, a cluster or a client of replicated machines; or one of your own, that takes all three
- * to one of those and back as JSON.
+ * A server, cluster or client that runs replicated machines. A custom connection must forward the
+ * three methods to one of those, and may use JSON to do so.
  */
 export interface ActorConnection {
-  /** Whose time it lives in, if not the platform's. */
+  /** The connection's clock. Default: the system clock. */
   readonly clock?: Clock;
   execute(command: never, options?: CallOptions): Promise<InstanceAnswer>;
   query(query: never, options?: ReadOptions): Promise<InstanceView | undefined>;
-  /** With {@link InstanceChanges}, where the query says `watch`. */
+  /** Resolves with {@link InstanceChanges} for a query with `watch`. */
   watch(query: never, options?: WatchOptions): Promise<unknown>;
 }
 
-/** Who refuses to be watched is asked again after so long, ms: it may be another release then. */
+/** Delay before a rejected watch is retried. The server may have been upgraded by then. */
 const askAgainMs = 1_000;
 
-/** Who follows is called between other work, never while entries are applied. */
+/** The callbacks run in a later event-loop tick, never while entries are being applied. */
 export interface Follower {
   take(update: Update): void;
-  /** The connection has stopped, and there will be nothing more. */
+  /** Called when the connection has stopped. No updates follow. */
   lost(error: RaftError): void;
 }
 
@@ -67,7 +66,7 @@ export function follow(
   };
 }
 
-/** What is known of an instance in this process, without asking anybody. */
+/** Returns the newest state of an instance on the servers in this process, without any request. */
 export function knownHere(connection: ActorConnection, query: InstanceQuery): Update | undefined {
   let latest: Update | undefined;
   for (const watchable of watchablesOf(connection, query)) {
@@ -79,7 +78,7 @@ export function knownHere(connection: ActorConnection, query: InstanceQuery): Up
   return latest;
 }
 
-/** The instances of those servers of a connection that are in this process. */
+/** Returns the instances of each of the connection's servers that runs in this process. */
 function watchablesOf(connection: ActorConnection, query: InstanceQuery): readonly Watchable[] {
   const { servers, propose } = connection as ActorConnection & {
     readonly servers?: ReadonlyMap<string, ActorConnection>;
@@ -88,7 +87,7 @@ function watchablesOf(connection: ActorConnection, query: InstanceQuery): readon
   if (servers !== undefined) {
     return [...servers.values()].flatMap((server) => watchablesOf(server, query));
   }
-  // Who cannot propose is a client, and would send the query to somebody else.
+  // A connection without `propose` is a client, which would send the query over the network.
   if (propose === undefined) return [];
   const found: Watchable[] = [];
   const local = { ...query, [instancesHere]: (watchable: Watchable) => found.push(watchable) };
@@ -96,7 +95,9 @@ function watchablesOf(connection: ActorConnection, query: InstanceQuery): readon
   return found;
 }
 
-/** Of what several servers tell, or one tells twice, what comes first and is new. */
+/**
+ * Deduplicates the updates from one or more servers by version, and delivers them asynchronously.
+ */
 class News {
   readonly #clock: Clock;
   readonly #follower: Follower;
@@ -114,14 +115,14 @@ class News {
     if (this.#isOver || update.version <= this.#version) return;
     this.#version = update.version;
     const { isCompacted, ...rest } = update;
-    // That there is nothing yet is no news; and whoever begins to watch has missed nothing.
+    // Skip updates for an instance that does not exist yet. A new subscriber has missed nothing.
     if (update.state === undefined && !this.#hasBegun) return;
     const told = this.#hasBegun && isCompacted === true ? update : rest;
     this.#hasBegun = update.state !== undefined;
     if (this.#waiting.push(told) === 1) this.#clock.defer(() => this.#deliver());
   }
 
-  /** There is nothing more to come: told after what there is. */
+  /** Reports the end of the connection, after the queued updates. */
   lose(error: RaftError): void {
     this.#clock.defer(() => {
       if (!this.#isOver) this.#follower.lost(error);

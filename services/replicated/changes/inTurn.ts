@@ -1,13 +1,14 @@
+/** Sends each actor's events one at a time. */
 /**
- * What an actor sends, one after another: of events that are under way together, a change of leader
- * may apply the later one first.
+ * Sends each actor's events one at a time. With several in flight, a leader change could reorder
+ * them.
  */
 export class InTurn {
   readonly #last = new WeakMap<object, Promise<void>>();
 
   /**
-   * Calls `send` once all that `whose` has sent before is answered, and at once if it is. What
-   * comes of it is for `send` to tell: it may reject.
+   * Calls `send` once the previous send of `actor` has settled, or immediately if there is none.
+   * `send` must report its own outcome: a rejection is swallowed.
    */
   send(whose: object, send: () => Promise<unknown>): void {
     const before = this.#last.get(whose);

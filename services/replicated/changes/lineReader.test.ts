@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LineReader } from './lineReader.js';
 
-describe('the reader of lines', () => {
-  it('reads the same lines, however they are cut', () => {
+describe('LineReader', () => {
+  it('reads the same lines for any chunk boundaries', () => {
     const line = fc.string({ unit: 'grapheme' }).filter((text) => !text.includes('\n'));
     const lengths = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 });
     fc.assert(
@@ -23,14 +23,14 @@ describe('the reader of lines', () => {
     );
   });
 
-  it('refuses a line that is too long before it has come to its end', () => {
+  it('rejects an overlong line before it ends', () => {
     const reader = new LineReader(10, () => {});
     reader.push(new Uint8Array(10).fill(65));
     expect(reader.hasRest).toBe(true);
     expect(() => reader.push(new Uint8Array([65]))).toThrow('a line of more than 10 bytes');
   });
 
-  it('refuses what is no UTF-8', () => {
+  it('rejects invalid UTF-8', () => {
     const reader = new LineReader(10, () => {});
     expect(() => reader.push(new Uint8Array([0xff, 10]))).toThrow(TypeError);
   });

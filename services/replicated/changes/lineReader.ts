@@ -1,29 +1,31 @@
-/** Lines of UTF-8 out of chunks, however they are cut. */
+/** Splits a stream of byte chunks into UTF-8 lines. */
 
 const newline = 10;
-/** Strict, and with every character kept: the platform's default drops a leading U+FEFF. */
+/** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the default decoder drops. */
 const decoding = { fatal: true, ignoreBOM: true };
 
+/** Splits a stream of byte chunks into UTF-8 lines. */
 export class LineReader {
   readonly #lineBytesMax: number;
   readonly #take: (line: string) => void;
   readonly #decoder = new TextDecoder('utf-8', decoding);
-  /** The parts of a line whose end has not come. */
+  /** The chunks of the incomplete last line. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
 
-  /** A line of more bytes than `lineBytesMax` is an error. */
   constructor(lineBytesMax: number, take: (line: string) => void) {
     this.#lineBytesMax = lineBytesMax;
     this.#take = take;
   }
 
-  /** Whether a line has begun and not ended. */
   get hasRest(): boolean {
     return this.#restBytes > 0;
   }
 
-  /** Takes the lines that end in this chunk. Throws for a line that is too long or not UTF-8. */
+  /**
+   * Calls `onLine` for each line that ends in this chunk. Throws if a line is too long or not
+   * UTF-8.
+   */
   push(chunk: Uint8Array): void {
     let from = 0;
     for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, from)) {

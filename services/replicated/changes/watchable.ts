@@ -1,38 +1,38 @@
-/** The port to the instances of one server: whoever is on the same machine sees each change. */
+/** The interface through which code in the same process observes a server's instances. */
 import type { EventObject } from 'xstate';
 import type { OfRelease } from '../instanceCommand.js';
 import type { PackedState } from '../packing/packedState.js';
 
-/** Takes back what was asked for. Idempotent. */
+/** Cancels a subscription. Idempotent. */
 export type Cancel = () => void;
 
-/** What has become of an instance. */
+/** A notification of an instance's new state. */
 export interface Update extends OfRelease {
-  /** The number of this change among all to any instance: later ones have higher numbers. */
+  /** The number of this change among the changes to all instances. */
   readonly version: number;
-  /** Undefined: there is no such instance, not yet or no more. */
+  /** Undefined if the instance does not exist. */
   readonly state: PackedState | undefined;
-  /** By the step that made the change. */
+  /** The events that the step emitted. */
   readonly emitted: readonly EventObject[];
-  /** An event that a timer sent, and that was refused: there is nobody else to tell. */
+  /** An event from a timer or an activity on which the machine threw. */
   readonly rejected?: { readonly event: unknown; readonly error: Error } | undefined;
-  /** What has led to this is not known here: there may have been changes before it. */
+  /** Set if changes before this one may have been skipped. */
   readonly isCompacted?: true;
 }
 
 export interface Watchable {
   /**
-   * Calls `take` at once, and after each change to the instance on this server, in the order of the
-   * log. After a snapshot is installed, the changes that it covers are one, and what they emitted
-   * is lost; what the log had when the server started emits nothing again. `take` must neither
-   * throw nor call the server: it is called while entries are applied.
+   * Calls `listener` immediately, and then after each change to the instance, in log order. An
+   * installed snapshot counts as one change without emitted events, and replayed entries emit
+   * nothing. `listener` runs while entries are being applied, so it must not throw or call the
+   * server.
    */
   observe(machine: string, key: string, take: (update: Update) => void): Cancel;
 }
 
 /**
- * A query with this property is answered by handing over the instances of the server that is asked.
- * It never leaves the process, as symbols do not: it is for reads with consistency *local*.
+ * A query with this property holds a callback that receives the server's instances. Symbols are not
+ * serialized, so it works only in reads with consistency *local*.
  */
 export const instancesHere = Symbol('the instances of this server');
 

@@ -1,22 +1,22 @@
-/** Who wants to be told of which instance, and what there was to tell lately. */
+/** The registry of change listeners by address, and the buffer of recent changes. */
 
 import { parsedState } from '../packing/packedState.js';
 import { type Change, ChangeRing } from './changeRing.js';
 import type { Cancel, Update } from './watchable.js';
 
-/** `update` makes what there is to tell, for those who want it. */
+/** `getUpdate` builds the update lazily. */
 export type Take = (version: number, update: () => Update) => void;
 
 export class Watchers {
-  /** All changes, whether anybody watched or not. */
+  /** Records every change, whether or not it has listeners. */
   readonly recent = new ChangeRing();
   readonly #byAddress = new Map<string, Set<Take>>();
 
-  /** Tells `take` of all changes from now on. */
+  /** Subscribes `listener` to the future changes of an instance. */
   add(address: string, take: Take): Cancel {
     const takes = this.#byAddress.get(address) ?? new Set();
     this.#byAddress.set(address, takes);
-    // Of its own, so that one `take` may be added twice.
+    // Wrap the listener, so that the same function can be added twice.
     const own: Take = (version, update) => take(version, update);
     takes.add(own);
     return () => {
@@ -27,13 +27,13 @@ export class Watchers {
     };
   }
 
-  /** A state is only parsed where somebody wants it. */
+  /** Records a change and notifies its listeners. The state is parsed only on demand. */
   tell(change: Change): void {
     this.recent.add(change);
     this.#tell(change.address, change.version, () => updateOf(change));
   }
 
-  /** Everything may have changed, up to this version, and nobody knows how. */
+  /** Notifies all listeners after a snapshot has replaced the state at `version`. */
   tellAll(version: number, updateOf: (address: string) => Update): void {
     this.recent.begin(version);
     for (const address of this.#byAddress.keys()) {

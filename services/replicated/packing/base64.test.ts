@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { base64Of, bytesOf } from './base64.js';
 
 describe('base64', () => {
-  it('is that of the platform, both ways', () => {
+  it('matches Buffer in both directions', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 4_000, size: 'max' }), (bytes) => {
         const text = base64Of(bytes);
@@ -14,7 +14,7 @@ describe('base64', () => {
     );
   });
 
-  it.each(['A', 'AA', 'AAA', '=AAA', 'AA=A', 'A===', 'AA A', 'AA-_'])('refuses %j', (text) => {
+  it.each(['A', 'AA', 'AAA', '=AAA', 'AA=A', 'A===', 'AA A', 'AA-_'])('rejects %j', (text) => {
     expect(bytesOf(text)).toBeUndefined();
   });
 });

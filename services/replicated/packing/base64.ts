@@ -1,13 +1,12 @@
-/** Bytes as base64 text, where there is neither a Buffer nor a window. */
+/** A base64 codec that needs neither `Buffer` nor `window`. */
 
 const digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const values = new Map(Array.from(digits, (digit, value) => [digit.charCodeAt(0), value]));
 const wellFormed = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/u;
 
-/** As many bytes are turned into text at once. */
+/** The number of bytes to encode at a time. Must be a multiple of 3. */
 const sliceBytes = 3 * 1024;
 
-/** The text of `bytes`. */
 export function base64Of(bytes: Uint8Array): string {
   let text = '';
   for (let from = 0; from < bytes.length; from += sliceBytes) {
@@ -27,7 +26,7 @@ function textOf(bytes: Uint8Array): string {
   return text;
 }
 
-/** The bytes of `text`; undefined for what is no base64. */
+/** Returns undefined if `text` is not valid base64. */
 export function bytesOf(text: string): Uint8Array | undefined {
   if (!wellFormed.test(text)) return undefined;
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;

@@ -30,7 +30,7 @@ const values = fc.letrec<{ value: unknown }>((tie) => ({
 })).value;
 
 describe('packing', () => {
-  it('gives back every value that can be kept', () => {
+  it('round-trips every supported value', () => {
     fc.assert(
       fc.property(values, (value) => {
         expect(throughJson(value)).toStrictEqual(value);
@@ -39,7 +39,7 @@ describe('packing', () => {
     );
   });
 
-  it('writes the same text again', () => {
+  it('produces the same text after a round trip', () => {
     fc.assert(
       fc.property(values, (value) => {
         const text = JSON.stringify(pack(value, 'context'));
@@ -49,7 +49,7 @@ describe('packing', () => {
     );
   });
 
-  it('leaves plain values as they are', () => {
+  it('does not copy plain values', () => {
     const value = { a: [1, { b: 'x' }], c: null };
     expect(pack(value, 'context')).toBe(value);
     expect(unpack(value, 'context')).toBe(value);
@@ -59,18 +59,18 @@ describe('packing', () => {
     [{ a: { run: () => 1 } }, 'context.a.run: a function'],
     [{ list: [1, Symbol('s')] }, 'context.list[1]: a symbol'],
     [new Map([['k', { e: new Error('x') }]]), 'context.$map[0][1].e: an object of Error'],
-    [{ [Symbol('s')]: 1 }, 'context: a symbol as a name'],
+    [{ [Symbol('s')]: 1 }, 'context: a symbol key'],
     [{ list: Array(2) }, 'context.list: an array with holes'],
-    ['abc'.match(/b/u), 'context: an array with holes or names'],
+    ['abc'.match(/b/u), 'context: an array with holes or named properties'],
     [JSON.parse('{"__proto__":1}'), 'context: rename'],
     [{ n: 10n ** 10_000n }, 'context.n: a bigint of more than'],
     [new Int16Array(2), 'context: an object of Int16Array'],
-  ])('refuses %s by the name of its place', (value, message) => {
+  ])('rejects %s with its path', (value, message) => {
     expect(() => pack(value, 'context')).toThrow(NotPackable);
     expect(() => pack(value, 'context')).toThrow(message);
   });
 
-  it('refuses what is nested too deep, or in a circle, both ways', () => {
+  it('rejects circular and too deeply nested values, in both directions', () => {
     const circle: unknown[] = [];
     circle.push(circle);
     expect(() => pack(circle, 'context')).toThrow(`deeper than ${depthMax}`);

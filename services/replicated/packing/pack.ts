@@ -1,7 +1,7 @@
 /**
- * Values of programs as plain JSON: what the context of a replicated machine, its output and its
- * events may hold. Besides JSON there are Map, Set, Date, Uint8Array, bigint, undefined, and the
- * numbers that JSON has not. Each of those is an object with one name that begins with `$`:
+ * Encodes the contexts, outputs and events of replicated machines as plain JSON. Besides JSON
+ * values it supports Map, Set, Date, Uint8Array, bigint, undefined and non-JSON numbers. Each
+ * becomes an object with a single key that starts with `$`:
  *
  * | value               | as JSON                             |
  * | ------------------- | ----------------------------------- |
@@ -14,15 +14,15 @@
  * | `NaN`, `-0`         | `{ "$number": "NaN" }`, `"-0"`      |
  * | `{ $map: 1 }`       | `{ "$object": { "$map": 1 } }`      |
  *
- * Everything else (functions, symbols, objects of classes, holes in arrays, cycles) is refused by
- * the name of its place: it would be another value on the next server.
+ * Anything else (functions, symbols, class instances, sparse arrays, cycles) would not survive
+ * replication, and is rejected with its path.
  */
 
 import { limits } from '../limits.js';
 import { RealDate } from '../validation/platformTraps.js';
 import { base64Of } from './base64.js';
 
-/** What JSON can say. */
+/** A JSON value. */
 export type Packed =
   | null
   | boolean
@@ -31,10 +31,12 @@ export type Packed =
   | readonly Packed[]
   | { readonly [name: string]: Packed };
 
-/** Values are nested so deep at most: deeper ones may overflow the stack of one server alone. */
+/** Maximum nesting depth. Deeper values could overflow the stack on some servers only. */
 export const depthMax = 100;
 
-/** Thrown for what cannot be packed or unpacked; the message names the place, and what to do. */
+/**
+ * Thrown for a value that cannot be packed or unpacked. The message gives its path and a remedy.
+ */
 export class NotPackable extends Error {
   constructor(path: string, what: string) {
     super(`${path}: ${what}`);
@@ -43,7 +45,7 @@ export class NotPackable extends Error {
 }
 
 /**
- * The same value as JSON. What is plain already is not copied. `path` is what its place is called
+ * Encodes a value as JSON, without copying the parts that are plain already. `path` names the value
  * in errors. Throws {@link NotPackable}.
  */
 export function pack(value: unknown, path: string): Packed {
@@ -96,7 +98,10 @@ function packObject(value: object, path: string, depth: number): Packed {
 function packArray(values: readonly unknown[], path: string, depth: number): Packed[] {
   const names = Object.keys(values);
   if (names.length !== values.length) {
-    throw new NotPackable(path, 'an array with holes or names cannot be replicated; fill them');
+    throw new NotPackable(
+      path,
+      'an array with holes or named properties cannot be replicated; use a dense array',
+    );
   }
   let copy: Packed[] | undefined;
   for (let at = 0; at < values.length; at++) {
@@ -114,7 +119,7 @@ function packRecord(
   depth: number,
 ): Packed {
   if (Object.getOwnPropertySymbols(record).length > 0) {
-    throw new NotPackable(path, 'a symbol as a name cannot be replicated; use a string');
+    throw new NotPackable(path, 'a symbol key cannot be replicated; use a string');
   }
   const names = Object.keys(record);
   let copy: Record<string, Packed> | undefined;
@@ -135,20 +140,20 @@ function isPlainNumber(value: number): boolean {
   return Number.isFinite(value) && !Object.is(value, -0);
 }
 
-/** What is the same packed and unpacked, in one look. */
+/** A fast check for values that need no encoding. */
 export function isPlainLeaf(value: unknown): value is string | boolean | null {
   return typeof value === 'string' || typeof value === 'boolean' || value === null;
 }
 
-/** Of no class, in whatever realm it was made. */
+/** Whether `value` is a plain object, from any realm. */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** Throws for what is nested deeper than `max`. */
+/** Throws if `depth` exceeds `max`. */
 export function refuseDepth(path: string, depth: number, max: number): void {
   if (depth <= max) return;
-  const what = `nested deeper than ${max}, or in a circle; keep it flatter`;
+  const what = `nested deeper than ${max}, or circular; flatten it`;
   throw new NotPackable(`${path.slice(0, 60)}…`, what);
 }

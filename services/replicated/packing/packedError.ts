@@ -1,17 +1,17 @@
-/** Errors as a context can hold them: name, message, and a code that is text. */
+/** Serializes errors as their name, message and string code. */
 import type { Packed } from './pack.js';
 
-/** What was thrown, or rejected with, as JSON. */
+/** Converts a thrown value to JSON: its name, its message, and its code if that is a string. */
 export function packedError(error: unknown): Packed {
   if (!(error instanceof Error)) {
-    const message = typeof error === 'string' ? error : `it was rejected with ${String(error)}`;
+    const message = typeof error === 'string' ? error : `rejected with ${String(error)}`;
     return { name: 'Error', message };
   }
   const { name, message, code } = error as Error & { readonly code?: unknown };
   return { name, message, ...(typeof code === 'string' ? { code } : {}) };
 }
 
-/** An error that says what `packedError` was given. */
+/** Rebuilds an Error from the result of `packError`. */
 export function errorOf(packed: unknown): Error {
   if (packed instanceof Error) return packed;
   if (typeof packed === 'string') return new Error(packed);

@@ -1,22 +1,22 @@
-/** The state of an instance as JSON: what is kept of XState's snapshots, and enough to make one. */
+/** Converts between XState snapshots and the JSON state of an instance. */
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { remembered } from '../../../machines/xstateInternals.js';
 import { limits } from '../limits.js';
 import { type Packed, pack } from './pack.js';
 import { unpack } from './unpack.js';
 
-/** The whole state of an instance, as it is kept, written to snapshots, and answered. */
+/** The complete state of an instance, as it is stored and sent to clients. */
 export interface PackedState {
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly value: Packed;
   readonly context: Packed;
   readonly output?: Packed;
   readonly error?: Packed;
-  /** By history state, the ids of the states to go back to. */
+  /** For each history state, the ids of the states to return to. */
   readonly history?: { readonly [id: string]: readonly string[] };
 }
 
-/** The snapshot that users know, of a packed state. Throws if the machine has no such state. */
+/** Builds an XState snapshot from a packed state. Throws if the machine lacks that state. */
 export function resolvedSnapshot(machine: AnyStateMachine, state: PackedState): AnyMachineSnapshot {
   const history = Object.entries(state.history ?? {}).map(([id, targets]) => [
     id,
@@ -33,8 +33,8 @@ export function resolvedSnapshot(machine: AnyStateMachine, state: PackedState): 
 }
 
 /**
- * The state of a snapshot. Throws for what cannot be kept: children above all, but for those that
- * stand for an activity.
+ * Packs an XState snapshot. Throws for unserializable values, and for children other than
+ * activities.
  */
 export function packSnapshot(
   snapshot: AnyMachineSnapshot,
@@ -43,7 +43,7 @@ export function packSnapshot(
   const { status, value, context, output, error, children } = snapshot;
   for (const id of Object.keys(children)) {
     if (isActivity(id)) continue;
-    throw new Error(`child actor ${id} would run on every server; do its work outside`);
+    throw new Error(`child actor ${id} would run on every server; do its work outside the machine`);
   }
   const history = remembered(snapshot);
   return {
@@ -56,7 +56,7 @@ export function packSnapshot(
   };
 }
 
-/** Its text, in which it is kept. Throws where that is too long. */
+/** Serializes a state. Throws if the result exceeds `stateLengthMax`. */
 export function textOf(state: PackedState): string {
   const text = JSON.stringify(state);
   const { stateLengthMax } = limits;
@@ -64,7 +64,7 @@ export function textOf(state: PackedState): string {
   throw new Error(`a state of ${text.length} characters: stateLengthMax is ${stateLengthMax}`);
 }
 
-/** What `textOf` was given. */
+/** The inverse of `stringifyState`. */
 export function parsedState(text: string): PackedState {
   return JSON.parse(text) as PackedState;
 }

@@ -16,7 +16,7 @@ describe('unpacking', () => {
     [{ $object: 1 }],
     [{ $function: 'x' }],
     [JSON.parse('{"a":[{"__proto__":1}]}')],
-  ])('refuses %j, which nobody has packed', (packed) => {
+  ])('rejects the malformed %j', (packed) => {
     expect(() => unpack(packed, 'event')).toThrow(NotPackable);
   });
 });

@@ -1,14 +1,14 @@
-/** Values of programs out of plain JSON: what `pack.ts` has made of them. */
+/** Decodes the JSON that `pack.ts` produces. */
 
 import { limits } from '../limits.js';
 import { dateOf } from '../validation/platformTraps.js';
 import { bytesOf } from './base64.js';
 import { depthMax, isPlainLeaf, NotPackable, refuseDepth } from './pack.js';
 
-/** As JSON, values are deeper: a Map is an object with an array of pairs. */
+/** Packed values nest deeper: a Map becomes an object with an array of pairs. */
 const packedDepthMax = 4 * depthMax;
 
-/** The value that `pack` was given; what is plain is not copied. Throws {@link NotPackable}. */
+/** The inverse of `pack`. Plain parts are not copied. Throws {@link NotPackable}. */
 export function unpack(packed: unknown, path: string): unknown {
   return unpackAt(packed, path, 0);
 }
@@ -51,7 +51,7 @@ function unpackRecord(packed: Readonly<Record<string, unknown>>, path: string, d
 }
 
 function unpackTagged(tag: string, content: unknown, path: string, depth: number): unknown {
-  const malformed = () => new NotPackable(path, `${tag} with what it cannot hold`);
+  const malformed = () => new NotPackable(path, `${tag} has malformed content`);
   switch (tag) {
     case '$map': {
       if (!isListOf(content, (pair) => Array.isArray(pair) && pair.length === 2)) throw malformed();
@@ -78,7 +78,7 @@ function unpackTagged(tag: string, content: unknown, path: string, depth: number
       if (typeof content !== 'object' || content === null) throw malformed();
       return unpackRecord(content as Record<string, unknown>, path, depth);
     default:
-      throw new NotPackable(path, `${tag} is no kind of value that this release knows`);
+      throw new NotPackable(path, `${tag} is not a type tag that this release supports`);
   }
 }
 

@@ -1,7 +1,4 @@
-/**
- * Traps for what a date answers by the time zone, or by the language, of a server. There are many,
- * and most steps know no date: they are set once there is one.
- */
+/** Traps for the Date methods that depend on the server's time zone or locale. */
 
 const names = [
   ...['Date', 'Day', 'FullYear', 'Hours', 'Minutes', 'Month', 'TimezoneOffset'].map(
@@ -11,12 +8,16 @@ const names = [
   ...['', 'Date', 'Time', 'Locale', 'LocaleDate', 'LocaleTime'].map((part) => `to${part}String`),
 ];
 
+/**
+ * Traps for the Date methods that depend on the server's time zone or locale. There are many and
+ * most steps use no date, so they are installed only once a date is created.
+ */
 export class DateTraps {
   readonly #methods: Record<string, unknown>;
   readonly #traps: readonly (() => never)[];
   #areAbout = false;
   #isStepping = false;
-  /** What the traps stand in the place of, while they are set. */
+  /** The original methods, while the traps are installed. */
   #own: readonly unknown[] | undefined;
 
   constructor({ prototype }: DateConstructor, trap: (name: string) => () => never) {
@@ -24,13 +25,13 @@ export class DateTraps {
     this.#traps = names.map(trap);
   }
 
-  /** There is a date in this step, or in the next one. */
+  /** Records that the current or the next step has a date. */
   areAbout(): void {
     this.#areAbout = true;
     if (this.#isStepping) this.#set();
   }
 
-  /** A step begins; answers how to end it. */
+  /** Starts a step. Returns a function that ends it. */
   begin(): () => void {
     const [wasStepping, wereSet] = [this.#isStepping, this.#own !== undefined];
     this.#isStepping = true;

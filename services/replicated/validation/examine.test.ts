@@ -27,8 +27,8 @@ function found(config: object, implementations: object = {}) {
   return examine('order', machine).map(({ state, reason }) => `${state}: ${reason}`);
 }
 
-describe('the examination of a machine', () => {
-  it('finds nothing in what every server does alike', () => {
+describe('validateMachine', () => {
+  it('accepts a deterministic machine', () => {
     const machine = setup({
       guards: { yes: () => true, both: and(['yes', not('yes')]) },
       delays: { later: () => 5 },
@@ -60,7 +60,7 @@ describe('the examination of a machine', () => {
     ['sendParent', { exit: sendParent({ type: 'y' }) }, 'm, exit: an event to an actor'],
     ['spawnChild', { on: { go: { actions: spawnChild(work) } } }, 'm, on go: a child actor'],
     ['stopChild', { entry: stopChild('x') }, 'm, entry: there are no child actors'],
-    ['log', { entry: log('x') }, 'm, entry: every server would write it'],
+    ['log', { entry: log('x') }, 'm, entry: every server would log it'],
     ['a function', { entry: () => {} }, 'm, entry: action entry is a plain function'],
     ['an action without a name', { entry: [() => {}] }, 'an inline action is a plain function'],
     ['a missing action', { entry: 'pay' }, 'm, entry: action pay has no implementation'],
@@ -72,7 +72,7 @@ describe('the examination of a machine', () => {
       { entry: raise({ type: 'x' }, { delay: 'soon' as never }) },
       'm, entry: delay soon has no implementation',
     ],
-    ['a context that cannot be kept', { context: { run: () => 1 } }, 'm: context.run: a function'],
+    ['an unserializable context', { context: { run: () => 1 } }, 'm: context.run: a function'],
     [
       'the action of an initial state',
       { initial: { target: 'a', actions: 'pay' }, states: { a: {} } },
@@ -85,7 +85,7 @@ describe('the examination of a machine', () => {
     expect(findings.join('\n')).toContain(expected);
   });
 
-  it('finds a plain function under a name, with what is to be done instead', () => {
+  it('finds a named plain function, and suggests a remedy', () => {
     const machine = createMachine({ id: 'm', entry: 'mail' }, {
       actions: { mail: () => {} },
     } as never);
@@ -94,7 +94,7 @@ describe('the examination of a machine', () => {
     expect(finding?.remedy).toContain('emit() an event');
   });
 
-  it('refuses all machines at once, with a line for each finding', () => {
+  it('reports all machines at once, with one line per finding', () => {
     const one = createMachine({ id: 'one', entry: 'x', exit: 'y' });
     const other = createMachine({ id: 'other', invoke: { src: work } });
     const refusal = (() => {

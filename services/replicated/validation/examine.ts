@@ -1,6 +1,7 @@
 /**
- * Examines a machine before a cluster starts: finds what would differ between servers, or happen
- * once on each of them. What is only known at run time (`enqueueActions`) is refused there.
+ * Static validation of a machine before a cluster starts. It finds constructs that would differ
+ * between servers or run once on each of them. Actions that appear only at run time
+ * (`enqueueActions`) are rejected by `hostedMachine.ts`.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import {
@@ -17,21 +18,21 @@ import { invocationsOf } from './invocations.js';
 import type { Finding } from './notReplicable.js';
 import { remedyFor } from './remedyFor.js';
 
-const elsewhere = 'invoke an activity(), or ask for it from outside, by an event';
-const emitInstead = 'emit() an event, and act on it where you listen';
+const elsewhere = 'invoke an activity(), or send an event from outside';
+const emitInstead = 'emit() an event, and run the side effect in a listener';
 
-/** The builtin actions that are refused, and what to do instead of each. */
+/** The built-in actions that cannot be replicated, each with a reason and a remedy. */
 const refused: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
-  [ownActions.sendTo]: ['an event to an actor of one server', elsewhere],
+  [ownActions.sendTo]: ['an event to an actor would stay on one server', elsewhere],
   [ownActions.spawnChild]: [
     'a child actor runs on every server, and is lost at a restart',
     elsewhere,
   ],
-  [ownActions.stopChild]: ['there are no child actors', 'leave it out'],
-  [ownActions.log]: ['every server would write it, and again at each replay', emitInstead],
+  [ownActions.stopChild]: ['there are no child actors', 'remove it'],
+  [ownActions.log]: ['every server would log it, and again at each replay', emitInstead],
 };
 
-/** All that is wrong with `machine`, which is to be replicated as `name`. */
+/** Returns all problems of `machine`, which is to be replicated as `name`. */
 export function examine(name: string, machine: AnyStateMachine): readonly Finding[] {
   return new Examination(name, machine).findings;
 }
@@ -59,7 +60,11 @@ class Examination {
     try {
       pack(context, 'context');
     } catch (error) {
-      this.#find(id, (error as Error).message, 'keep JSON, Map, Set, Date, bytes, bigint');
+      this.#find(
+        id,
+        (error as Error).message,
+        'use JSON values, Map, Set, Date, Uint8Array or bigint',
+      );
     }
   }
 
@@ -73,7 +78,11 @@ class Examination {
         this.#find(state, reason, remedyFor(logic));
       }
       if (systemId === undefined) continue;
-      this.#find(state, `${what} has the systemId ${systemId}`, 'leave it out: nobody can ask it');
+      this.#find(
+        state,
+        `${what} has the systemId ${systemId}`,
+        'remove it: no actor can look it up',
+      );
     }
   }
 
@@ -93,7 +102,7 @@ class Examination {
     try {
       return linesByEvent(node);
     } catch (error) {
-      this.#find(node.id, (error as Error).message, 'name a state that there is');
+      this.#find(node.id, (error as Error).message, 'target an existing state');
       return new Map();
     }
   }
@@ -130,18 +139,18 @@ class Examination {
     for (const part of (known as Made).guards ?? []) this.#guard(where, part);
   }
 
-  /** Without it, XState does not wait at all. */
+  /** XState treats an unknown named delay as no delay. */
   #delay(where: string, delay: unknown): void {
     if (typeof delay !== 'string' || this.#implementations.delays[delay] !== undefined) return;
     this.#missing(where, 'delay', delay);
   }
 
   #missing(where: string, kind: string, name: string): void {
-    this.#find(where, `${kind} ${name} has no implementation`, `give it in setup({ ${kind}s })`);
+    this.#find(where, `${kind} ${name} has no implementation`, `define it in setup({ ${kind}s })`);
   }
 }
 
-/** The name by which an action or a guard is referred to, if it is. */
+/** Returns the name of an action or guard reference, or undefined for an inline function. */
 function nameOf(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
   return typeof action === 'object' ? (action as { type: string }).type : undefined;

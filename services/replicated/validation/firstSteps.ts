@@ -1,24 +1,28 @@
-/**
- * Does twice what a machine does for the first time, and compares: so is found what no trap can be
- * set for, as chance out of a module, or a variable beside the machine.
- */
+/** Runs the first step of each kind twice, and compares the results. */
 
 import { pack } from '../packing/pack.js';
 import type { Stepped } from '../stepped.js';
 import { NotDeterministic } from './platformTraps.js';
 
-/** Machines have fewer steps; but anybody may send events of ever new types. */
+/** Bounds the memory of the check: clients may send arbitrarily many event types. */
 const namesMax = 1_000;
 
 type Step = () => Stepped | undefined;
 
+/**
+ * Runs the first step of each kind twice and compares the results. This catches nondeterminism that
+ * traps cannot, such as an imported random generator or a variable outside the machine.
+ */
 export class FirstSteps {
   readonly #names = new Set<string>();
 
-  /** Both begin from the same. Throws where they end otherwise, and then does so the next time. */
+  /**
+   * Runs `step`, and repeats it from the same state if `kind` is new. Throws if the results differ;
+   * that kind is then checked again next time.
+   */
   compare(name: string, step: Step, again: () => Step): Stepped | undefined {
     if (this.#names.has(name) || this.#names.size >= namesMax) return step();
-    // Made before the first, which may change what it is given.
+    // Prepare the repeat first, because the step may mutate its input.
     const second = again();
     const one = step();
     const other = second();
@@ -28,7 +32,7 @@ export class FirstSteps {
   }
 }
 
-const remedy = 'now() and random() of raftchart, and nothing from outside';
+const remedy = 'now() and random() from raftchart, and no outside state';
 
 function textOf(stepped: Stepped | undefined): string {
   if (stepped === undefined) return '';
@@ -40,6 +44,6 @@ function reasonOf(one: Stepped | undefined, other: Stepped | undefined): string 
   const differs = (name: string) =>
     JSON.stringify(Reflect.get(left!, name)) !== JSON.stringify(Reflect.get(right!, name));
   const name = Object.keys(left!).find(differs);
-  const what = name === undefined ? 'what it does' : `context.${name}`;
-  return `${what} is something else when the same step is taken again, as on other servers`;
+  const what = name === undefined ? 'the result' : `context.${name}`;
+  return `${what} differs when the same step is repeated, so servers would diverge`;
 }

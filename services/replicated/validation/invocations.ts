@@ -1,4 +1,4 @@
-/** What the states of a machine invoke. */
+/** Lists the invocations in the states of a machine. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { implementationsOf, invokedBy } from '../../../machines/xstateInternals.js';
 import { type ActivityWork, workOf } from '../activities/activity.js';
@@ -6,21 +6,21 @@ import { type ActivityWork, workOf } from '../activities/activity.js';
 export type Work = ActivityWork;
 
 export interface Invocation {
-  /** Of the state that invokes. */
+  /** The id of the invoking state. */
   readonly state: string;
   readonly id: string;
-  /** By which the machine finds it. */
+  /** The name under which the machine looks up the actor. */
   readonly source: string;
-  /** Undefined for what is no activity. */
+  /** The activity's function; undefined if the actor is not an activity. */
   readonly work: Work | undefined;
-  /** What it was given as. */
+  /** The invoked actor logic. */
   readonly logic: unknown;
-  /** It is not there at all. */
+  /** True if the actor has no implementation. */
   readonly isMissing: boolean;
   readonly systemId: string | undefined;
 }
 
-/** All that a machine may invoke, state by state. */
+/** Returns the invocations of all states of a machine. */
 export function invocationsOf(machine: AnyStateMachine): readonly Invocation[] {
   return ofNode(machine.root, implementationsOf(machine).actors);
 }

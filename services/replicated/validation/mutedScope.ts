@@ -1,15 +1,17 @@
-/** A scope in which a machine's own code cannot reach the actor that it seems to have. */
+/** An actor scope that denies a machine's code access to `self`. */
 import type { AnyActorScope, AnyStateMachine } from 'xstate';
 import { inertScope, type Performed } from '../../../machines/xstateInternals.js';
 
-/** An inert scope whose actor refuses what guards and actions might ask of it. */
+/** Returns an inert actor scope whose `self.send` and `self.getSnapshot` throw. */
 export function mutedScope(
   machine: AnyStateMachine,
   perform: (action: Performed) => void,
 ): AnyActorScope {
   const scope = inertScope(machine, undefined, perform);
   const refuse = (name: string) => (): never => {
-    throw new Error(`self.${name}() in a replicated machine; use raise(), or the arguments given`);
+    throw new Error(
+      `self.${name}() is not allowed in a replicated machine; use raise() or the arguments`,
+    );
   };
   Object.assign(scope.self, { send: refuse('send'), getSnapshot: refuse('getSnapshot') });
   return scope;

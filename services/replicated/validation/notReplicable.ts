@@ -1,18 +1,18 @@
-/** The refusal of machines that cannot be replicated, with everything that was found in them. */
+/** The error for machines that cannot be replicated. */
 import { RaftError } from '../../../actors/raftError.js';
 
-/** One thing that cannot be replicated. */
+/** One problem in a machine. */
 export interface Finding {
   /** The name under which the machine is replicated. */
   readonly machine: string;
-  /** The state, by its id, and where in it. */
+  /** The id of the state, and the location within it. */
   readonly state: string;
   readonly reason: string;
   /** What to do instead. */
   readonly remedy: string;
 }
 
-/** Thrown before anything is started; its message has a line for each finding. */
+/** Thrown by `replicate` before anything starts. Its message has one line per finding. */
 export class NotReplicable extends RaftError {
   readonly findings: readonly Finding[];
 

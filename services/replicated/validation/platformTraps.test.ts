@@ -13,14 +13,14 @@ describe('while a machine steps', () => {
     ['Math.random()', () => Math.random(), 'random'],
     ['crypto.randomUUID()', () => crypto.randomUUID(), 'random'],
     ['crypto.getRandomValues()', () => crypto.getRandomValues(new Uint8Array(1)), 'random'],
-  ])('%s says what to use instead', (name, ask, instead) => {
+  ])('%s throws and names its replacement', (name, ask, instead) => {
     expect(() => withTraps(ask)).toThrow(NotDeterministic);
     expect(() => withTraps(ask)).toThrow(`${name} in a replicated machine`);
     expect(() => withTraps(ask)).toThrow(`use ${instead}()`);
     expect(ask()).toBeDefined();
   });
 
-  it('dates of a given time are dates as ever', () => {
+  it('dates with an explicit time work as usual', () => {
     const texts = ['2020-01-01', '2020-01-01T10:00+02:00', 'Wed, 01 Jan 2020 08:00:00 GMT'];
     const made = withTraps(() => [new Date(7), ...texts.map((text) => new Date(text))] as const);
     expect(made.every((date) => date instanceof Date && date.constructor === Date)).toBe(true);
@@ -33,29 +33,29 @@ describe('while a machine steps', () => {
 
   it.each<[string, () => unknown, string]>([
     ['new Date(year, month)', () => new Date(2020, 1), 'Date.UTC()'],
-    ['2020-01-01T10:00', () => new Date('2020-01-01T10:00'), 'one that ends in Z'],
-    ['1 Jan 2020', () => Date.parse('1 Jan 2020'), 'one that ends in Z'],
-    ['getHours()', () => new Date(7).getHours(), 'methods for UTC'],
-    ['toString()', () => String(new Date(7)), 'methods for UTC'],
-  ])('%s depends on the time zone of a server', (what, ask, instead) => {
+    ['2020-01-01T10:00', () => new Date('2020-01-01T10:00'), 'a time that ends in Z'],
+    ['1 Jan 2020', () => Date.parse('a time that ends in Z'), 'one that ends in Z'],
+    ['getHours()', () => new Date(7).getHours(), 'UTC methods'],
+    ['toString()', () => String(new Date(7)), 'UTC methods'],
+  ])('%s throws because it depends on the time zone', (what, ask, instead) => {
     expect(() => withTraps(ask)).toThrow(NotDeterministic);
     for (const said of [what, instead]) expect(() => withTraps(ask)).toThrow(said);
     expect(ask()).toBeDefined();
   });
 
-  it('a date that it was given depends on it, too', () => {
+  it('a date from the context is trapped too', () => {
     const methods = () => Object.getOwnPropertyDescriptors(Date.prototype);
     const before = methods();
     const given = dateOf(7);
-    expect(() => withTraps(() => given.getHours())).toThrow('methods for UTC');
+    expect(() => withTraps(() => given.getHours())).toThrow('UTC methods');
     withTraps(() => {
-      expect(() => withTraps(() => new Date(7).getHours())).toThrow('methods for UTC');
+      expect(() => withTraps(() => new Date(7).getHours())).toThrow('UTC methods');
     });
     expect(given.getHours()).toBe(new Date(7).getHours());
     expect(methods()).toEqual(before);
   });
 
-  it('the platform is as before, also after an error, and within another step', () => {
+  it('the platform is restored afterwards, even after an error or a nested step', () => {
     const platform = () => [Date, Math.random, ...[performance, crypto].flatMap(methodsOf)];
     const before = platform();
     expect(() =>
@@ -73,7 +73,7 @@ function methodsOf(holder: object): unknown[] {
   return ['now', 'getRandomValues', 'randomUUID'].map((name) => Reflect.get(holder, name));
 }
 
-describe('whether the traps are set', () => {
+describe('whether traps are enabled', () => {
   it.each([
     { asked: undefined, isSimulated: false, isDeveloped: true, areSet: true },
     { asked: undefined, isSimulated: false, isDeveloped: false, areSet: false },

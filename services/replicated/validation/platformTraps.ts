@@ -1,23 +1,23 @@
 /**
- * Traps for what differs between servers: while a replicated machine steps, the platform's clock,
- * its chance and its time zone throw an error that says what to use instead. They are taken away
+ * Traps for sources of nondeterminism. During a step of a replicated machine, the platform's clock,
+ * randomness and time zone throw an error that names the replacement. The originals are restored
  * after each step.
  */
 
 import { DateTraps } from './dateTraps.js';
 
-/** By name, what a platform has; not each has all. */
+/** A global object whose properties may be replaced. Not every platform has all of them. */
 type Holder = Record<string, unknown>;
 
 const platform = globalThis as unknown as Holder;
 declare const process: { readonly env: { readonly NODE_ENV?: string } };
 
-/** Looked up once: to ask the environment takes longer than a step. */
+/** Cached, because reading the environment takes longer than a step. */
 const inDevelopment = isDevelopment();
 
-/** Whether this is development: NODE_ENV does not say production. */
+/** True unless NODE_ENV is `production`. */
 function isDevelopment(): boolean {
-  // Spelled out: bundlers for browsers put a text in its place. Without one there is no `process`.
+  // Browser bundlers replace this exact expression. Without a bundler, `process` may not exist.
   try {
     return process.env.NODE_ENV !== 'production';
   } catch {
@@ -25,7 +25,7 @@ function isDevelopment(): boolean {
   }
 }
 
-/** Thrown out of a machine that asks for what every server answers otherwise. */
+/** Thrown when a machine does something whose result would differ between servers. */
 export class NotDeterministic extends Error {
   constructor(reason: string, instead: string) {
     super(`${reason}; use ${instead}`);
@@ -33,8 +33,8 @@ export class NotDeterministic extends Error {
   }
 }
 
-const now = 'now() of raftchart';
-const random = 'random() of raftchart';
+const now = 'now() from raftchart';
+const random = 'random() from raftchart';
 
 interface Replaced {
   readonly holder: Holder;
@@ -42,14 +42,14 @@ interface Replaced {
   readonly trap: unknown;
 }
 
-/** The platform's own, whatever stands in its place now. */
+/** The original Date constructor, even while the trap is installed. */
 export const RealDate = platform['Date'] as DateConstructor;
 
 const dates = new DateTraps(RealDate, (name) =>
-  trap(`${name}() of a date`, 'its methods for UTC, as toISOString()'),
+  trap(`${name}() of a date`, 'the UTC methods, such as toISOString()'),
 );
 
-/** A date for a machine that is about to step. */
+/** Creates a date for the next step, and enables the Date traps for that step. */
 export function dateOf(ms: number): Date {
   dates.areAbout();
   return new RealDate(ms);
@@ -79,12 +79,12 @@ function dateParse(text: string): number {
   return RealDate.parse(text);
 }
 
-/** A day alone is one of UTC; a time without a zone is in that of the server. */
+/** Matches date strings that do not depend on the local time zone: date-only, or with a zone. */
 const ofZone = /^[+-]?\d+(?:-\d\d){0,2}$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)(?: \(.*\))?$/iu;
 
 function refuseLocal(time: unknown): void {
   if (typeof time !== 'string' || ofZone.test(time.trim())) return;
-  refuse(`Date of ${time}, which has no time zone,`, 'one that ends in Z');
+  refuse(`Date of ${time}, which has no time zone,`, 'a time that ends in Z');
 }
 
 const replaced: readonly Replaced[] = [
@@ -103,9 +103,7 @@ const replaced: readonly Replaced[] = [
   }),
 ];
 
-/**
- * Whether the traps are set: as they were asked for, or else in development and in the simulator.
- */
+/** Whether traps are enabled: as configured, or by default in development and in the simulator. */
 export function areTrapsSet(
   asked: boolean | undefined,
   isSimulated = false,
@@ -114,10 +112,10 @@ export function areTrapsSet(
   return asked ?? (isSimulated || isDeveloped);
 }
 
-/** In the place of what a holder has not of its own. */
+/** Marks a property that was inherited rather than own before the trap replaced it. */
 const inherited = Symbol('inherited');
 
-/** Runs `step` with the traps set. */
+/** Runs `step` with the traps installed. */
 export function withTraps<T>(step: () => T): T {
   const before = replaced.map(({ holder, name }) =>
     Object.hasOwn(holder, name) ? holder[name] : inherited,
@@ -131,7 +129,7 @@ export function withTraps<T>(step: () => T): T {
     for (let at = 0; at < replaced.length; at++) {
       const { holder, name } = replaced[at]!;
       const had = before[at];
-      // What is not its own comes from its class again.
+      // Deleting the trap exposes the inherited property again.
       if (had === inherited) Reflect.deleteProperty(holder, name);
       else holder[name] = had;
     }
@@ -143,11 +141,11 @@ function trap(what: string, instead: string) {
 }
 
 function refuse(what: string, instead: string): never {
-  const reason = `${what} in a replicated machine answers every server otherwise`;
+  const reason = `${what} in a replicated machine differs between servers`;
   throw new NotDeterministic(reason, instead);
 }
 
-/** What of `byName` a platform has, and lets replace. */
+/** Returns the traps in `byName` whose properties exist on `holder` and are replaceable. */
 function traps(holder: unknown, byName: Holder): Replaced[] {
   if (typeof holder !== 'object' || holder === null) return [];
   return Object.entries(byName)

@@ -14,7 +14,7 @@ function refusalOf(config: object, options: object = {}): string | undefined {
   }
 }
 
-describe('a machine that is replicated', () => {
+describe('the dry run of a machine', () => {
   it.each([
     [
       'time',
@@ -28,21 +28,24 @@ describe('a machine that is replicated', () => {
       'a huge number',
       { context: () => ({ n: 10n ** 99_999n }) },
       'context.n: a bigint',
-      'keep JSON',
+      'use JSON',
     ],
-  ])('is refused where it begins with %s, with what to do instead', (_, config, reason, remedy) => {
-    const line = `- machine order, m, as it begins: ${reason}`;
-    const refusal = refusalOf(config, { traps: true });
-    expect(refusal).toContain(line);
-    expect(refusal).toContain(`; ${remedy}`);
-  });
+  ])(
+    'rejects an initial state that uses %s, and suggests a remedy',
+    (_, config, reason, remedy) => {
+      const line = `- machine order, m, at startup: ${reason}`;
+      const refusal = refusalOf(config, { traps: true });
+      expect(refusal).toContain(line);
+      expect(refusal).toContain(`; ${remedy}`);
+    },
+  );
 
-  it('is taken where it begins with what all servers know', () => {
+  it('accepts an initial state that uses now(), or Date.now() without traps', () => {
     expect(refusalOf({ context: () => ({ at: now() }) }, { traps: true })).toBeUndefined();
     expect(refusalOf({ context: () => ({ at: Date.now() }) }, { traps: false })).toBeUndefined();
   });
 
-  it('may throw for a key that is none of its own', () => {
+  it('tolerates an input function that throws for the test key', () => {
     const input = (key: string) => BigInt(key);
     expect(refusalOf({}, { input: { order: input } })).toBeUndefined();
   });
@@ -53,17 +56,17 @@ describe('a machine that needs input', () => {
     types: { context: {} as { items: number }, input: {} as { items: string[]; key: string } },
   }).createMachine({ id: 'cart', context: ({ input }) => ({ items: input.items.length }) });
 
-  it('is refused unless it is given some, before any event is', () => {
+  it('is rejected up front unless the input option is given', () => {
     expect(() => replicate({ cart })).toThrow(
-      'machine cart, cart, as it begins: it needs input.items, and an instance is given its key; ' +
-        'give replicate() the option input: { cart: (key) => ... }',
+      'machine cart, cart, at startup: it needs input.items, but the default input is { ' +
+        'key }; give replicate() the option input: { cart: (key) => ... }',
     );
     expect(() =>
       replicate({ cart }, { input: { cart: (key) => ({ key, items: [] }) } }),
     ).not.toThrow();
   });
 
-  it('may be choosy about its keys', () => {
+  it('may reject some keys', () => {
     const numbered = createMachine({
       context: ({ input }) => {
         if (!/^\d+$/u.test((input as unknown as { key: string }).key)) throw new Error('a number');

@@ -1,7 +1,4 @@
-/**
- * Begins an instance of a machine before a cluster starts, and forgets it: finds what would have
- * every first event refused.
- */
+/** Creates a throwaway instance to find errors in a machine's initial state. */
 import type { HostedMachine } from '../hostedMachine.js';
 import { NotPackable } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
@@ -9,8 +6,8 @@ import { NotDeterministic } from './platformTraps.js';
 import { now } from './stepContext.js';
 
 /**
- * What is wrong with how the machine begins whose root has this id. `spied` is the same machine,
- * where it is given no input of its own: its input tells what is asked of it.
+ * Creates a throwaway instance, to find errors that would reject every first event. `hostWithInput`
+ * is passed if the user gave no `input` option, to detect the input fields that the machine reads.
  */
 export function rehearse(hosted: HostedMachine, id: string, spied?: Spied): readonly Finding[] {
   try {
@@ -19,7 +16,7 @@ export function rehearse(hosted: HostedMachine, id: string, spied?: Spied): read
     const finding = findingOf(error, hosted.name, spied);
     return finding === undefined
       ? []
-      : [{ machine: hosted.name, state: `${id}, as it begins`, ...finding }];
+      : [{ machine: hosted.name, state: `${id}, at startup`, ...finding }];
   }
   return [];
 }
@@ -28,21 +25,21 @@ type Found = Pick<Finding, 'reason' | 'remedy'>;
 
 function findingOf(error: unknown, name: string, spied: Spied | undefined): Found | undefined {
   if (error instanceof NotPackable || error instanceof NotDeterministic) {
-    const [reason = '', remedy = 'keep JSON, Map, Set, Date, bytes, bigint'] =
+    const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');
     return { reason, remedy };
   }
-  // Anything else may be said of this key, and of no other; but not where the key is not enough.
+  // Any other error may be specific to the test key, unless the machine needs more input.
   const wanted = spied === undefined ? [] : wantedBy(spied);
   if (wanted.length === 0) return undefined;
-  const reason = `it needs input.${wanted.join(' and input.')}, and an instance is given its key`;
+  const reason = `it needs input.${wanted.join(' and input.')}, but the default input is { key }`;
   return { reason, remedy: `give replicate() the option input: { ${name}: (key) => ... }` };
 }
 
-/** Makes the machine with another input. */
+/** Hosts the same machine with another input function. */
 export type Spied = (input: (key: string) => unknown) => HostedMachine;
 
-/** What the machine asks of its input besides the key. */
+/** Returns the fields other than `key` that the machine reads from its input. */
 function wantedBy(spied: Spied): readonly string[] {
   const asked = new Set<string>();
   const input = (key: string) =>
@@ -55,7 +52,7 @@ function wantedBy(spied: Spied): readonly string[] {
   try {
     spied(input).begin('a key', { at: now(), seed: 0 });
   } catch {
-    // It did so before.
+    // Expected: the first dry run threw too.
   }
   return [...asked];
 }

@@ -8,7 +8,7 @@ it.each([
   ['an observable', fromObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) })), '`after`'],
   ['a reducer', fromTransition((state) => state, {}), '`after`'],
   ['a machine', createMachine({}), 'a machine of its own'],
-])('the refusal to invoke %s names what can stand in its place', (_, src, remedy) => {
+])('the error for invoking %s suggests a replacement', (_, src, remedy) => {
   const machine = createMachine({ invoke: { src: src as never } });
   const [finding] = examine('order', machine);
   expect(finding!.remedy).toContain(remedy);

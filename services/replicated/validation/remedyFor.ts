@@ -1,10 +1,11 @@
-/** What to do instead of invoking an actor that would run on every server. */
+/** Suggests a replacement for an invoked actor that is not an activity. */
 import { isPromiseLogic } from '../../../machines/xstateInternals.js';
 
+/** Suggests a replacement for an invoked actor that is not an activity. */
 export function remedyFor(logic: unknown): string {
-  if (isPromiseLogic(logic)) return 'make it with activity(), and the leader alone does it';
+  if (isPromiseLogic(logic)) return 'wrap it in activity(), which runs only on the leader';
   if (Object(logic).root !== undefined) {
     return 'replicate it as a machine of its own, and send it events from outside';
   }
-  return 'for ticks use `after`; what happens in the world is sent from outside, with execute()';
+  return 'use `after` for timers, and send external events with execute()';
 }

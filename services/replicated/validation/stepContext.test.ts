@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { now, onOccasion, random } from './stepContext.js';
 
-describe('time and chance', () => {
-  it('are those of the entry while a machine steps', () => {
+describe('now() and random()', () => {
+  it('derive from the entry during a step', () => {
     const draw = () => [random(), random(), random()];
     const once = onOccasion({ at: 5, seed: 9 }, () => [now(), ...draw()]);
     expect(once[0]).toBe(5);
@@ -11,7 +11,7 @@ describe('time and chance', () => {
     expect(onOccasion({ at: 5, seed: 10 }, draw)).not.toEqual(once.slice(1));
   });
 
-  it('are numbers from 0 up to 1, evenly spread', () => {
+  it('random() is uniform in [0, 1)', () => {
     const drawn = Array.from({ length: 10_000 }, (_, seed) =>
       onOccasion({ at: 0, seed }, () => random()),
     );
@@ -22,7 +22,7 @@ describe('time and chance', () => {
     }
   });
 
-  it('are those of the platform elsewhere, and again after an error', () => {
+  it('use the platform outside a step, even after a step threw', () => {
     expect(() =>
       onOccasion({ at: 5, seed: 9 }, () => {
         throw new Error('x');

@@ -1,18 +1,18 @@
 /**
- * Time and chance of the entry that is being applied: what a replicated machine may know of either,
- * the same on every server and at every replay.
+ * Deterministic time and randomness for replicated machines. Both derive from the log entry being
+ * applied, so they are the same on every server and at every replay.
  */
 
 import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
 
-/** The entry, or the timer, that makes a machine step. */
+/** The time and random seed of one step. */
 export interface Occasion {
-  /** Log time, ms since 1970. */
+  /** Log time, in ms since the Unix epoch. */
   readonly at: number;
-  /** What all draws of this step follow from. */
+  /** The seed for `random()` during this step. */
   readonly seed: number;
-  /** In the simulator a machine is trapped also where it is not elsewhere. */
+  /** True in the simulator, where traps are enabled by default. */
   readonly isSimulated?: boolean;
 }
 
@@ -24,16 +24,17 @@ let occasion: Occasion | undefined;
 let draws = 0;
 
 /**
- * Log time, ms since 1970, while a replicated machine steps: the stamp of its entry. Elsewhere the
- * platform's time.
+ * Returns the time in ms since the Unix epoch: the timestamp of the log entry during a step of a
+ * replicated machine, and the system time elsewhere.
  */
 export function now(): number {
   return occasion === undefined ? clock.wallMs() : occasion.at;
 }
 
 /**
- * A number in [0, 1). While a replicated machine steps, it follows from the entry, the instance and
- * how many were drawn before: anybody who has the log can compute it. Elsewhere the platform's.
+ * Returns a number in [0, 1). During a step of a replicated machine it derives from the entry, the
+ * instance and the number of earlier calls, so it is predictable from the log. Elsewhere it uses
+ * the platform's randomness.
  */
 export function random(): number {
   if (occasion === undefined) return chance.integer(twoTo32, 'random') / twoTo32;
@@ -43,7 +44,7 @@ export function random(): number {
   return ((x ^ (x >>> 15)) >>> 0) / twoTo32;
 }
 
-/** Runs `step` with the time and the chance of `during`. */
+/** Runs `step` with `now()` and `random()` bound to `context`. */
 export function onOccasion<T>(during: Occasion, step: () => T): T {
   const [before, drawn] = [occasion, draws];
   occasion = during;
@@ -56,7 +57,9 @@ export function onOccasion<T>(during: Occasion, step: () => T): T {
   }
 }
 
-/** What draws follow from: the entry or the timer, by its number, and the instance. */
+/**
+ * Derives a seed from an instance's address and a log index or a negated timer or activity number.
+ */
 export function seedOf(number: number, address: string): number {
   let seed = Math.imul(number | 0, 0x9e3779b1) ^ Math.imul((number / twoTo32) | 0, 0x85ebca6b);
   for (let at = 0; at < address.length; at++) {
