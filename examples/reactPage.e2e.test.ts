@@ -111,6 +111,6 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   });
 
   it('had nothing to complain of in its console', () => {
-    expect(opened.faults).toEqual([]);
+    expect(opened.problems).toEqual([]);
   });
 });

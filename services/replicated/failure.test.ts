@@ -3,14 +3,14 @@ import { assign, createActor, setup, waitFor } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { activity } from './activities/activity.js';
-import { logOf } from './activities/orderLog.fixture.js';
+import { createActivityLog } from './activities/orderLog.fixture.js';
 import type { Instances } from './instances.js';
 import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
-import { ids, Rolling } from './rolling.fixture.js';
+import { RollingCluster, serverIds } from './rolling.fixture.js';
 
 /** Stores the receipt of a charge, and has no `onError`. */
-const order = (receiptOf: (output: unknown) => unknown) =>
+const orderMachine = (receiptOf: (output: unknown) => unknown) =>
   setup({
     types: {
       context: {} as { receipt?: unknown },
@@ -35,22 +35,22 @@ const order = (receiptOf: (output: unknown) => unknown) =>
     },
   });
 
-const careless = order((output) => (output as { id: string }).id);
-const mended = order((output) => (output as { id: string } | undefined)?.id ?? 'none');
+const buggy = orderMachine((output) => (output as { id: string }).id);
+const fixed = orderMachine((output) => (output as { id: string } | undefined)?.id ?? 'none');
 
 describe('an instance whose machine throws on the outcome of an activity', () => {
-  const failed = () => {
-    const { log, works } = logOf(careless);
-    log.adoptsRules().takesOffice();
+  const failedInstance = () => {
+    const { log, works: runs } = createActivityLog(buggy);
+    log.adoptNewestRules().becomeLeader();
     log.send({ type: 'pay' });
     log.commit();
-    works[0]!.done({ output: undefined });
+    runs[0]!.done({ output: undefined });
     log.commit();
-    return { log, works };
+    return { log, works: runs };
   };
 
   it('fails, keeps its state, and is retained indefinitely', () => {
-    const { log } = failed();
+    const { log } = failedInstance();
     const error = { name: 'TypeError', message: expect.stringContaining("reading 'id'") };
     expect(log.state()).toMatchObject({ status: 'error', value: 'paying', context: {}, error });
     log.instances.tick(1e12);
@@ -63,11 +63,11 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
   });
 
   it('receives the same outcome on retry, without running the activity again', () => {
-    const { log, works } = failed();
+    const { log, works: runs } = failedInstance();
     const retry = { duty: 'retry', machine: 'm', key: 'k' };
     expect(() => log.apply(retry)).toThrow("reading 'id'");
     const after = new InstancesLog(
-      replicate({ m: mended as never }, { traps: true })('s1') as unknown as Instances,
+      replicate({ m: fixed as never }, { traps: true })('s1') as unknown as Instances,
     );
     after.instances.restore(log.instances.snapshot());
     expect(after.apply(retry, 9_000).snapshot).toMatchObject({
@@ -76,12 +76,12 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
       context: { receipt: 'none' },
     });
     expect(after.instances.failures().count).toBe(0);
-    expect(works).toHaveLength(1);
+    expect(runs).toHaveLength(1);
     expect(() => after.apply(retry)).toThrow('m/k has not failed: there is nothing to retry');
   });
 
   it('is replaced by a new instance after forget', () => {
-    const { log } = failed();
+    const { log } = failedInstance();
     log.apply({ duty: 'forget', machine: 'm', key: 'k' });
     expect(log.state()).toBeUndefined();
     expect(log.instances.failures()).toEqual({ count: 0, first: [] });
@@ -89,8 +89,8 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
   });
 
   it('is identical on a server that restores a snapshot', () => {
-    const { log } = failed();
-    const { log: late } = logOf(careless);
+    const { log } = failedInstance();
+    const { log: late } = createActivityLog(buggy);
     late.instances.restore(log.instances.snapshot());
     expect(late.instances.digest()).toBe(log.instances.digest());
     expect(late.state()).toEqual(log.state());
@@ -98,11 +98,11 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
   });
 
   it('stays active under rules 1, as on servers of the first release', () => {
-    const { log, works } = logOf(careless);
-    log.takesOffice();
+    const { log, works: runs } = createActivityLog(buggy);
+    log.becomeLeader();
     log.send({ type: 'pay' });
     log.commit();
-    works[0]!.done({ output: undefined });
+    runs[0]!.done({ output: undefined });
     log.commit();
     expect(log.state()).toMatchObject({ status: 'active', value: 'paying' });
     expect(() => log.apply({ duty: 'forget', machine: 'm', key: 'k' })).toThrow('earlier release');
@@ -110,33 +110,33 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
 });
 
 describe('an instance whose activity fails without onError', () => {
-  const failing = (log: InstancesLog, works: ReturnType<typeof logOf>['works']) => {
-    log.takesOffice();
+  const failActivity = (log: InstancesLog, runs: ReturnType<typeof createActivityLog>['works']) => {
+    log.becomeLeader();
     log.send({ type: 'pay' }, 1_000);
     log.commit(1_000);
-    works[0]!.done({ error: new Error('no answer from the bank') });
+    runs[0]!.done({ error: new Error('no answer from the bank') });
     log.commit(2_000);
   };
 
   it('is retained, and runs the activity again on retry', () => {
-    const { log, works } = logOf(careless, { finalKeptMs: 100 });
-    log.adoptsRules();
-    failing(log, works);
+    const { log, works: runs } = createActivityLog(buggy, { finalKeptMs: 100 });
+    log.adoptNewestRules();
+    failActivity(log, runs);
     log.instances.tick(1e9);
     expect(log.state()).toMatchObject({ status: 'error', error: { message: /bank/u } });
     log.apply({ duty: 'retry', machine: 'm', key: 'k' }, 2_500);
     log.commit(2_500);
-    expect(works).toHaveLength(2);
-    expect(works[1]!.token).toBeGreaterThan(works[0]!.token);
-    works[1]!.done({ output: { id: 'r7' } });
+    expect(runs).toHaveLength(2);
+    expect(runs[1]!.token).toBeGreaterThan(runs[0]!.token);
+    runs[1]!.done({ output: { id: 'r7' } });
     log.commit(3_000);
     expect(log.state()).toMatchObject({ value: 'paid', context: { receipt: 'r7' } });
   });
 
   it('is also retained if it failed before the log moved to rules 2', () => {
-    const { log, works } = logOf(careless, { finalKeptMs: 100 });
-    failing(log, works);
-    log.adoptsRules();
+    const { log, works: runs } = createActivityLog(buggy, { finalKeptMs: 100 });
+    failActivity(log, runs);
+    log.adoptNewestRules();
     log.instances.tick(1e9);
     expect(log.state()).toMatchObject({ status: 'error', error: { message: /bank/u } });
     expect(log.instances.failures().count).toBe(1);
@@ -146,23 +146,23 @@ describe('an instance whose activity fails without onError', () => {
 
 describe('rules that a server does not support', () => {
   it('stop the server before it applies an entry under the wrong rules', () => {
-    const { log } = logOf(careless);
-    const later = { duty: 'upgrade', release: 7 * 10 ** 15 };
-    expect(() => log.apply(later)).toThrow(CannotApply);
-    expect(() => log.apply(later)).toThrow('start it with a newer release of raftchart');
+    const { log } = createActivityLog(buggy);
+    const futureRules = { duty: 'upgrade', release: 7 * 10 ** 15 };
+    expect(() => log.apply(futureRules)).toThrow(CannotApply);
+    expect(() => log.apply(futureRules)).toThrow('start it with a newer release of raftchart');
   });
 });
 
 describe('a cluster in which an instance fails', () => {
   it('reports it in events$, in status() and to actors, and resumes it on retry', async () => {
-    const before = replicate({ order: careless });
-    const after = replicate({ order: mended }, { version: 2, before });
-    const cluster = await Rolling.start(before);
+    const before = replicate({ order: buggy });
+    const after = replicate({ order: fixed }, { version: 2, before });
+    const cluster = await RollingCluster.start(before);
     try {
-      const told: unknown[] = [];
-      for (const id of ids) {
+      const failureEvents: unknown[] = [];
+      for (const id of serverIds) {
         const { events$ } = cluster.server(id);
-        events$.subscribe((event) => event.type === 'instanceFailed' && told.push(event));
+        events$.subscribe((event) => event.type === 'instanceFailed' && failureEvents.push(event));
       }
       const logic = before.actor(cluster.server('s1'), 'order', 'a1');
       const actor = createActor(logic).start();
@@ -173,22 +173,22 @@ describe('a cluster in which an instance fails', () => {
       await logic.execute({ type: 'pay' });
       expect(await error).toBeInstanceOf(Error);
       expect(actor.getSnapshot()).toMatchObject({ status: 'error', value: 'paying' });
-      await eventually(() => expect(told.length === 3).toBe(true));
+      await eventually(() => expect(failureEvents.length === 3).toBe(true));
       const failure = { machine: 'order', key: 'a1', error: expect.stringContaining("'id'") };
-      expect(told[0]).toMatchObject({ type: 'instanceFailed', ...failure });
-      for (const id of ids) {
+      expect(failureEvents[0]).toMatchObject({ type: 'instanceFailed', ...failure });
+      for (const id of serverIds) {
         expect(cluster.server(id).status().failures).toEqual({ count: 1, first: [failure] });
       }
       await expect(logic.retry()).rejects.toMatchObject({ code: 'RAFT_APPLY_THREW' });
-      for (const id of ids) await cluster.restart(id, after);
-      await after.upgrade(cluster.entrance);
-      const young = after.actor(cluster.entrance, 'order', 'a1');
-      expect((await young.retry()).snapshot.value).toBe('paid');
-      const again = createActor(young).start();
-      await waitFor(again, ({ value }) => value === 'paid');
-      again.stop();
-      await young.forget();
-      expect((await young.read()).value).toBe('open');
+      for (const id of serverIds) await cluster.restart(id, after);
+      await after.upgrade(cluster.connection);
+      const upgraded = after.actor(cluster.connection, 'order', 'a1');
+      expect((await upgraded.retry()).snapshot.value).toBe('paid');
+      const resumed = createActor(upgraded).start();
+      await waitFor(resumed, ({ value }) => value === 'paid');
+      resumed.stop();
+      await upgraded.forget();
+      expect((await upgraded.read()).value).toBe('open');
     } finally {
       await cluster.stop();
     }

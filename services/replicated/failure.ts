@@ -6,17 +6,17 @@
  */
 import type { EventObject } from 'xstate';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
-import { type Activity, type Failure, type Instance, partsOf } from './instance.js';
+import { type Activity, type Instance, type InstanceFailure, parseAddress } from './instance.js';
 import { pack } from './packing/pack.js';
-import { errorOf, packedError } from './packing/packedError.js';
-import { parsedState } from './packing/packedState.js';
-import type { Population } from './population.js';
+import { packError, unpackError } from './packing/packedError.js';
+import { parseState } from './packing/packedState.js';
+import type { InstanceStore } from './population.js';
 
 /** An activity failed, and its machine has no `onError` for it. */
-export class NobodyHears extends Error {}
+export class UnhandledActivityError extends Error {}
 
 /** The event and the error that made an instance fail. */
-export interface Cause {
+export interface FailureCause {
   readonly event: EventObject;
   readonly error: Error;
   /** The activity whose outcome the event reports, if any. */
@@ -27,17 +27,18 @@ export interface Cause {
  * Returns the instance in its failed state. The timer or activity that sent the event must already
  * be removed from `instance`.
  */
-export function asFailed(instance: Instance, { event, error, activity }: Cause): Instance {
+export function markFailed(instance: Instance, { event, error, activity }: FailureCause): Instance {
   const { timers, activities } = instance;
-  const { error: _, ...state } = parsedState(instance.text);
-  const again = activity !== undefined && error instanceof NobodyHears ? [activity] : [];
-  const failure: Failure = {
-    ...(again.length > 0 ? {} : { event: pack(event, 'event') }),
+  const { error: _, ...state } = parseState(instance.text);
+  const toRerun =
+    activity !== undefined && error instanceof UnhandledActivityError ? [activity] : [];
+  const failure: InstanceFailure = {
+    ...(toRerun.length > 0 ? {} : { event: pack(event, 'event') }),
     timers,
-    activities: [...activities, ...again],
+    activities: [...activities, ...toRerun],
   };
   const text = JSON.stringify({ ...state, status: 'error' });
-  const reason = packedError(error instanceof NobodyHears ? error.cause : error);
+  const reason = packError(error instanceof UnhandledActivityError ? error.cause : error);
   return { ...instance, text, timers: [], activities: [], failure, reason };
 }
 
@@ -45,7 +46,7 @@ export function asFailed(instance: Instance, { event, error, activity }: Cause):
  * Restores a failed instance to its state before the failure. Its activities get new numbers after
  * `lastNumber`, so the leader claims them again. Throws if there is nothing to retry.
  */
-export function revived(instance: Instance, lastNumber: number) {
+export function restoreFailed(instance: Instance, lastNumber: number) {
   const { address, failure } = instance;
   if (failure === undefined)
     throw new Error(`${address} has not failed: there is nothing to retry`);
@@ -60,31 +61,31 @@ export function revived(instance: Instance, lastNumber: number) {
     const { claim: _, ...unclaimed } = activity;
     return { ...unclaimed, number: ++number };
   });
-  const text = JSON.stringify({ ...parsedState(instance.text), status: 'active' });
-  const whole = { ...instance, text, timers, activities, failure: undefined, reason: undefined };
-  return { instance: whole, event, lastNumber: number };
+  const text = JSON.stringify({ ...parseState(instance.text), status: 'active' });
+  const restored = { ...instance, text, timers, activities, failure: undefined, reason: undefined };
+  return { instance: restored, event, lastNumber: number };
 }
 
 /** Returns the error for an event sent to a final or failed instance. */
-export function refusalOf({ address, failure, reason }: Instance): Error {
+export function inactiveInstanceError({ address, failure, reason }: Instance): Error {
   if (failure === undefined) return new Error(`${address} is final: it accepts no more events`);
   const remedy = 'retry() resumes it, forget() removes it';
-  return new Error(`${address} has failed (${errorOf(reason).message}): ${remedy}`);
+  return new Error(`${address} has failed (${unpackError(reason).message}): ${remedy}`);
 }
 
 /** Describes a failed instance for status reports and events. */
-export function toldFailure({ address, reason }: Instance): FailedInstance {
-  return { ...partsOf(address), error: errorOf(reason).message };
+export function describeFailure({ address, reason }: Instance): FailedInstance {
+  return { ...parseAddress(address), error: unpackError(reason).message };
 }
 
-const toldMax = 100;
+const reportedFailuresMax = 100;
 
 /** Returns the number of failed instances and describes the first `reportedFailuresMax`. */
-export function failuresIn(population: Population): Failures {
-  const { failed } = population;
-  const first = [...failed].slice(0, toldMax);
+export function listFailures(store: InstanceStore): Failures {
+  const { failed } = store;
+  const addresses = [...failed].slice(0, reportedFailuresMax);
   return {
     count: failed.size,
-    first: first.map((address) => toldFailure(population.get(address)!)),
+    first: addresses.map((address) => describeFailure(store.get(address)!)),
   };
 }

@@ -48,7 +48,7 @@ const machine = setup({
   on: { stay: {}, see: { actions: ['see', 'tell'] } },
 });
 
-const occasion = { at: 0, seed: 0 };
+const stepContext = { at: 0, seed: 0 };
 
 describe('a hosted machine', () => {
   it('behaves like an XState actor, with only JSON as its state', () => {
@@ -56,24 +56,24 @@ describe('a hosted machine', () => {
     fc.assert(
       fc.property(fc.array(types, { maxLength: 30, size: 'max' }), (events) => {
         const actor = createActor(machine);
-        const told: unknown[] = [];
-        actor.on('*' as never, (event) => told.push(event));
+        const actorEmitted: unknown[] = [];
+        actor.on('*' as never, (event) => actorEmitted.push(event));
         actor.start();
         const hosted = new HostedMachine({ name: 'm', machine, input: () => ({}), traps: true });
-        let state = hosted.begin('k', occasion).state;
+        let state = hosted.begin('k', stepContext).state;
         const emitted: unknown[] = [];
         for (const type of events) {
           actor.send({ type });
-          const kept = JSON.parse(JSON.stringify(state)) as PackedState;
-          const stepped = hosted.step(kept, { type }, occasion);
-          emitted.push(...(stepped?.emitted ?? []));
-          state = stepped?.state ?? state;
+          const stored = JSON.parse(JSON.stringify(state)) as PackedState;
+          const result = hosted.step(stored, { type }, stepContext);
+          emitted.push(...(result?.emitted ?? []));
+          state = result?.state ?? state;
           const { value, context, status } = actor.getSnapshot();
           expect(state.value).toEqual(value);
           expect(state.context).toEqual({ n: context.n, seen: { $set: [...context.seen] } });
           expect(state.status).toBe(status);
         }
-        expect(emitted).toEqual(told);
+        expect(emitted).toEqual(actorEmitted);
       }),
       { seed: 1, numRuns: 100 },
     );
@@ -97,11 +97,11 @@ describe('a hosted machine', () => {
     });
     const options = { name: 'm', machine: throwing, input: () => ({}), traps: true };
     const hosted = new HostedMachine(options);
-    const { state } = hosted.begin('k', occasion);
-    expect(() => hosted.step(state, { type: 'half' }, occasion)).toThrow('half');
-    expect(() => hosted.step(state, { type: 'whisper' }, occasion)).toThrow('emitted event.to');
-    expect(hosted.step(state, { type: 'whole' }, occasion)?.emitted).toEqual([{ type: 'told' }]);
-    expect(hosted.step(state, { type: 'unknown' }, occasion)).toBeUndefined();
+    const { state } = hosted.begin('k', stepContext);
+    expect(() => hosted.step(state, { type: 'half' }, stepContext)).toThrow('half');
+    expect(() => hosted.step(state, { type: 'whisper' }, stepContext)).toThrow('emitted event.to');
+    expect(hosted.step(state, { type: 'whole' }, stepContext)?.emitted).toEqual([{ type: 'told' }]);
+    expect(hosted.step(state, { type: 'unknown' }, stepContext)).toBeUndefined();
   });
 
   it('rejects a nondeterministic step every time while traps are enabled', () => {
@@ -125,24 +125,26 @@ describe('a hosted machine', () => {
     });
     const options = { name: 'm', machine, input: () => ({}) };
     const hosted = new HostedMachine({ ...options, traps: true });
-    const { state } = hosted.begin('k', occasion);
-    for (let twice = 0; twice < 2; twice++) {
-      const [count, tell] = ['count', 'tell'].map(
-        (type) => () => hosted.step(state, { type }, occasion),
+    const { state } = hosted.begin('k', stepContext);
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const [count, emitCount] = ['count', 'tell'].map(
+        (type) => () => hosted.step(state, { type }, stepContext),
       );
       expect(count).toThrow('context.n differs when the same step is repeated');
-      expect(tell).toThrow('the result differs');
+      expect(emitCount).toThrow('the result differs');
     }
     const see = { type: 'see', n: 7 };
-    expect(hosted.step(state, see, occasion)?.state.context).toEqual({ n: 0, seen: [7] });
+    expect(hosted.step(state, see, stepContext)?.state.context).toEqual({ n: 0, seen: [7] });
     times = 0;
-    const free = new HostedMachine({ ...options, traps: false });
-    expect(free.step(state, { type: 'count' }, occasion)?.state.context).toMatchObject({ n: 1 });
+    const untrapped = new HostedMachine({ ...options, traps: false });
+    expect(untrapped.step(state, { type: 'count' }, stepContext)?.state.context).toMatchObject({
+      n: 1,
+    });
   });
 
   it('names the state that it cannot resolve', () => {
     const hosted = new HostedMachine({ name: 'm', machine, input: () => ({}), traps: true });
     const state: PackedState = { status: 'active', value: { left: 'gone' }, context: {} };
-    expect(() => hosted.step(state, { type: 'go' }, occasion)).toThrow('gone');
+    expect(() => hosted.step(state, { type: 'go' }, stepContext)).toThrow('gone');
   });
 });

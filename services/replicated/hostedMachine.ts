@@ -19,12 +19,12 @@ import { limits } from './limits.js';
 import { type Packed, pack } from './packing/pack.js';
 import { type PackedState, packSnapshot, resolvedSnapshot } from './packing/packedState.js';
 import { unpack } from './packing/unpack.js';
-import type { Begun, Stepped, TimerOrder } from './stepped.js';
-import { FirstSteps } from './validation/firstSteps.js';
+import type { StartedActivity, StepResult, TimerCommand } from './stepped.js';
+import { DeterminismCheck } from './validation/firstSteps.js';
 import { invocationsOf, type Work } from './validation/invocations.js';
-import { mutedScope } from './validation/mutedScope.js';
-import { areTrapsSet, withTraps } from './validation/platformTraps.js';
-import { type Occasion, onOccasion } from './validation/stepContext.js';
+import { restrictedScope } from './validation/mutedScope.js';
+import { areTrapsEnabled, withTraps } from './validation/platformTraps.js';
+import { onOccasion, type StepContext } from './validation/stepContext.js';
 
 export interface HostedMachineOptions {
   readonly name: string;
@@ -41,61 +41,70 @@ export class HostedMachine {
   readonly #input: (key: string) => unknown;
   readonly #traps: boolean | undefined;
   readonly #scope: AnyActorScope;
-  readonly #first = new FirstSteps();
+  readonly #determinismCheck = new DeterminismCheck();
   #emitted: EventObject[] = [];
-  #timers: TimerOrder[] = [];
-  #begun: Begun[] = [];
+  #timers: TimerCommand[] = [];
+  #started: StartedActivity[] = [];
   /** The activities that the machine may invoke, by source name. */
-  readonly #works: ReadonlyMap<string, Work>;
-  readonly #ids: ReadonlySet<string>;
+  readonly #activityFunctions: ReadonlyMap<string, Work>;
+  readonly #invocationIds: ReadonlySet<string>;
 
   constructor({ name, machine, input, traps }: HostedMachineOptions) {
     this.name = name;
-    this.#machine = ownCopy(machine);
+    this.#machine = isolatedCopy(machine);
     const invocations = invocationsOf(machine);
-    this.#works = new Map(invocations.map(({ source, work }) => [source, work!]));
-    this.#ids = new Set(invocations.map(({ id }) => id));
+    this.#activityFunctions = new Map(invocations.map(({ source, work }) => [source, work!]));
+    this.#invocationIds = new Set(invocations.map(({ id }) => id));
     this.#input = input;
     this.#traps = traps;
-    this.#scope = mutedScope(this.#machine, (action) => this.#perform(action));
+    this.#scope = restrictedScope(this.#machine, (action) => this.#recordAction(action));
   }
 
   /** Computes the initial state of a new instance. Errors from the machine propagate. */
-  begin(key: string, occasion: Occasion): Stepped {
+  begin(key: string, stepContext: StepContext): StepResult {
     const begin = () =>
-      this.#step(occasion, () => {
+      this.#step(stepContext, () => {
         const snapshot = this.#machine.getInitialSnapshot(this.#scope, this.#input(key));
         if (snapshot.status === 'error') throw snapshot.error;
         return snapshot as AnyMachineSnapshot;
       });
-    return (this.#isTrapped(occasion) ? this.#first.compare('', begin, () => begin) : begin())!;
+    return (
+      this.#areTrapsEnabled(stepContext)
+        ? this.#determinismCheck.run('', begin, () => begin)
+        : begin()
+    )!;
   }
 
   /**
    * Applies an event to a state. Returns undefined if nothing changes. Throws, with no effect, if
    * the machine throws or its result cannot be replicated.
    */
-  step(state: PackedState, event: EventObject, occasion: Occasion): Stepped | undefined {
-    const step = () => this.#stepFrom(state, event, occasion);
-    if (!this.#isTrapped(occasion)) return step();
-    return this.#first.compare(`${event.type} ${JSON.stringify(state.value)}`, step, () => {
+  step(state: PackedState, event: EventObject, stepContext: StepContext): StepResult | undefined {
+    const step = () => this.#stepFrom(state, event, stepContext);
+    if (!this.#areTrapsEnabled(stepContext)) return step();
+    return this.#determinismCheck.run(`${event.type} ${JSON.stringify(state.value)}`, step, () => {
       const text = JSON.stringify([state, pack(event, 'event')]);
-      const [sameState, sameEvent] = JSON.parse(text) as [PackedState, Packed];
-      return () => this.#stepFrom(sameState, unpack(sameEvent, 'event') as EventObject, occasion);
+      const [stateCopy, eventCopy] = JSON.parse(text) as [PackedState, Packed];
+      return () =>
+        this.#stepFrom(stateCopy, unpack(eventCopy, 'event') as EventObject, stepContext);
     });
   }
 
-  #stepFrom(state: PackedState, event: EventObject, occasion: Occasion): Stepped | undefined {
+  #stepFrom(
+    state: PackedState,
+    event: EventObject,
+    stepContext: StepContext,
+  ): StepResult | undefined {
     const before = resolvedSnapshot(this.#machine, state);
-    return this.#step(occasion, () => {
+    return this.#step(stepContext, () => {
       const after = this.#machine.transition(before, event, this.#scope);
-      const hasEffects = this.#emitted.length + this.#timers.length + this.#begun.length > 0;
+      const hasEffects = this.#emitted.length + this.#timers.length + this.#started.length > 0;
       return after === before && !hasEffects ? undefined : (after as AnyMachineSnapshot);
     });
   }
 
   /** Whether this machine can resolve `state`. */
-  has(state: PackedState): boolean {
+  hasState(state: PackedState): boolean {
     try {
       resolvedSnapshot(this.#machine, state);
       return true;
@@ -105,43 +114,49 @@ export class HostedMachine {
   }
 
   /** Returns the function of an activity, or undefined if this version of the machine lacks it. */
-  workOf(source: string): Work | undefined {
-    return this.#works.get(source);
+  activityFunction(source: string): Work | undefined {
+    return this.#activityFunctions.get(source);
   }
 
-  #step(occasion: Occasion, run: () => AnyMachineSnapshot | undefined): Stepped | undefined {
+  #step(
+    stepContext: StepContext,
+    run: () => AnyMachineSnapshot | undefined,
+  ): StepResult | undefined {
     this.#emitted = [];
     this.#timers = [];
-    this.#begun = [];
+    this.#started = [];
     let invocations: readonly string[] = [];
     // Packing runs the context's getters, so it is part of the step.
-    const pack = () => {
+    const runAndPack = () => {
       const snapshot = run();
       if (snapshot === undefined) return undefined;
-      invocations = this.#invocationsIn(snapshot);
-      return packSnapshot(snapshot, (id) => this.#ids.has(id));
+      invocations = this.#activeInvocations(snapshot);
+      return packSnapshot(snapshot, (id) => this.#invocationIds.has(id));
     };
-    const state = onOccasion(occasion, this.#isTrapped(occasion) ? () => withTraps(pack) : pack);
+    const state = onOccasion(
+      stepContext,
+      this.#areTrapsEnabled(stepContext) ? () => withTraps(runAndPack) : runAndPack,
+    );
     if (state === undefined) return undefined;
     // Keep the last invocation of each id, and drop those whose state was exited in the same step.
-    const begun = this.#begun.filter(
-      ({ id }, place, all) =>
-        invocations.includes(id) && !all.slice(place + 1).some((later) => later.id === id),
+    const started = this.#started.filter(
+      ({ id }, index, all) =>
+        invocations.includes(id) && !all.slice(index + 1).some((later) => later.id === id),
     );
-    return { state, emitted: this.#emitted, timers: this.#timers, invocations, begun };
+    return { state, emitted: this.#emitted, timers: this.#timers, invocations, started };
   }
 
-  #isTrapped({ isSimulated }: Occasion): boolean {
-    return areTrapsSet(this.#traps, isSimulated);
+  #areTrapsEnabled({ isSimulated }: StepContext): boolean {
+    return areTrapsEnabled(this.#traps, isSimulated);
   }
 
-  #invocationsIn(snapshot: AnyMachineSnapshot): readonly string[] {
-    if (this.#ids.size === 0 || snapshot.status !== 'active') return [];
+  #activeInvocations(snapshot: AnyMachineSnapshot): readonly string[] {
+    if (this.#invocationIds.size === 0 || snapshot.status !== 'active') return [];
     return activeNodes(snapshot).flatMap((node) => node.invoke.map(({ id }) => id));
   }
 
-  #perform({ type, params }: Performed): void {
-    const given = params as OwnParams;
+  #recordAction({ type, params }: Performed): void {
+    const actionParams = params as OwnParams;
     switch (type) {
       case ownActions.assign:
       case ownActions.enqueueActions:
@@ -149,13 +164,13 @@ export class HostedMachine {
       case ownActions.stopChild:
         return;
       case ownActions.spawnChild:
-        return this.#invoke(given);
+        return this.#invoke(actionParams);
       case ownActions.emit:
-        return this.#emit(given.event);
+        return this.#emit(actionParams.event);
       case ownActions.raise:
-        return this.#arm(given);
+        return this.#armTimer(actionParams);
       case ownActions.cancel:
-        this.#timers.push({ type: 'cancel', id: given.sendId });
+        this.#timers.push({ type: 'cancel', id: actionParams.sendId });
         return;
       default:
         throw new Error(`action ${type} would happen on every server; ${emitInstead}`);
@@ -171,15 +186,15 @@ export class HostedMachine {
   }
 
   #invoke({ id = '', src: source, input }: OwnParams): void {
-    if (!this.#works.has(source) || !this.#ids.has(id)) {
+    if (!this.#activityFunctions.has(source) || !this.#invocationIds.has(id)) {
       throw new Error(`child actor ${id} would run on every server; invoke an activity()`);
     }
     const packed = input === undefined ? {} : { input: pack(input, `the input of ${id}`) };
-    this.#begun.push({ id, source, ...packed });
+    this.#started.push({ id, source, ...packed });
   }
 
   /** Records a delayed `raise`. XState handles an undelayed one within the step. */
-  #arm({ event, id, delay }: OwnParams): void {
+  #armTimer({ event, id, delay }: OwnParams): void {
     if (delay === undefined) return;
     const { delayMsMax } = limits;
     if (!(delay <= delayMsMax))
@@ -196,7 +211,7 @@ const emitInstead = 'emit() an event, and run the side effect in a listener';
  * Copies a machine so that each instance gets its own initial context and the number of microsteps
  * is bounded.
  */
-function ownCopy(machine: AnyStateMachine): AnyStateMachine {
+function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   const { config } = machine;
   const context = config.context as unknown;
   const { microstepsMax } = limits;
@@ -206,6 +221,6 @@ function ownCopy(machine: AnyStateMachine): AnyStateMachine {
     return reconfigured(machine, { options });
   }
   const text = JSON.stringify(pack(context, 'context'));
-  const fresh = () => unpack(JSON.parse(text), 'context');
-  return reconfigured(machine, { options, context: fresh });
+  const freshContext = () => unpack(JSON.parse(text), 'context');
+  return reconfigured(machine, { options, context: freshContext });
 }

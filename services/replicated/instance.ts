@@ -32,7 +32,7 @@ export interface Activity {
 }
 
 /** The data that `retry` needs to resume a failed instance. */
-export interface Failure {
+export interface InstanceFailure {
   /** The event on which the machine threw; absent if an activity failed. */
   readonly event?: Packed;
   readonly timers: readonly Timer[];
@@ -53,7 +53,7 @@ export interface Instance {
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
   /** Set only while the instance is failed. */
-  readonly failure?: Failure | undefined;
+  readonly failure?: InstanceFailure | undefined;
   /**
    * The error that made the instance fail on this server. Excluded from the digest, because error
    * messages differ between JavaScript engines.
@@ -62,53 +62,53 @@ export interface Instance {
   /** The version of the machines that produced the state. */
   readonly release: number;
   /** This instance's contribution to the state digest. */
-  readonly digest: Digest;
+  readonly digest: StateDigest;
 }
 
 /**
  * A 64-bit hash in two halves. The digest of a set is the sum of its members' digests, so order
  * does not matter.
  */
-export interface Digest {
+export interface StateDigest {
   readonly low: number;
   readonly high: number;
 }
 
 /** The digest of the empty set. */
-export const noDigest: Digest = { low: 0, high: 0 };
+export const emptyDigest: StateDigest = { low: 0, high: 0 };
 
-export function plus(one: Digest, other: Digest): Digest {
-  return { low: (one.low + other.low) | 0, high: (one.high + other.high) | 0 };
+export function addDigests(a: StateDigest, b: StateDigest): StateDigest {
+  return { low: (a.low + b.low) | 0, high: (a.high + b.high) | 0 };
 }
 
-export function minus(one: Digest, other: Digest): Digest {
-  return { low: (one.low - other.low) | 0, high: (one.high - other.high) | 0 };
+export function subtractDigests(a: StateDigest, b: StateDigest): StateDigest {
+  return { low: (a.low - b.low) | 0, high: (a.high - b.high) | 0 };
 }
 
 /** Formats a digest as 16 hexadecimal digits. */
-export function digestText({ low, high }: Digest): string {
+export function formatDigest({ low, high }: StateDigest): string {
   return [high, low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
 /** Creates an instance. Its digest covers its line in a snapshot, except for `reason`. */
-export function createInstance(parts: Omit<Instance, 'digest'>): Instance {
-  const { address, version, text, timers, activities, failure, reason, release } = parts;
-  const digest = digestOf(headOf(parts), text);
-  const failed = failure === undefined ? {} : { failure, reason };
-  return { address, version, text, timers, activities, ...failed, release, digest };
+export function createInstance(fields: Omit<Instance, 'digest'>): Instance {
+  const { address, version, text, timers, activities, failure, reason, release } = fields;
+  const digest = digestOf(serializeHeader(fields), text);
+  const failureFields = failure === undefined ? {} : { failure, reason };
+  return { address, version, text, timers, activities, ...failureFields, release, digest };
 }
 
 /** Serializes the address, version and metadata of an instance as JSON. */
-export function headOf(instance: Omit<Instance, 'digest' | 'text'>): string {
+export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
   const { address, version, timers, activities, failure, release } = instance;
-  const waiting = {
+  const metadata = {
     ...(release === 1 ? {} : { release }),
     ...(timers.length === 0 ? {} : { timers }),
     ...(activities.length === 0 ? {} : { activities }),
     ...(failure === undefined ? {} : { failure }),
   };
-  const rest = Object.keys(waiting).length === 0 ? '' : `,${JSON.stringify(waiting)}`;
-  return `[${JSON.stringify(address)},${version}${rest}]`;
+  const metadataJson = Object.keys(metadata).length === 0 ? '' : `,${JSON.stringify(metadata)}`;
+  return `[${JSON.stringify(address)},${version}${metadataJson}]`;
 }
 
 /** Joins a machine name, which must not contain a slash, and a key. */
@@ -117,25 +117,25 @@ export function addressOf(machine: string, key: string): string {
 }
 
 /** The inverse of `addressOf`. */
-export function partsOf(address: string): { readonly machine: string; readonly key: string } {
+export function parseAddress(address: string): { readonly machine: string; readonly key: string } {
   const slash = address.indexOf('/');
   return { machine: address.slice(0, slash), key: address.slice(slash + 1) };
 }
 
-function digestOf(head: string, text: string): Digest {
+function digestOf(header: string, text: string): StateDigest {
   let low = 0x811c9dc5;
   let high = 0x41c6ce57;
-  for (const part of [head, text]) {
-    for (let at = 0; at < part.length; at++) {
-      const code = part.charCodeAt(at);
+  for (const part of [header, text]) {
+    for (let index = 0; index < part.length; index++) {
+      const code = part.charCodeAt(index);
       low = Math.imul(low ^ code, 0x01000193);
       high = Math.imul(high ^ code, 0x5bd1e995);
     }
   }
-  return { low: mixed(low), high: mixed(high ^ low) };
+  return { low: avalanche(low), high: avalanche(high ^ low) };
 }
 
-function mixed(half: number): number {
+function avalanche(half: number): number {
   let x = Math.imul(half ^ (half >>> 16), 0x21f0aaad);
   x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return (x ^ (x >>> 15)) | 0;

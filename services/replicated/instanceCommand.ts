@@ -18,7 +18,7 @@ export interface InstanceCommand {
 }
 
 /** Says which version of the machines produced the states in a response. */
-export interface OfRelease {
+export interface ReleaseTag {
   /** The version of the machines; absent means 1. */
   readonly release?: number;
 }
@@ -55,41 +55,42 @@ export interface InstanceChange {
  * dropped them, or no version was given, it holds the current state instead (`compacted`). Passing
  * `version` as the next `after` neither skips nor repeats a change.
  */
-export type InstanceChanges = OfRelease &
+export type InstanceChanges = ReleaseTag &
   (
     | { readonly version: number; readonly changes: readonly InstanceChange[] }
     | { readonly version: number; readonly compacted: true; readonly snapshot?: PackedState }
   );
 
 /** The state of an instance. A query returns undefined if the instance does not exist. */
-export interface InstanceView extends OfRelease {
+export interface InstanceView extends ReleaseTag {
   /** The number of the last change to this instance. */
   readonly version: number;
   readonly snapshot: PackedState;
 }
 
-export interface ReadAddress {
+export interface ResolvedAddress {
   readonly machine: HostedMachine;
   readonly key: string;
 }
 
 /** Resolves the target of a command or query. Throws for an unknown machine or an invalid key. */
-export function readAddress(
+export function resolveAddress(
   { machine, key }: Partial<InstanceQuery>,
   machines: ReadonlyMap<string, HostedMachine>,
-): ReadAddress {
+): ResolvedAddress {
   const hosted = machines.get(machine as string);
   if (hosted === undefined) {
-    const known = [...machines.keys()].join(', ');
-    throw new Error(`there is no machine ${String(machine)}; known machines: ${known}`);
+    const knownNames = [...machines.keys()].join(', ');
+    throw new Error(`there is no machine ${String(machine)}; known machines: ${knownNames}`);
   }
-  const isKey = typeof key === 'string' && key.length > 0 && key.length <= limits.keyLengthMax;
-  if (!isKey) throw new Error(`a key must be a string of 1 to ${limits.keyLengthMax} characters`);
+  const isValidKey = typeof key === 'string' && key.length > 0 && key.length <= limits.keyLengthMax;
+  if (!isValidKey)
+    throw new Error(`a key must be a string of 1 to ${limits.keyLengthMax} characters`);
   return { machine: hosted, key };
 }
 
 /** Unpacks the event of a command. Throws if it is malformed or its type is reserved by XState. */
-export function readEvent({ event: packed }: Partial<InstanceCommand>): EventObject {
+export function unpackEvent({ event: packed }: Partial<InstanceCommand>): EventObject {
   const event = unpack(packed, 'event') as Partial<EventObject> | null | undefined;
   if (typeof event?.type !== 'string') throw new Error('an event must be an object with a type');
   const { type } = event;

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createInstance, digestText, type Instance } from './instance.js';
+import { createInstance, formatDigest, type Instance } from './instance.js';
 import { InstanceTable } from './instanceTable.js';
 
 function instance(key: number, version: number): Instance {
-  const waiting = { timers: [], activities: [], release: 1 };
-  return createInstance({ address: `order/${key}`, version, text: '{}', ...waiting });
+  const metadata = { timers: [], activities: [], release: 1 };
+  return createInstance({ address: `order/${key}`, version, text: '{}', ...metadata });
 }
 
 describe('InstanceTable', () => {
@@ -20,25 +20,25 @@ describe('InstanceTable', () => {
         const model = new Map<string, Instance>();
         const views: { view: ReturnType<InstanceTable['freeze']>; was: Instance[] }[] = [];
         steps.forEach(({ key, act }, version) => {
-          const known = model.get(`order/${key}`);
+          const existing = model.get(`order/${key}`);
           if (act === 'put') {
             table.put(instance(key, version));
             model.set(`order/${key}`, instance(key, version));
-          } else if (act === 'remove' && known !== undefined) {
-            table.remove(known);
-            model.delete(known.address);
+          } else if (act === 'remove' && existing !== undefined) {
+            table.remove(existing);
+            model.delete(existing.address);
           } else if (act === 'view') {
             views.push({ view: table.freeze(), was: [...model.values()] });
           }
           expect(table.get(`order/${key}`)).toEqual(model.get(`order/${key}`));
           expect(table.size).toBe(model.size);
         });
-        for (const { view, was } of views) {
+        for (const { view, was: expected } of views) {
           const seen = [...view.instances()];
           expect(new Set(seen.map(({ address, version }) => `${address} ${version}`))).toEqual(
-            new Set(was.map(({ address, version }) => `${address} ${version}`)),
+            new Set(expected.map(({ address, version }) => `${address} ${version}`)),
           );
-          expect(view.size).toBe(was.length);
+          expect(view.size).toBe(expected.length);
         }
       }),
       { seed: 1, numRuns: 200 },
@@ -46,17 +46,17 @@ describe('InstanceTable', () => {
   });
 
   it('has a digest that depends only on its contents', () => {
-    const one = new InstanceTable();
+    const table = new InstanceTable();
     const other = new InstanceTable();
-    one.put(instance(1, 1));
-    one.put(instance(2, 2));
-    one.put(instance(1, 3));
-    one.put(instance(3, 4));
-    one.remove(instance(3, 4));
+    table.put(instance(1, 1));
+    table.put(instance(2, 2));
+    table.put(instance(1, 3));
+    table.put(instance(3, 4));
+    table.remove(instance(3, 4));
     other.put(instance(1, 3));
-    expect(digestText(other.digest)).not.toBe(digestText(one.digest));
+    expect(formatDigest(other.digest)).not.toBe(formatDigest(table.digest));
     other.put(instance(2, 2));
-    expect(digestText(other.digest)).toBe(digestText(one.digest));
-    expect(digestText(one.digest)).toMatch(/^[0-9a-f]{16}$/u);
+    expect(formatDigest(other.digest)).toBe(formatDigest(table.digest));
+    expect(formatDigest(table.digest)).toMatch(/^[0-9a-f]{16}$/u);
   });
 });

@@ -2,10 +2,16 @@
  * A copy-on-write map from address to instance. `freeze` takes constant time; afterwards each page
  * is copied on its first write.
  */
-import { type Digest, type Instance, minus, noDigest, plus } from './instance.js';
+import {
+  addDigests,
+  emptyDigest,
+  type Instance,
+  type StateDigest,
+  subtractDigests,
+} from './instance.js';
 
 /** With a million instances, a page holds about 250. */
-const pagesMax = 4_096;
+const pageCount = 4_096;
 
 interface Page {
   /** The only generation in which this page may be mutated. Later, frozen views share it. */
@@ -16,7 +22,7 @@ interface Page {
 /** An immutable view of the table. Its iteration order is deterministic. */
 export interface FrozenTable {
   readonly size: number;
-  readonly digest: Digest;
+  readonly digest: StateDigest;
   instances(): Iterable<Instance>;
 }
 
@@ -25,14 +31,14 @@ export class InstanceTable {
   #pagesGeneration = 0;
   #generation = 0;
   #size = 0;
-  #digest = noDigest;
+  #digest = emptyDigest;
 
   get size(): number {
     return this.#size;
   }
 
   /** The sum of the digests of all instances. */
-  get digest(): Digest {
+  get digest(): StateDigest {
     return this.#digest;
   }
 
@@ -42,19 +48,19 @@ export class InstanceTable {
 
   /** Inserts or replaces the instance at its address. */
   put(instance: Instance): void {
-    const page = this.#changeable(pageOf(instance.address));
+    const page = this.#writablePage(pageOf(instance.address));
     const before = page.get(instance.address);
     page.set(instance.address, instance);
     if (before === undefined) this.#size++;
-    else this.#digest = minus(this.#digest, before.digest);
-    this.#digest = plus(this.#digest, instance.digest);
+    else this.#digest = subtractDigests(this.#digest, before.digest);
+    this.#digest = addDigests(this.#digest, instance.digest);
   }
 
   /** Removes the instance, if it is present. */
   remove({ address, digest }: Instance): void {
-    if (!this.#changeable(pageOf(address)).delete(address)) return;
+    if (!this.#writablePage(pageOf(address)).delete(address)) return;
     this.#size--;
-    this.#digest = minus(this.#digest, digest);
+    this.#digest = subtractDigests(this.#digest, digest);
   }
 
   /** Iterates over the live table, which must not change meanwhile. */
@@ -66,10 +72,13 @@ export class InstanceTable {
    * Returns whole pages from `firstPage` on until they hold at least `countMin` instances, and the
    * next page (undefined after the last). An instance never moves to another page.
    */
-  pagesFrom(first: number, least: number): { instances: Instance[]; next: number | undefined } {
+  pagesFrom(
+    firstPage: number,
+    countMin: number,
+  ): { instances: Instance[]; next: number | undefined } {
     const instances: Instance[] = [];
-    for (let page = first; page < pagesMax; page++) {
-      if (instances.length >= least) return { instances, next: page };
+    for (let page = firstPage; page < pageCount; page++) {
+      if (instances.length >= countMin) return { instances, next: page };
       instances.push(...(this.#pages[page]?.instances.values() ?? []));
     }
     return { instances, next: undefined };
@@ -82,15 +91,15 @@ export class InstanceTable {
     return { size: this.#size, digest: this.#digest, instances: () => instancesOf(pages) };
   }
 
-  #changeable(number: number): Map<string, Instance> {
+  #writablePage(pageIndex: number): Map<string, Instance> {
     if (this.#pagesGeneration !== this.#generation) {
       this.#pages = this.#pages.slice();
       this.#pagesGeneration = this.#generation;
     }
-    const page = this.#pages[number];
+    const page = this.#pages[pageIndex];
     if (page?.generation === this.#generation) return page.instances;
     const instances = new Map(page?.instances);
-    this.#pages[number] = { generation: this.#generation, instances };
+    this.#pages[pageIndex] = { generation: this.#generation, instances };
     return instances;
   }
 }
@@ -101,8 +110,8 @@ function* instancesOf(pages: readonly (Page | undefined)[]): Generator<Instance>
 
 function pageOf(address: string): number {
   let hash = 0x811c9dc5;
-  for (let at = 0; at < address.length; at++) {
-    hash = Math.imul(hash ^ address.charCodeAt(at), 0x01000193);
+  for (let index = 0; index < address.length; index++) {
+    hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
   }
-  return ((hash ^ (hash >>> 15)) >>> 0) % pagesMax;
+  return ((hash ^ (hash >>> 15)) >>> 0) % pageCount;
 }

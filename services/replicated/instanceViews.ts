@@ -2,105 +2,113 @@
 import type { Update } from './changes/watchable.js';
 import { Watchers } from './changes/watchers.js';
 import type { Instance } from './instance.js';
-import type { InstanceView, OfRelease } from './instanceCommand.js';
+import type { InstanceView, ReleaseTag } from './instanceCommand.js';
 import { limits } from './limits.js';
-import { type PackedState, parsedState } from './packing/packedState.js';
-import { Population } from './population.js';
-import { type Release, type Releases, stateIn } from './releases.js';
-import { objectionTo, unfitIn } from './unfit.js';
-import type { UpgradeAnswer, UpgradeQuery } from './upgrade.js';
-import type { Occasion } from './validation/stepContext.js';
+import { type PackedState, parseState } from './packing/packedState.js';
+import { InstanceStore } from './population.js';
+import { type MachineRelease, migratedStateOf, type Releases } from './releases.js';
+import { countIncompatible, upgradeProblem } from './unfit.js';
+import type { UpgradeCheckResult, UpgradeQuery } from './upgrade.js';
+import type { StepContext } from './validation/stepContext.js';
 
 /** The read side of `InstanceSteps`: presents states in the log's version of the machines. */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;
   readonly #isSimulated: boolean;
-  #population = new Population();
+  #store = new InstanceStore();
   /** The latest log time, in ms. */
-  protected at = 0;
+  protected logTimeMs = 0;
 
   constructor(releases: Releases, isSimulated: boolean) {
     this.#releases = releases;
     this.#isSimulated = isSimulated;
   }
 
-  get population(): Population {
-    return this.#population;
+  get store(): InstanceStore {
+    return this.#store;
   }
 
   /** Replaces all instances with those of a snapshot. */
-  become(population: Population): void {
-    this.#population = population;
-    this.watchers.tellAll(population.version, (address) => this.updateOf(address));
+  install(store: InstanceStore): void {
+    this.#store = store;
+    this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
   }
 
   /**
    * Returns the log's version of the machines, or `fallbackVersion` if the log has none yet. Throws
    * if this server lacks that version.
    */
-  release(wanted = this.#releases.own.version): Release {
-    return this.#releases.at(this.#population.release || wanted);
+  release(fallbackVersion = this.#releases.newest.version): MachineRelease {
+    return this.#releases.at(this.#store.release || fallbackVersion);
   }
 
   /** Tags a response with the log's version of the machines. */
-  get ofRelease(): OfRelease {
-    const { release } = this.#population;
+  get releaseTag(): ReleaseTag {
+    const { release } = this.#store;
     return release > 1 ? { release } : {};
   }
 
   viewOf(instance: Instance): InstanceView {
-    return { version: instance.version, snapshot: this.#stateOf(instance), ...this.ofRelease };
+    return { version: instance.version, snapshot: this.#stateOf(instance), ...this.releaseTag };
   }
 
   updateOf(address: string): Update {
-    const instance = this.#population.get(address);
-    const state = instance === undefined ? undefined : this.#stateToTell(instance);
-    const version = instance?.version ?? this.#population.version;
-    return { version, state, emitted: [], ...this.ofRelease };
+    const instance = this.#store.get(address);
+    const state = instance === undefined ? undefined : this.#stateForWatchers(instance);
+    const version = instance?.version ?? this.#store.version;
+    return { version, state, emitted: [], ...this.releaseTag };
   }
 
   /** Counts the instances in some pages that the new version cannot resolve. */
-  unfitFor({ upgrade, page }: UpgradeQuery): UpgradeAnswer {
-    const { version, release, table } = this.#population;
+  checkUpgrade({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
+    const { version, release, table } = this.#store;
     if (upgrade <= release) return { unfit: {}, version };
     if (!this.#releases.has(upgrade)) {
-      const has = `the leader has version ${this.#releases.own.version} of the machines`;
-      throw new Error(`${has}: deploy version ${upgrade} to all servers first`);
+      const reason = `the leader has version ${this.#releases.newest.version} of the machines`;
+      throw new Error(`${reason}: deploy version ${upgrade} to all servers first`);
     }
-    const { instances, next } = table.pagesFrom(page, limits.examinedAtOnce);
-    const unfit = unfitIn(instances, this.#releases.at(upgrade), this.occasion(this.at, 0));
-    return { unfit, version, ...(next === undefined ? {} : { next }) };
+    const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
+    const incompatible = countIncompatible(
+      instances,
+      this.#releases.at(upgrade),
+      this.stepContext(this.logTimeMs, 0),
+    );
+    return { unfit: incompatible, version, ...(next === undefined ? {} : { next }) };
   }
 
   /** Throws if an instance changed after version `since` is incompatible with the upgrade. */
-  assertFit(upgrade: number, since: number): void {
-    const { rules, table } = this.#population;
+  assertUpgradable(upgrade: number, since: number): void {
+    const { rules, table } = this.#store;
     // Servers of the first release skip this check, and all servers must agree.
     if (rules === 1) return;
     const changed = function* () {
       for (const instance of table.instances()) if (instance.version > since) yield instance;
     };
-    const unfit = unfitIn(changed(), this.#releases.at(upgrade), this.occasion(this.at, 0));
-    const objection = objectionTo(upgrade, unfit);
-    if (objection !== undefined) throw new Error(objection);
+    const incompatible = countIncompatible(
+      changed(),
+      this.#releases.at(upgrade),
+      this.stepContext(this.logTimeMs, 0),
+    );
+    const problem = upgradeProblem(upgrade, incompatible);
+    if (problem !== undefined) throw new Error(problem);
   }
 
-  protected occasion(at: number, seed: number): Occasion {
-    return { at, seed, isSimulated: this.#isSimulated };
+  protected stepContext(logTimeMs: number, seed: number): StepContext {
+    return { at: logTimeMs, seed, isSimulated: this.#isSimulated };
   }
 
   #stateOf(instance: Instance): PackedState {
-    const state = stateIn(this.release(), instance, this.occasion(this.at, 0));
+    const state = migratedStateOf(this.release(), instance, this.stepContext(this.logTimeMs, 0));
     return instance.reason === undefined ? state : { ...state, error: instance.reason };
   }
 
   /** A watcher must not interrupt `apply`, so a failed migration is reported as an error state. */
-  #stateToTell(instance: Instance): PackedState {
+  #stateForWatchers(instance: Instance): PackedState {
     try {
       return this.#stateOf(instance);
     } catch (error) {
-      return { ...parsedState(instance.text), status: 'error', error: (error as Error).message };
+      return { ...parseState(instance.text), status: 'error', error: (error as Error).message };
     }
   }
 }

@@ -134,7 +134,7 @@ describe('an instance', () => {
 });
 
 describe('a step', () => {
-  function refusal(actions: unknown, options: object = {}) {
+  function errorMessageOf(actions: unknown, options: object = {}) {
     const log = new Log(createMachine({ on: { go: { actions } } } as never), options);
     log.send({ type: 'begin' });
     const digest = log.instances.digest();
@@ -184,22 +184,22 @@ describe('a step', () => {
     ],
     ['grow too large', assign({ text: () => 'x'.repeat(2 ** 20) }), 'stateLengthMax'],
   ])('may not %s', (_, actions, message) => {
-    expect(refusal(actions)).toContain(message);
+    expect(errorMessageOf(actions)).toContain(message);
   });
 
   it('may read the clock if traps are disabled', () => {
-    expect(refusal(assign({ at: () => Date.now() }), { traps: false })).toBe('nothing');
+    expect(errorMessageOf(assign({ at: () => Date.now() }), { traps: false })).toBe('nothing');
   });
 
   it('gets the same now() and random() on every server', () => {
     const machine = createMachine({
       on: { go: { actions: assign({ at: () => now(), drawn: () => [random(), random()] }) } },
     });
-    const [one, other] = [new Log(machine), new Log(machine)];
-    const answer = one.send({ type: 'go' }, 77);
-    expect(answer.snapshot.context).toMatchObject({ at: 77 });
-    expect(other.send({ type: 'go' }, 77)).toEqual(answer);
-    expect(one.send({ type: 'go' }, 77, 'other').snapshot).not.toEqual(answer.snapshot);
-    expect(one.send({ type: 'go' }, 77).snapshot).not.toEqual(answer.snapshot);
+    const [log, other] = [new Log(machine), new Log(machine)];
+    const result = log.send({ type: 'go' }, 77);
+    expect(result.snapshot.context).toMatchObject({ at: 77 });
+    expect(other.send({ type: 'go' }, 77)).toEqual(result);
+    expect(log.send({ type: 'go' }, 77, 'other').snapshot).not.toEqual(result.snapshot);
+    expect(log.send({ type: 'go' }, 77).snapshot).not.toEqual(result.snapshot);
   });
 });

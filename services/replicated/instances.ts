@@ -16,28 +16,37 @@ import {
 } from '../../actors/applying/stateMachine.js';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
 import { ActivityRunner, type DoWork } from './activities/activityRunner.js';
-import { claim, type Waiting } from './activities/claims.js';
-import { type Duty, dutyOf, type Treatment } from './activities/systemCommand.js';
-import { adoptRules, newerRules } from './adoptRules.js';
-import { Changes, readAfter } from './changes/changes.js';
-import { instancesHere, type QueryHere, type Update, type Watchable } from './changes/watchable.js';
-import { failuresIn, toldFailure } from './failure.js';
-import { addressOf, digestText, partsOf } from './instance.js';
+import { claimActivities, type PendingActivity } from './activities/claims.js';
+import {
+  type OperatorCommand,
+  parseSystemCommand,
+  type SystemCommand,
+} from './activities/systemCommand.js';
+import { adoptNewestRules, rulesUpgradeCommand } from './adoptRules.js';
+import { ChangeFeed, validateAfter } from './changes/changes.js';
+import {
+  type LocalQuery,
+  localInstances,
+  type Update,
+  type Watchable,
+} from './changes/watchable.js';
+import { describeFailure, listFailures } from './failure.js';
+import { addressOf, formatDigest, parseAddress } from './instance.js';
 import {
   type InstanceAnswer,
   type InstanceChanges,
   type InstanceCommand,
   type InstanceQuery,
   type InstanceView,
-  readAddress,
+  resolveAddress,
 } from './instanceCommand.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
-import { SnapshotReader, writeSnapshot } from './instancesSnapshot.js';
+import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
 import { limits } from './limits.js';
 import { unpack } from './packing/unpack.js';
 import { RecentDigests } from './recentDigests.js';
-import { newestRules, type RuledVersion, ruledVersion } from './rules.js';
-import { compare, StateChecks } from './stateChecks.js';
+import { decodeRelease, newestRules, type ReleaseAndRules } from './rules.js';
+import { assertSameDigest, StateChecks } from './stateChecks.js';
 import type { UpgradeQuery } from './upgrade.js';
 
 /** Must be identical on every server. */
@@ -50,71 +59,71 @@ export interface InstancesOptions extends InstanceStepsOptions {
   readonly doWork?: DoWork | undefined;
 }
 
-type Machine = StateMachine<
-  InstanceCommand | Duty,
+type InstancesStateMachine = StateMachine<
+  InstanceCommand | SystemCommand,
   InstanceAnswer | { readonly index: number },
   InstanceQuery,
   InstanceView | InstanceChanges | undefined
 >;
 
 /** The instances of one server. */
-export class Instances implements Machine, Watchable {
+export class Instances implements InstancesStateMachine, Watchable {
   readonly #options: InstancesOptions;
   readonly #steps: InstanceSteps;
-  readonly #changes: Changes;
+  readonly #changes: ChangeFeed;
   readonly #digests = new RecentDigests();
-  #tellFailed: (failed: FailedInstance) => void = () => {};
+  #onFailure: (failed: FailedInstance) => void = () => {};
   /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
   /** Set only while this server is the leader. */
-  #duties: { readonly runner: ActivityRunner; readonly checks: StateChecks } | undefined;
+  #leaderTasks: { readonly runner: ActivityRunner; readonly checks: StateChecks } | undefined;
 
   constructor(options: InstancesOptions) {
     this.#options = options;
     this.#steps = new InstanceSteps(options, (instance) => {
-      if (!this.#isReplaying) this.#tellFailed(toldFailure(instance));
+      if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
     });
-    this.#changes = new Changes(this.#steps);
+    this.#changes = new ChangeFeed(this.#steps);
   }
 
-  apply(command: InstanceCommand | Duty, entry: AppliedEntry): InstanceAnswer {
-    const { index, at } = entry;
+  apply(command: InstanceCommand | SystemCommand, entry: AppliedEntry): InstanceAnswer {
+    const { index, at: logTimeMs } = entry;
     try {
-      const duty = dutyOf(command);
-      if (duty === undefined) {
-        return { index, ...this.#steps.send(command as InstanceCommand, index, at) };
+      const systemCommand = parseSystemCommand(command);
+      if (systemCommand === undefined) {
+        return { index, ...this.#steps.send(command as InstanceCommand, index, logTimeMs) };
       }
-      return { index, ...this.#perform(duty, entry) } as InstanceAnswer;
+      return { index, ...this.#applySystemCommand(systemCommand, entry) } as InstanceAnswer;
     } finally {
-      this.#digests.note(index, this.#steps.population.digest);
-      this.#duties?.checks.noted();
-      this.#duties?.runner.look();
+      this.#digests.record(index, this.#steps.store.digest);
+      this.#leaderTasks?.checks.schedule();
+      this.#leaderTasks?.runner.reconcile();
     }
   }
 
   query(query: InstanceQuery & { readonly watch: true }): InstanceChanges;
-  query(query: InstanceQuery & Partial<QueryHere>): InstanceView | undefined;
-  query(query: InstanceQuery & Partial<QueryHere>): InstanceView | InstanceChanges | undefined {
-    query[instancesHere]?.(this);
+  query(query: InstanceQuery & Partial<LocalQuery>): InstanceView | undefined;
+  query(query: InstanceQuery & Partial<LocalQuery>): InstanceView | InstanceChanges | undefined {
+    query[localInstances]?.(this);
     const { upgrade, page } = query as Partial<UpgradeQuery>;
-    if (upgrade !== undefined) return this.#steps.unfitFor({ upgrade, page: page! }) as never;
+    if (upgrade !== undefined) return this.#steps.checkUpgrade({ upgrade, page: page! }) as never;
     const address = this.#addressOf(query);
-    if (query.watch === true) return this.#changes.now(address, readAfter(query));
-    const instance = this.#steps.population.get(address);
+    if (query.watch === true) return this.#changes.read(address, validateAfter(query));
+    const instance = this.#steps.store.get(address);
     return instance === undefined ? undefined : this.#steps.viewOf(instance);
   }
 
-  tick(at: number): void {
-    this.#steps.fireDue(at, limits.firedPerTickMax);
-    this.#duties?.runner.look();
+  tick(logTimeMs: number): void {
+    this.#steps.fireDue(logTimeMs, limits.firedPerTickMax);
+    this.#leaderTasks?.runner.reconcile();
   }
 
   dueMs(): number | undefined {
-    return this.#steps.population.earliest()?.timer.dueMs;
+    return this.#steps.store.earliestTimer()?.timer.dueMs;
   }
 
   snapshot(): Iterable<Uint8Array> {
-    return writeSnapshot(this.#steps.population.freeze());
+    return writeInstancesSnapshot(this.#steps.store.freeze());
   }
 
   restore(chunks: Iterable<Uint8Array>): void {
@@ -124,9 +133,9 @@ export class Instances implements Machine, Watchable {
   }
 
   beginRestore(): Restoring {
-    return new SnapshotReader(this.#options.releases, (population) => {
+    return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
-      this.#steps.become(population);
+      this.#steps.install(store);
     });
   }
 
@@ -138,48 +147,48 @@ export class Instances implements Machine, Watchable {
   }
 
   failures(): Failures {
-    return failuresIn(this.#steps.population);
+    return listFailures(this.#steps.store);
   }
 
-  whenFailed(tell: (failed: FailedInstance) => void): void {
-    this.#tellFailed = tell;
+  whenFailed(listener: (failed: FailedInstance) => void): void {
+    this.#onFailure = listener;
   }
 
-  elected(level: number): Duty | undefined {
-    return newerRules(this.#steps.population, level);
+  elected(level: number): SystemCommand | undefined {
+    return rulesUpgradeCommand(this.#steps.store, level);
   }
 
-  lead(office: Office<InstanceCommand | Duty>): LeaveOffice {
+  lead(leaderContext: Office<InstanceCommand | SystemCommand>): LeaveOffice {
     const { releases, compareEveryMs, doWork } = this.#options;
-    const { version } = releases.own;
+    const { version } = releases.newest;
     // An empty log starts at the newest version of the machines.
-    if (this.#steps.population.release === 0 && version > 1) {
-      office.propose({ duty: 'upgrade', release: version });
+    if (this.#steps.store.release === 0 && version > 1) {
+      leaderContext.propose({ duty: 'upgrade', release: version });
     }
-    const index = () => this.#steps.population.activities;
-    const runner = new ActivityRunner(office, index, doWork);
-    const checks = new StateChecks(office, this.#digests, compareEveryMs);
-    this.#duties = { runner, checks };
-    const cancel = adoptRules(office, () => this.#steps.population);
+    const getActivityIndex = () => this.#steps.store.activities;
+    const runner = new ActivityRunner(leaderContext, getActivityIndex, doWork);
+    const checks = new StateChecks(leaderContext, this.#digests, compareEveryMs);
+    this.#leaderTasks = { runner, checks };
+    const cancel = adoptNewestRules(leaderContext, () => this.#steps.store);
     return () => {
       cancel();
-      this.#duties = undefined;
-      runner.leave();
-      checks.leave();
+      this.#leaderTasks = undefined;
+      runner.stop();
+      checks.stop();
     };
   }
 
-  watch(query: InstanceQuery, answer: (changes: InstanceChanges) => void) {
+  watch(query: InstanceQuery, respond: (changes: InstanceChanges) => void) {
     if (query.watch !== true) throw new Error('only a query with watch: true can be watched');
-    return this.#changes.next(this.#addressOf(query), readAfter(query), answer);
+    return this.#changes.waitForChange(this.#addressOf(query), validateAfter(query), respond);
   }
 
-  observe(machine: string, key: string, take: (update: Update) => void) {
+  observe(machine: string, key: string, listener: (update: Update) => void) {
     const address = this.#addressOf({ machine, key });
-    take(this.#steps.updateOf(address));
+    listener(this.#steps.updateOf(address));
     return this.#steps.watchers.add(address, (_, update) => {
-      const told = { ...update(), ...this.#steps.ofRelease };
-      take(this.#isReplaying ? replayed(told) : told);
+      const tagged = { ...update(), ...this.#steps.releaseTag };
+      listener(this.#isReplaying ? withoutEvents(tagged) : tagged);
     });
   }
 
@@ -187,7 +196,7 @@ export class Instances implements Machine, Watchable {
    * The digest of all instances. Servers that have applied the same entries have the same digest.
    */
   digest(): string {
-    return digestText(this.#steps.population.digest);
+    return formatDigest(this.#steps.store.digest);
   }
 
   /** The numbers of instances, pending timers and pending activities. */
@@ -196,95 +205,105 @@ export class Instances implements Machine, Watchable {
     readonly timers: number;
     readonly activities: number;
   } {
-    const { instances, timers, activities } = this.#steps.population;
+    const { instanceCount: instances, timerCount: timers, activities } = this.#steps.store;
     return { instances, timers, activities: activities.size };
   }
 
   #addressOf(query: InstanceQuery): string {
-    const { machine, key } = readAddress(query, this.#steps.release().machines);
+    const { machine, key } = resolveAddress(query, this.#steps.release().machines);
     return addressOf(machine.name, key);
   }
 
   /** Applies a system command, and returns the fields of its result other than `index`. */
-  #perform(duty: Duty, { index, term, at }: AppliedEntry): Partial<InstanceView> | undefined {
-    this.#steps.fireDue(at, limits.firedPerCommandMax);
-    switch (duty.duty) {
+  #applySystemCommand(
+    command: SystemCommand,
+    { index, term, at: logTimeMs }: AppliedEntry,
+  ): Partial<InstanceView> | undefined {
+    this.#steps.fireDue(logTimeMs, limits.firedPerCommandMax);
+    switch (command.duty) {
       case 'claim': {
-        const granted = claim(this.#steps.population, duty.numbers, { term, token: index });
-        for (const waiting of granted) this.#granted(waiting);
+        const granted = claimActivities(this.#steps.store, command.numbers, { term, token: index });
+        for (const pending of granted) this.#startClaimed(pending);
         return undefined;
       }
       case 'settle':
-        this.#steps.settle(duty, at);
+        this.#steps.settle(command, logTimeMs);
         return undefined;
       case 'check':
         // Skip during replay: the machines may have been fixed since the digest was recorded.
-        if (!this.#isReplaying) compare(this.#digests, duty, term);
+        if (!this.#isReplaying) assertSameDigest(this.#digests, command, term);
         return undefined;
       case 'upgrade':
-        this.#upgrade(ruledVersion(duty.release), duty.since);
+        this.#upgrade(decodeRelease(command.release), command.since);
         return undefined;
       default:
-        return this.#treat(duty, index, at);
+        return this.#applyOperatorCommand(command, index, logTimeMs);
     }
   }
 
-  #treat({ duty, ...query }: Treatment, index: number, at: number) {
-    const { population } = this.#steps;
-    if (population.rules === 1) {
-      throw new Error(`${duty}: a server of the cluster runs an earlier release of raftchart`);
+  #applyOperatorCommand(
+    { duty: action, ...query }: OperatorCommand,
+    index: number,
+    logTimeMs: number,
+  ) {
+    const { store } = this.#steps;
+    if (store.rules === 1) {
+      throw new Error(`${action}: a server of the cluster runs an earlier release of raftchart`);
     }
     const address = this.#addressOf(query);
-    const instance = population.get(address);
-    if (duty === 'forget') {
+    const instance = store.get(address);
+    if (action === 'forget') {
       if (instance !== undefined) this.#steps.forget(instance);
-      return { version: population.version };
+      return { version: store.version };
     }
     if (instance === undefined) throw new Error(`there is no instance ${address}`);
-    return this.#steps.retry(instance, index, at);
+    return this.#steps.retry(instance, index, logTimeMs);
   }
 
   /**
    * Starts a claimed activity if this server is the leader. The claim belongs to the leader of its
    * entry's term.
    */
-  #granted({ instance, activity }: Waiting): void {
-    if (this.#duties === undefined) return;
+  #startClaimed({ instance, activity }: PendingActivity): void {
+    if (this.#leaderTasks === undefined) return;
     const { number, source, input, claim } = activity;
-    const { machine } = partsOf(instance.address);
-    this.#duties.runner.granted({
+    const { machine } = parseAddress(instance.address);
+    this.#leaderTasks.runner.start({
       number,
       token: claim!.token,
       input: unpack(input, 'input'),
-      work: this.#steps.release().machines.get(machine)?.workOf(source),
+      work: this.#steps.release().machines.get(machine)?.activityFunction(source),
       title: `activity ${activity.id} of ${instance.address}`,
     });
   }
 
-  #upgrade({ release: version, rules }: RuledVersion, since: number | undefined): void {
-    const { population } = this.#steps;
+  #upgrade({ release: version, rules }: ReleaseAndRules, since: number | undefined): void {
+    const { store } = this.#steps;
     if (rules > newestRules) {
-      const has = `the log uses rules ${rules}, and this release supports up to ${newestRules}`;
-      throw new CannotApply('RAFT_VERSION', `${has}: start it with a newer release of raftchart`);
+      const reason = `the log uses rules ${rules}, and this release supports up to ${newestRules}`;
+      throw new CannotApply(
+        'RAFT_VERSION',
+        `${reason}: start it with a newer release of raftchart`,
+      );
     }
     if (rules > 1) {
-      population.rules = Math.max(rules, population.rules);
+      store.rules = Math.max(rules, store.rules);
       return;
     }
-    if (version < population.release) {
-      const back = `it cannot go back to ${version}`;
-      throw new Error(`the log is at version ${population.release} of the machines: ${back}`);
+    if (version < store.release) {
+      const detail = `it cannot go back to ${version}`;
+      throw new Error(`the log is at version ${store.release} of the machines: ${detail}`);
     }
-    const isNewer = version > population.release;
-    if (isNewer && since !== undefined) this.#steps.assertFit(version, since);
-    population.release = version;
+    const isNewer = version > store.release;
+    if (isNewer && since !== undefined) this.#steps.assertUpgradable(version, since);
+    store.release = version;
     this.#steps.release();
     // Drop the recent changes: watchers may lack the code of the version that produced them.
-    if (isNewer) this.#steps.watchers.recent.begin(population.version);
+    if (isNewer) this.#steps.watchers.recent.reset(store.version);
   }
 }
 
 /** Strips the events from a replayed change: they were delivered before the restart. */
-function replayed(update: Update): Update {
+function withoutEvents(update: Update): Update {
   return { ...update, emitted: [], rejected: undefined };
 }

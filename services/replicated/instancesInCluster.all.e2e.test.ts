@@ -15,28 +15,28 @@ const turnstile = setup({}).createMachine({
   states: { locked: { on: { coin: 'unlocked' } }, unlocked: { on: { push: 'locked' } } },
 });
 const machines = replicate({ turnstile }, { traps: false });
-const [count, atOnce] = [triesAll ? 100_000 : 5_000, 1_000];
+const [count, batchSize] = [triesAll ? 100_000 : 5_000, 1_000];
 
 const clock = systemClock();
 const defer = (run: () => void) => clock.defer(run);
 const network = memoryNetwork({ defer });
-const held = new Map<string, Instances>();
+const instancesById = new Map<string, Instances>();
 
 /** Bootstraps a server without starting it. Its instances are recorded in `instancesById`. */
-async function founded(id: string) {
-  const founding = { id, cluster: 'memory', servers: { s1: 's1', s2: 's2', s3: 's3' } };
+async function bootstrap(id: string) {
+  const options = { id, cluster: 'memory', servers: { s1: 's1', s2: 's2', s3: 's3' } };
   const store = memoryStore({ defer });
-  await foundServer({ ...founding, store });
+  await foundServer({ ...options, store });
   return createServer({
-    ...founding,
+    ...options,
     store,
     // Commits are slow under CPU contention.
     timeoutMs: 120_000,
     transport: network.transport(id),
-    stateMachine(...where) {
-      const made = machines(...where);
-      held.set(id, made as unknown as Instances);
-      return made;
+    stateMachine(...args) {
+      const stateMachine = machines(...args);
+      instancesById.set(id, stateMachine as unknown as Instances);
+      return stateMachine;
     },
     // Compact the log, so that the late server needs a snapshot.
     settings: { snapshotAfterEntries: 0.3 * count, trailingEntriesMax: 100 },
@@ -44,20 +44,24 @@ async function founded(id: string) {
 }
 
 it(`${count} instances are identical on all servers, including one that starts late`, async () => {
-  const [first, second, late] = await Promise.all([founded('s1'), founded('s2'), founded('s3')]);
+  const [first, second, late] = await Promise.all([
+    bootstrap('s1'),
+    bootstrap('s2'),
+    bootstrap('s3'),
+  ]);
   const seen: RaftEvent['type'][] = [];
   late.events$.subscribe(({ type }) => seen.push(type));
   await Promise.all([first.start(), second.start()]);
-  for (let n = 0; n < count; n += atOnce) {
-    const gates = Array.from({ length: atOnce }, (_, i) =>
+  for (let n = 0; n < count; n += batchSize) {
+    const gates = Array.from({ length: batchSize }, (_, i) =>
       machines.actor(first, 'turnstile', `gate ${n + i}`),
     );
     await Promise.all(gates.map((gate) => gate.execute({ type: 'coin' })));
   }
   await late.start();
-  const sizes = () => [...held.values()].map(({ size }) => size.instances);
+  const sizes = () => [...instancesById.values()].map(({ size }) => size.instances);
   await eventually(() => expect(sizes()).toEqual([count, count, count]));
   expect(seen).toContain('snapshotInstalled');
-  expect(new Set([...held.values()].map((one) => one.digest())).size).toBe(1);
+  expect(new Set([...instancesById.values()].map((instances) => instances.digest())).size).toBe(1);
   await Promise.all([first, second, late].map((server) => server.stop()));
 });

@@ -1,12 +1,12 @@
 /** Test fixture: the instances of one server, driven by a fake log. */
 import type { LeaveOffice } from '../../actors/applying/office.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
-import type { Duty } from './activities/systemCommand.js';
+import type { SystemCommand } from './activities/systemCommand.js';
 import type { Update } from './changes/watchable.js';
 import type { InstanceAnswer } from './instanceCommand.js';
 import { Instances } from './instances.js';
 import { replicate } from './replicate.js';
-import { newestRules, ruledNumber } from './rules.js';
+import { encodeRelease, newestRules } from './rules.js';
 
 /** Applies each command as one entry. `at` is the log time, in ms. */
 export class InstancesLog {
@@ -14,8 +14,8 @@ export class InstancesLog {
   readonly clock = new ManualClock();
   #index = 0;
   #term = 1;
-  #proposed: { readonly duty: Duty; readonly ended: (isApplied: boolean) => void }[] = [];
-  #leave: LeaveOffice | undefined;
+  #proposed: { readonly duty: SystemCommand; readonly ended: (isApplied: boolean) => void }[] = [];
+  #stepDown: LeaveOffice | undefined;
 
   /** Takes a machine, which is replicated as `m`, or existing `Instances`. */
   constructor(machine: object, options: object = {}) {
@@ -23,8 +23,11 @@ export class InstancesLog {
       this.instances = machine;
       return;
     }
-    const make = replicate({ m: machine as never }, { finalKeptMs: 100, traps: true, ...options });
-    this.instances = make('s1') as unknown as Instances;
+    const createInstances = replicate(
+      { m: machine as never },
+      { finalKeptMs: 100, traps: true, ...options },
+    );
+    this.instances = createInstances('s1') as unknown as Instances;
   }
 
   send(event: { type: string }, at = 0, key = 'k'): InstanceAnswer {
@@ -38,8 +41,8 @@ export class InstancesLog {
   }
 
   /** Moves the log to the newest rules. */
-  adoptsRules(): this {
-    this.apply({ duty: 'upgrade', release: ruledNumber({ release: 0, rules: newestRules }) });
+  adoptNewestRules(): this {
+    this.apply({ duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestRules }) });
     return this;
   }
 
@@ -50,23 +53,24 @@ export class InstancesLog {
   // ---- leadership
 
   /** Makes the server the leader. Its proposals are queued until `commit`. */
-  takesOffice(term = this.#term): this {
+  becomeLeader(term = this.#term): this {
     this.#term = term;
-    this.#leave = this.instances.lead({
+    this.#stepDown = this.instances.lead({
       term,
       clock: this.clock,
-      propose: (duty, ended = () => {}) => this.#proposed.push({ duty: duty as Duty, ended }),
+      propose: (duty, ended = () => {}) =>
+        this.#proposed.push({ duty: duty as SystemCommand, ended }),
     });
     return this;
   }
 
-  leavesOffice(): this {
-    this.#leave?.();
+  stepDown(): this {
+    this.#stepDown?.();
     return this;
   }
 
   /** The proposals that are not committed yet. */
-  get proposed(): readonly Duty[] {
+  get proposed(): readonly SystemCommand[] {
     return this.#proposed.map(({ duty }) => duty);
   }
 
@@ -82,7 +86,7 @@ export class InstancesLog {
   }
 
   /** Fails all queued proposals. */
-  loses(): this {
+  dropProposals(): this {
     for (const { ended } of this.#proposed.splice(0)) ended(false);
     return this;
   }
@@ -92,8 +96,8 @@ export class InstancesLog {
   }
 
   watch(key = 'k'): Update[] {
-    const seen: Update[] = [];
-    this.instances.observe('m', key, (update) => seen.push(update));
-    return seen;
+    const updates: Update[] = [];
+    this.instances.observe('m', key, (update) => updates.push(update));
+    return updates;
   }
 }

@@ -32,7 +32,7 @@ const machine = createMachine(
 );
 
 const replicated = replicate({ order: machine }, { finalKeptMs: 40 });
-const make = () => replicated('s1') as unknown as Instances;
+const createInstances = () => replicated('s1') as unknown as Instances;
 
 const step = fc.record({
   key: fc.constantFrom('1', '2', 'é\n\t', '/'),
@@ -55,7 +55,7 @@ function bytesOf(instances: Instances): Buffer {
   return Buffer.concat([...instances.snapshot()]);
 }
 
-function* cut(bytes: Uint8Array, size: number): Generator<Uint8Array> {
+function* splitIntoChunks(bytes: Uint8Array, size: number): Generator<Uint8Array> {
   for (let from = 0; from < bytes.length; from += size) yield bytes.slice(from, from + size);
 }
 
@@ -63,25 +63,30 @@ describe('a snapshot of instances', () => {
   it('is byte-identical on a server that started from an earlier snapshot', () => {
     const steps = fc.array(step, { maxLength: 60, size: 'max' });
     fc.assert(
-      fc.property(steps, fc.nat(60), fc.integer({ min: 1, max: 99 }), (drawn, half, size) => {
-        let at = 1_000;
-        const timed = drawn.map(({ pauseMs, ...rest }) => ({ ...rest, at: (at += pauseMs) }));
-        const [one, other] = [make(), make()];
-        play(one, timed.slice(0, half));
-        other.restore(cut(bytesOf(one), size));
-        expect(bytesOf(other)).toEqual(bytesOf(one));
-        expect(other.dueMs()).toBe(one.dueMs());
-        play(one, timed.slice(half));
-        play(other, timed.slice(half));
-        expect(bytesOf(other).toString()).toBe(bytesOf(one).toString());
-        expect(other.digest()).toBe(one.digest());
-      }),
+      fc.property(
+        steps,
+        fc.nat(60),
+        fc.integer({ min: 1, max: 99 }),
+        (generated, splitAt, size) => {
+          let at = 1_000;
+          const timed = generated.map(({ pauseMs, ...rest }) => ({ ...rest, at: (at += pauseMs) }));
+          const [original, restored] = [createInstances(), createInstances()];
+          play(original, timed.slice(0, splitAt));
+          restored.restore(splitIntoChunks(bytesOf(original), size));
+          expect(bytesOf(restored)).toEqual(bytesOf(original));
+          expect(restored.dueMs()).toBe(original.dueMs());
+          play(original, timed.slice(splitAt));
+          play(restored, timed.slice(splitAt));
+          expect(bytesOf(restored).toString()).toBe(bytesOf(original).toString());
+          expect(restored.digest()).toBe(original.digest());
+        },
+      ),
       { seed: 1, numRuns: 150 },
     );
   });
 
   it('excludes entries applied while it is being written', () => {
-    const instances = make();
+    const instances = createInstances();
     play(instances, [{ key: '1', type: 'add', at: 1 }]);
     const before = bytesOf(instances);
     const view = instances.snapshot();
@@ -92,39 +97,39 @@ describe('a snapshot of instances', () => {
   });
 
   it('is written in chunks of about 64 KiB', () => {
-    const instances = make();
+    const instances = createInstances();
     const steps = Array.from({ length: 3_000 }, (_, n) => ({ key: `${n}`, type: 'add', at: 1 }));
     play(instances, steps);
-    const slices = [...instances.snapshot()];
-    expect(slices.length).toBeGreaterThan(3);
-    expect(Math.max(...slices.map(({ length }) => length))).toBeLessThan(66 * 1024);
-    const other = make();
-    other.restore(slices);
-    expect(other.size).toMatchObject({ instances: 3_000, timers: 0 });
-    expect(bytesOf(other).equals(Buffer.concat(slices))).toBe(true);
+    const chunks = [...instances.snapshot()];
+    expect(chunks.length).toBeGreaterThan(3);
+    expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(66 * 1024);
+    const restored = createInstances();
+    restored.restore(chunks);
+    expect(restored.size).toMatchObject({ instances: 3_000, timers: 0 });
+    expect(bytesOf(restored).equals(Buffer.concat(chunks))).toBe(true);
   });
 
   it('lists instances in the same order, regardless of earlier restores', () => {
-    const [one, other] = [make(), make()];
+    const [original, restored] = [createInstances(), createInstances()];
     const keys = Array.from({ length: 6_000 }, (_, n) => `${n}`);
     const everyThird = (type: string, at: number) =>
       keys.filter((_, n) => n % 3 === 0).map((key) => ({ key, type, at }));
     play(
-      one,
+      original,
       keys.map((key) => ({ key, type: 'add', at: 1 })),
     );
-    other.restore(one.snapshot());
+    restored.restore(original.snapshot());
     const ticks = Array.from({ length: 20 }, () => ({ key: '', type: 'tick', at: 50 }));
     const rest = [...everyThird('end', 2), ...ticks, ...everyThird('add', 60)];
-    play(one, rest);
-    play(other, rest);
-    expect(one.size).toMatchObject({ instances: 6_000, timers: 0 });
-    expect(bytesOf(one).equals(bytesOf(other))).toBe(true);
+    play(original, rest);
+    play(restored, rest);
+    expect(original.size).toMatchObject({ instances: 6_000, timers: 0 });
+    expect(bytesOf(original).equals(bytesOf(restored))).toBe(true);
   });
 });
 
 describe('a damaged snapshot', () => {
-  const source = make();
+  const source = createInstances();
   play(source, [
     { key: '1', type: 'add', at: 1 },
     { key: '1', type: 'arm', at: 1 },
@@ -157,7 +162,7 @@ describe('a damaged snapshot', () => {
     ],
     ['with an invalid line', `${lines[0]}\n{"a":1}\tx\n`, 'is no instance'],
   ])('%s is rejected, and the state is unchanged', (_, bad, message) => {
-    const instances = make();
+    const instances = createInstances();
     play(instances, [{ key: '3', type: 'add', at: 1 }]);
     const before = bytesOf(instances);
     expect(() => instances.restore([new TextEncoder().encode(bad)])).toThrow(message);
@@ -165,7 +170,7 @@ describe('a damaged snapshot', () => {
   });
 
   it('keeps throwing the first error', () => {
-    const restoring = make().beginRestore();
+    const restoring = createInstances().beginRestore();
     expect(() => restoring.push(new TextEncoder().encode('KV\n'))).toThrow('KV is not valid JSON');
     expect(() => restoring.push(new Uint8Array(0))).toThrow('KV is not valid JSON');
     expect(() => restoring.finish()).toThrow('KV is not valid JSON');
@@ -174,9 +179,9 @@ describe('a damaged snapshot', () => {
 
 describe('a watcher', () => {
   it('is notified if a snapshot changes its instance', () => {
-    const source = make();
+    const source = createInstances();
     play(source, [{ key: '1', type: 'add', at: 1 }]);
-    const instances = make();
+    const instances = createInstances();
     const versions: (number | undefined)[][] = [];
     instances.observe('order', '1', ({ version, state }) =>
       versions.push([version, (state?.context as { n?: number } | undefined)?.n]),

@@ -13,100 +13,105 @@ import { LineReader } from './changes/lineReader.js';
 import {
   type Activity,
   createInstance,
-  digestText,
-  headOf,
+  formatDigest,
   type Instance,
-  partsOf,
+  parseAddress,
+  serializeHeader,
   type Timer,
 } from './instance.js';
 import type { Packed } from './packing/pack.js';
-import { type Counted, type FrozenPopulation, Population } from './population.js';
+import { type FrozenInstanceStore, InstanceStore, type StoreCounters } from './population.js';
 import type { Releases } from './releases.js';
-import { ruledNumber, ruledVersion } from './rules.js';
+import { decodeRelease, encodeRelease } from './rules.js';
 
 const format = 'raftchart instances';
 const formatVersion = 1;
-const sliceLength = 64 * 1024;
+const chunkLength = 64 * 1024;
 /** Limit for one line. Most of it is for timers, whose events can be as large as commands. */
 const lineBytesMax = 512 * 1024 * 1024;
 
 const encoder = new TextEncoder();
 
 /** Serializes lazily, as the chunks are pulled. A large instance makes its chunk longer. */
-export function writeSnapshot(view: FrozenPopulation): Iterable<Uint8Array> {
-  return { [Symbol.iterator]: () => slices(view) };
+export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint8Array> {
+  return { [Symbol.iterator]: () => chunks(view) };
 }
 
-function* slices(view: FrozenPopulation): Generator<Uint8Array> {
-  let slice = '';
+function* chunks(view: FrozenInstanceStore): Generator<Uint8Array> {
+  let chunk = '';
   for (const line of lines(view)) {
-    slice += line;
-    if (slice.length < sliceLength) continue;
-    yield encoder.encode(slice);
-    slice = '';
+    chunk += line;
+    if (chunk.length < chunkLength) continue;
+    yield encoder.encode(chunk);
+    chunk = '';
   }
-  yield encoder.encode(slice);
+  yield encoder.encode(chunk);
 }
 
-function* lines({ table, version, lastNumber, ...ruled }: FrozenPopulation): Generator<string> {
+function* lines({
+  table,
+  version,
+  lastNumber,
+  ...releaseAndRules
+}: FrozenInstanceStore): Generator<string> {
   const { size } = table;
-  const release = ruledNumber(ruled);
+  const release = encodeRelease(releaseAndRules);
   yield `${JSON.stringify({ format, formatVersion, version, lastNumber, release, size })}\n`;
-  for (const instance of table.instances()) yield `${lineHeadOf(instance)}\t${instance.text}\n`;
-  yield `${JSON.stringify({ digest: digestText(table.digest) })}\n`;
+  for (const instance of table.instances()) yield `${linePrefix(instance)}\t${instance.text}\n`;
+  yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
 }
 
 /** The part of a line before the tab: the instance's header, plus its failure reason if any. */
-function lineHeadOf(instance: Instance): string {
-  const head = headOf(instance);
-  if (instance.reason === undefined) return head;
-  return `${head.slice(0, -1)},${JSON.stringify(instance.reason)}]`;
+function linePrefix(instance: Instance): string {
+  const header = serializeHeader(instance);
+  if (instance.reason === undefined) return header;
+  return `${header.slice(0, -1)},${JSON.stringify(instance.reason)}]`;
 }
 
-interface Head extends Omit<Counted, 'rules'> {
+interface SnapshotHeader extends Omit<StoreCounters, 'rules'> {
   readonly format: unknown;
   readonly formatVersion: unknown;
   readonly size: number;
 }
 
 /** Thrown for a corrupt or unsupported snapshot. */
-export class UnreadableInstances extends Error {
-  constructor(what: string) {
-    super(`The snapshot of the instances cannot be read: ${what}.`);
+export class UnreadableSnapshot extends Error {
+  constructor(reason: string) {
+    super(`The snapshot of the instances cannot be read: ${reason}.`);
     this.name = 'UnreadableInstances';
   }
 }
 
 /** Restores a snapshot from chunks of any size. After an error, every call throws it again. */
-export class SnapshotReader implements Restoring {
+export class InstancesSnapshotReader implements Restoring {
   readonly #releases: Releases;
-  readonly #finish: (population: Population) => void;
-  readonly #lines = new LineReader(lineBytesMax, (line) => this.#read(line));
-  #head: Head | undefined;
-  #population = new Population();
-  #isWhole = false;
+  readonly #onRestored: (store: InstanceStore) => void;
+  readonly #lines = new LineReader(lineBytesMax, (line) => this.#readLine(line));
+  #header: SnapshotHeader | undefined;
+  #store = new InstanceStore();
+  #isComplete = false;
   #error: Error | undefined;
 
   /** `onRestored` receives the instances once the whole snapshot is verified. */
-  constructor(releases: Releases, finish: (population: Population) => void) {
+  constructor(releases: Releases, onRestored: (store: InstanceStore) => void) {
     this.#releases = releases;
-    this.#finish = finish;
+    this.#onRestored = onRestored;
   }
 
   push(chunk: Uint8Array): void {
-    this.#orFail(() => this.#lines.push(chunk));
+    this.#withStickyError(() => this.#lines.push(chunk));
   }
 
   finish(): void {
-    this.#orFail(() => {
-      if (!this.#isWhole || this.#lines.hasRest)
-        throw new UnreadableInstances('its end is missing');
+    this.#withStickyError(() => {
+      if (!this.#isComplete || this.#lines.hasPartialLine)
+        throw new UnreadableSnapshot('its end is missing');
     });
     this.#error = new Error('The restore is finished.');
-    this.#finish(this.#population);
+    this.#onRestored(this.#store);
   }
 
-  #orFail(step: () => void): void {
+  #withStickyError(step: () => void): void {
     if (this.#error !== undefined) throw this.#error;
     try {
       step();
@@ -116,78 +121,84 @@ export class SnapshotReader implements Restoring {
     }
   }
 
-  #read(line: string): void {
-    if (this.#isWhole) throw new UnreadableInstances('data follows its end');
-    if (this.#head === undefined) return this.#readHead(line);
+  #readLine(line: string): void {
+    if (this.#isComplete) throw new UnreadableSnapshot('data follows its end');
+    if (this.#header === undefined) return this.#readHeader(line);
     const tab = line.indexOf('\t');
-    if (tab < 0) return this.#readEnd(line);
-    const head = readInstanceHead(line.slice(0, tab));
-    const { machine: name } = partsOf(head.address);
-    if (!this.#releases.own.machines.has(name)) {
+    if (tab < 0) return this.#readTrailer(line);
+    const header = parseInstanceHeader(line.slice(0, tab));
+    const { machine: name } = parseAddress(header.address);
+    if (!this.#releases.newest.machines.has(name)) {
       const remedy = 'which this server does not replicate; add the machine';
-      throw new UnreadableInstances(`it has instances of ${name}, ${remedy}`);
+      throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
     }
     const text = line.slice(tab + 1);
-    this.#population.put(createInstance({ ...head, text }));
+    this.#store.put(createInstance({ ...header, text }));
   }
 
-  #readHead(line: string): void {
-    const head = parsed(line) as Head;
-    if (head.format !== format) throw new UnreadableInstances('it is not a snapshot of instances');
-    if (head.formatVersion !== formatVersion) {
-      const versions = `${String(head.formatVersion)}, and this release reads ${formatVersion}`;
-      throw new UnreadableInstances(`its format is ${versions}; use a newer release`);
+  #readHeader(line: string): void {
+    const header = parseObject(line) as SnapshotHeader;
+    if (header.format !== format) throw new UnreadableSnapshot('it is not a snapshot of instances');
+    if (header.formatVersion !== formatVersion) {
+      const versions = `${String(header.formatVersion)}, and this release reads ${formatVersion}`;
+      throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
     }
-    const { version, lastNumber, release, size } = head;
+    const { version, lastNumber, release, size } = header;
     if (![version, lastNumber, release, size].every(isCount)) {
-      throw new UnreadableInstances('its header has an invalid count');
+      throw new UnreadableSnapshot('its header has an invalid count');
     }
-    this.#head = head;
-    this.#population = new Population({ version, lastNumber, ...ruledVersion(release) });
+    this.#header = header;
+    this.#store = new InstanceStore({ version, lastNumber, ...decodeRelease(release) });
   }
 
-  #readEnd(line: string): void {
-    const { digest } = parsed(line) as { readonly digest?: unknown };
-    const { size } = this.#head!;
-    const { instances } = this.#population;
+  #readTrailer(line: string): void {
+    const { digest } = parseObject(line) as { readonly digest?: unknown };
+    const { size } = this.#header!;
+    const { instanceCount: instances } = this.#store;
     if (instances !== size) {
-      throw new UnreadableInstances(`it has ${instances} instances where ${size} were written`);
+      throw new UnreadableSnapshot(`it has ${instances} instances where ${size} were written`);
     }
-    const own = digestText(this.#population.digest);
-    if (own !== digest) {
-      throw new UnreadableInstances(
-        `its state digest is ${own}, and ${String(digest)} was written`,
+    const actualDigest = formatDigest(this.#store.digest);
+    if (actualDigest !== digest) {
+      throw new UnreadableSnapshot(
+        `its state digest is ${actualDigest}, and ${String(digest)} was written`,
       );
     }
-    this.#isWhole = true;
+    this.#isComplete = true;
   }
 }
 
-function readInstanceHead(json: string): Omit<Instance, 'text' | 'digest'> {
-  const head = parsed(json);
-  const [address, version, waiting = {}, reason] = Array.isArray(head) ? (head as unknown[]) : [];
-  const { release = 1, timers = [], activities = [], failure } = waiting as Partial<Instance>;
+function parseInstanceHeader(json: string): Omit<Instance, 'text' | 'digest'> {
+  const header = parseObject(json);
+  const [address, version, metadata = {}, reason] = Array.isArray(header)
+    ? (header as unknown[])
+    : [];
+  const { release = 1, timers = [], activities = [], failure } = metadata as Partial<Instance>;
   const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
   const hasFailed = failure !== undefined;
-  if (!isInstance || !isWaiting({ timers, activities }) || (hasFailed && !isWaiting(failure))) {
-    throw new UnreadableInstances(`${json.slice(0, 60)} is not a valid instance`);
+  if (
+    !isInstance ||
+    !hasTimersAndActivities({ timers, activities }) ||
+    (hasFailed && !hasTimersAndActivities(failure))
+  ) {
+    throw new UnreadableSnapshot(`${json.slice(0, 60)} is not a valid instance`);
   }
-  const failed = hasFailed ? { failure, reason: reason as Packed } : {};
-  return { address, version, release, timers, activities, ...failed };
+  const failureFields = hasFailed ? { failure, reason: reason as Packed } : {};
+  return { address, version, release, timers, activities, ...failureFields };
 }
 
 /** Whether `value` has valid `timers` and `activities` arrays. */
-function isWaiting(waiting: unknown): boolean {
-  const { timers, activities } = Object(waiting) as Partial<Instance>;
+function hasTimersAndActivities(value: unknown): boolean {
+  const { timers, activities } = Object(value) as Partial<Instance>;
   const areTimers = Array.isArray(timers) && timers.every(isTimer);
   return areTimers && Array.isArray(activities) && activities.every(isActivity);
 }
 
-function parsed(json: string): object {
+function parseObject(json: string): object {
   try {
     return Object(JSON.parse(json)) as object;
   } catch {
-    throw new UnreadableInstances(`${json.slice(0, 60)} is not valid JSON`);
+    throw new UnreadableSnapshot(`${json.slice(0, 60)} is not valid JSON`);
   }
 }
 
@@ -202,6 +213,6 @@ function isTimer(value: unknown): value is Timer {
 
 function isActivity(value: unknown): value is Activity {
   const { id, source, number, claim } = Object(value) as Partial<Activity>;
-  const isClaimed = claim === undefined || (isCount(claim.term) && isCount(claim.token));
-  return typeof id === 'string' && typeof source === 'string' && isCount(number) && isClaimed;
+  const isClaimValid = claim === undefined || (isCount(claim.term) && isCount(claim.token));
+  return typeof id === 'string' && typeof source === 'string' && isCount(number) && isClaimValid;
 }

@@ -59,8 +59,8 @@ describe('the timers of an instance', () => {
   it('fire before an event that is applied after their deadline', () => {
     const log = new Log(bell);
     log.send({ type: 'arm', name: 'a', delay: 10 } as never, 1_000);
-    const answer = log.send({ type: 'ring', name: 'event' } as never, 1_010);
-    expect((answer.snapshot.context as any).rung.map(([name]: [string]) => name)).toEqual([
+    const result = log.send({ type: 'ring', name: 'event' } as never, 1_010);
+    expect((result.snapshot.context as any).rung.map(([name]: [string]) => name)).toEqual([
       'a',
       'event',
     ]);
@@ -73,8 +73,8 @@ describe('the timers of an instance', () => {
       log.send({ type: 'arm', name: 'x', delay: n } as never, 1_000, `first${n}`);
     }
     log.send({ type: 'arm', name: 'last', delay: 60 } as never, 1_000);
-    const answer = log.send({ type: 'ring', name: 'event' } as never, 1_060);
-    expect((answer.snapshot.context as any).rung).toEqual([
+    const result = log.send({ type: 'ring', name: 'event' } as never, 1_060);
+    expect((result.snapshot.context as any).rung).toEqual([
       ['last', 1_060],
       ['event', 1_060],
     ]);

@@ -17,7 +17,7 @@ export const limits = {
   instancesMax: 8_000_000,
   timersMax: 8_000_000,
   /** Approximate number of instances that one query checks before an upgrade. */
-  examinedAtOnce: 1_000,
+  upgradeCheckBatchSize: 1_000,
   /** Maximum timers fired by a tick entry. The leader proposes ticks until none is due. */
   firedPerTickMax: 128,
   /** Maximum timers fired by a command entry. It is low because commands come in batches. */
@@ -31,5 +31,5 @@ export const limits = {
   /** Maximum characters of one change, including emitted events. A longer one is not kept. */
   changeLengthMax: 4 * 1024 * 1024,
   /** Approximate maximum characters of one watch response. The next response has the rest. */
-  answerLengthMax: 1024 * 1024,
+  responseLengthMax: 1024 * 1024,
 } as const;

@@ -34,15 +34,15 @@ it('a persisted snapshot restores with both the replicated logic and the plain m
   const logic = machines.actor(cluster, 'song', 'k');
   for (const type of ['next', 'off'] as const) await logic.execute({ type });
   const snapshot = await logic.read();
-  const kept = createActor(logic, { snapshot }).getPersistedSnapshot();
-  const alone = createActor(song, { snapshot: kept as never }).start();
-  expect(alone.getSnapshot()).toMatchObject({ status: 'active', value: 'paused' });
-  alone.send({ type: 'on' });
-  expect(alone.getSnapshot().value).toEqual({ playing: 'chorus' });
-  expect(alone.getSnapshot().context.heard).toEqual(new Set(['next']));
-  for (const snapshot of [kept, JSON.parse(JSON.stringify(kept))]) {
-    const again = createActor(logic, { snapshot }).getSnapshot();
-    expect(again).toMatchObject({ status: 'active', value: 'paused' });
-    expect(again.context.heard).toEqual(new Set(['next']));
+  const persisted = createActor(logic, { snapshot }).getPersistedSnapshot();
+  const plainActor = createActor(song, { snapshot: persisted as never }).start();
+  expect(plainActor.getSnapshot()).toMatchObject({ status: 'active', value: 'paused' });
+  plainActor.send({ type: 'on' });
+  expect(plainActor.getSnapshot().value).toEqual({ playing: 'chorus' });
+  expect(plainActor.getSnapshot().context.heard).toEqual(new Set(['next']));
+  for (const snapshot of [persisted, JSON.parse(JSON.stringify(persisted))]) {
+    const restored = createActor(logic, { snapshot }).getSnapshot();
+    expect(restored).toMatchObject({ status: 'active', value: 'paused' });
+    expect(restored.context.heard).toEqual(new Set(['next']));
   }
 });

@@ -5,7 +5,7 @@ import { type Packed, pack } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
 
 /** The shape of XState's persisted snapshots. */
-interface Persisted extends Omit<PackedState, 'context' | 'output' | 'history'> {
+interface PersistedSnapshot extends Omit<PackedState, 'context' | 'output' | 'history'> {
   readonly context: unknown;
   readonly output: unknown;
   readonly children: object;
@@ -16,11 +16,11 @@ interface Persisted extends Omit<PackedState, 'context' | 'output' | 'history'> 
  * Implements `getPersistedSnapshot` in XState's format, so `createActor` accepts the result with
  * either the replicated logic or the plain machine. Its `toJSON` packs the context losslessly.
  */
-export function persisted(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
+export function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   const { status, value, context, output } = snapshot;
   const { error } = snapshot as { readonly error?: unknown };
   const history = Object.entries(remembered(snapshot));
-  const kept = {
+  const fields = {
     status,
     value: value as Packed,
     context: context as unknown,
@@ -28,16 +28,16 @@ export function persisted(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
     error: (error instanceof Error ? error.message : error) as Packed,
     children: {},
     historyValue: Object.fromEntries(
-      history.map(([id, states]) => [id, states.map((of) => ({ id: of }))]),
+      history.map(([id, states]) => [id, states.map((stateId) => ({ id: stateId }))]),
     ),
-  } satisfies Persisted;
-  const toJSON = () => ({ ...kept, ...packedValues(kept) });
-  return Object.defineProperty(kept, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
+  } satisfies PersistedSnapshot;
+  const toJSON = () => ({ ...fields, ...packedValues(fields) });
+  return Object.defineProperty(fields, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
 }
 
 /** Converts a persisted snapshot of this release or the first, live or parsed from JSON. */
-export function packedOf(state: object): PackedState {
-  const { children: _, historyValue, ...rest } = state as Persisted;
+export function fromPersistedSnapshot(state: object): PackedState {
+  const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
   if (historyValue === undefined) return state as PackedState;
   const history = remembered({ historyValue });
   // Only a snapshot that never went through JSON has `toJSON`, and its values are unpacked.
@@ -45,7 +45,7 @@ export function packedOf(state: object): PackedState {
   return { ...rest, ...values, history } as PackedState;
 }
 
-function packedValues({ context, output }: Pick<Persisted, 'context' | 'output'>) {
+function packedValues({ context, output }: Pick<PersistedSnapshot, 'context' | 'output'>) {
   const packed = { context: pack(context, 'context') };
   return output === undefined ? packed : { ...packed, output: pack(output, 'output') };
 }

@@ -7,7 +7,7 @@ import { createInstance, type Instance, type Timer } from './instance.js';
 import { type FrozenTable, InstanceTable } from './instanceTable.js';
 import { TimerQueue } from './timerQueue.js';
 
-export interface FrozenPopulation {
+export interface FrozenInstanceStore {
   readonly table: FrozenTable;
   readonly version: number;
   readonly lastNumber: number;
@@ -16,17 +16,17 @@ export interface FrozenPopulation {
 }
 
 /** The next state of an instance, before it gets a version and a digest. */
-export interface Successor extends Omit<Instance, 'version' | 'digest'> {
+export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
   /** The highest timer or activity number assigned so far. */
   readonly lastNumber: number;
 }
 
 /** The counters, the version of the machines (0 before the first command), and the rules. */
-export type Counted = Omit<FrozenPopulation, 'table'>;
+export type StoreCounters = Omit<FrozenInstanceStore, 'table'>;
 
-const nothingCounted: Counted = { version: 0, lastNumber: 0, release: 0, rules: 1 };
+const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, rules: 1 };
 
-export class Population {
+export class InstanceStore {
   readonly #table = new InstanceTable();
   readonly #queue = new TimerQueue();
   /** The activities that are waiting or running. */
@@ -40,18 +40,18 @@ export class Population {
   #version: number;
   #lastNumber: number;
 
-  constructor({ version, lastNumber, release, rules }: Counted = nothingCounted) {
+  constructor({ version, lastNumber, release, rules }: StoreCounters = initialCounters) {
     this.#version = version;
     this.#lastNumber = lastNumber;
     this.release = release;
     this.rules = rules;
   }
 
-  get instances(): number {
+  get instanceCount(): number {
     return this.#table.size;
   }
 
-  get timers(): number {
+  get timerCount(): number {
     return this.#queue.length;
   }
 
@@ -79,16 +79,16 @@ export class Population {
   }
 
   /** Returns the timer with the earliest deadline, and its instance. */
-  earliest(): { readonly instance: Instance; readonly timer: Timer } | undefined {
+  earliestTimer(): { readonly instance: Instance; readonly timer: Timer } | undefined {
     const pending = this.#queue.earliest;
     if (pending === undefined) return undefined;
     return { instance: this.#table.get(pending.address)!, timer: pending.timer };
   }
 
   /** Stores a new or changed instance under the next version. */
-  change({ lastNumber, ...parts }: Successor): Instance {
+  change({ lastNumber, ...fields }: NextInstance): Instance {
     this.#lastNumber = lastNumber;
-    const instance = createInstance({ ...parts, version: ++this.#version });
+    const instance = createInstance({ ...fields, version: ++this.#version });
     this.put(instance);
     return instance;
   }
@@ -117,7 +117,7 @@ export class Population {
   }
 
   /** Returns an immutable view in constant time. */
-  freeze(): FrozenPopulation {
+  freeze(): FrozenInstanceStore {
     return {
       table: this.#table.freeze(),
       version: this.#version,

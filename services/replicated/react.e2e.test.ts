@@ -7,7 +7,7 @@ const script = fileURLToPath(new URL('reactHooks.jsx', import.meta.url));
 
 /** The globals that the page exposes. */
 interface Scenarios {
-  runScenario(name: string, where: string): Promise<{ mountedFollowers: number } | undefined>;
+  runScenario(name: string, location: string): Promise<{ mountedFollowers: number } | undefined>;
 }
 
 describe.skipIf(isWithoutBrowser)('in React', () => {
@@ -17,54 +17,59 @@ describe.skipIf(isWithoutBrowser)('in React', () => {
   });
   afterAll(() => opened?.close());
 
-  const run = (name: string, where: string) =>
+  const run = (name: string, location: string) =>
     opened.page.evaluate(
-      ([scenario, place]) => (globalThis as unknown as Scenarios).runScenario(scenario, place),
-      [name, where] as const,
+      ([scenario, location]) =>
+        (globalThis as unknown as Scenarios).runScenario(scenario, location),
+      [name, location] as const,
     );
 
   it('runs under StrictMode, which mounts twice', async () => {
     await run('strictMode', 'here');
   });
 
-  describe.each(['here', 'elsewhere'])('an actor whose servers are %s', (where) => {
+  describe.each(['here', 'elsewhere'])('an actor whose servers are %s', (location) => {
     /** Local actors subscribe on each of the three servers; remote ones use one long poll. */
-    const perActor = where === 'here' ? 3 : 1;
+    const perActor = location === 'here' ? 3 : 1;
 
     it('renders and sends with useActor, and unsubscribes on unmount', async () => {
-      expect(await run('useActor', where)).toEqual({ mountedFollowers: perActor });
+      expect(await run('useActor', location)).toEqual({ mountedFollowers: perActor });
     });
 
     it('renders and sends with useActorRef and useSelector', async () => {
-      expect(await run('useActorRef', where)).toEqual({ mountedFollowers: perActor });
+      expect(await run('useActorRef', location)).toEqual({ mountedFollowers: perActor });
     });
 
     it('is up to date each time it is remounted', async () => {
-      await run('mountedAgain', where);
+      await run('mountedAgain', location);
     });
 
     it('can share its logic with many other actors', async () => {
-      expect(await run('manyActorsOfOneLogic', where)).toEqual({ mountedFollowers: 50 * perActor });
+      expect(await run('manyActorsOfOneLogic', location)).toEqual({
+        mountedFollowers: 50 * perActor,
+      });
     });
 
     it('subscribes once for many components with useSelector', async () => {
-      expect(await run('manySelectorsOfOneActor', where)).toEqual({ mountedFollowers: perActor });
+      expect(await run('manySelectorsOfOneActor', location)).toEqual({
+        mountedFollowers: perActor,
+      });
     });
 
     it('survives renders that recreate its logic', async () => {
-      await run('logicMadeAtEachRender', where);
+      await run('logicMadeAtEachRender', location);
     });
 
     it('is replaced when the key of the component and the instance changes', async () => {
-      expect(await run('otherKey', where)).toEqual({ mountedFollowers: perActor });
+      expect(await run('otherKey', location)).toEqual({ mountedFollowers: perActor });
     });
 
     it('shows its final state, also in components that mount later', async () => {
-      await run('final', where);
+      await run('final', location);
     });
   });
 
   it('causes no React warnings', () => {
-    expect(opened.faults).toEqual([]);
+    expect(opened.problems).toEqual([]);
   });
 });

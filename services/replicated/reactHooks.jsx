@@ -27,17 +27,17 @@ const door = setup({}).createMachine({
 });
 
 const machines = replicate({ door });
-const starting = createCluster({ servers: 3, stateMachine: machines });
+const clusterPromise = createCluster({ servers: 3, stateMachine: machines });
 /** The current number of subscriptions to instances. */
 let followers = 0;
 
 /** Counts a subscription until the returned function is called. */
 function countFollower() {
   followers++;
-  let isOver = false;
+  let isReleased = false;
   return () => {
-    if (!isOver) followers--;
-    isOver = true;
+    if (!isReleased) followers--;
+    isReleased = true;
   };
 }
 
@@ -47,23 +47,26 @@ function countFollower() {
  */
 function here(cluster) {
   const servers = [...cluster.servers].map(([id, server]) => {
-    const query = (asked, options) => {
-      const [symbol] = Object.getOwnPropertySymbols(asked);
-      const look = (watchable) => asked[symbol](counting(watchable));
-      return server.query(symbol === undefined ? asked : { ...asked, [symbol]: look }, options);
+    const query = (request, options) => {
+      const [symbol] = Object.getOwnPropertySymbols(request);
+      const onInstances = (watchable) => request[symbol](withFollowerCount(watchable));
+      return server.query(
+        symbol === undefined ? request : { ...request, [symbol]: onInstances },
+        options,
+      );
     };
     return [id, { propose: true, query }];
   });
   return { ...elsewhere(cluster), servers: new Map(servers) };
 }
 
-function counting(watchable) {
+function withFollowerCount(watchable) {
   return {
-    observe(...words) {
-      const cancel = watchable.observe(...words);
-      const forget = countFollower();
+    observe(...args) {
+      const cancel = watchable.observe(...args);
+      const release = countFollower();
       return () => {
-        forget();
+        release();
         cancel();
       };
     },
@@ -79,26 +82,26 @@ function elsewhere(cluster) {
   };
 }
 
-let made = 0;
-const newKey = () => `door ${++made}`;
+let keyCount = 0;
+const newKey = () => `door ${++keyCount}`;
 
-function mounted(element) {
-  const place = document.createElement('div');
-  document.body.append(place);
-  const root = createRoot(place);
+function mount(element) {
+  const container = document.createElement('div');
+  document.body.append(container);
+  const root = createRoot(container);
   root.render(<StrictMode>{element}</StrictMode>);
-  const until = async (text) => {
+  const waitForText = async (text) => {
     await eventually(
-      () => place.textContent === text,
-      () => `${place.textContent}, not ${text}`,
+      () => container.textContent === text,
+      () => `${container.textContent}, not ${text}`,
     );
   };
   return {
-    until,
-    click: () => place.querySelector('button').click(),
+    until: waitForText,
+    click: () => container.querySelector('button').click(),
     unmount: async () => {
       root.unmount();
-      place.remove();
+      container.remove();
       await eventually(
         () => followers === 0,
         () => `${followers} followers, not 0`,
@@ -107,21 +110,21 @@ function mounted(element) {
   };
 }
 
-async function eventually(isSo, instead) {
+async function eventually(condition, describeFailure) {
   const endMs = performance.now() + 10_000;
-  while (!isSo()) {
-    if (performance.now() > endMs) throw new Error(instead());
+  while (!condition()) {
+    if (performance.now() > endMs) throw new Error(describeFailure());
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }
 
-function ByActor({ logic }) {
+function WithUseActor({ logic }) {
   const [snapshot, send] = useActor(logic);
   const { value, context } = snapshot;
   return <button onClick={() => send({ type: 'open' })}>{`${value} ${context.opened};`}</button>;
 }
 
-function ByActorRef({ logic }) {
+function WithUseActorRef({ logic }) {
   const ref = useActorRef(logic);
   const value = useSelector(ref, (snapshot) => snapshot.value);
   return <button onClick={() => ref.send({ type: 'open' })}>{`${value};`}</button>;
@@ -143,8 +146,8 @@ const scenarios = {
       }, []);
       return 'mounted';
     }
-    const { until, unmount } = mounted(<Counting />);
-    await until('mounted');
+    const { until: waitForText, unmount } = mount(<Counting />);
+    await waitForText('mounted');
     await eventually(
       () => mounts === 2,
       () => `${mounts} mounts, not 2`,
@@ -154,12 +157,12 @@ const scenarios = {
 
   async useActor(cluster) {
     const logic = machines.actor(cluster, 'door', newKey());
-    const { until, click, unmount } = mounted(<ByActor logic={logic} />);
-    await until('shut 0;');
+    const { until: waitForText, click, unmount } = mount(<WithUseActor logic={logic} />);
+    await waitForText('shut 0;');
     click();
-    await until('open 1;');
+    await waitForText('open 1;');
     await logic.execute({ type: 'shut' });
-    await until('shut 1;');
+    await waitForText('shut 1;');
     const mountedFollowers = followers;
     await unmount();
     return { mountedFollowers };
@@ -167,10 +170,10 @@ const scenarios = {
 
   async useActorRef(cluster) {
     const logic = machines.actor(cluster, 'door', newKey());
-    const { until, click, unmount } = mounted(<ByActorRef logic={logic} />);
-    await until('shut;');
+    const { until: waitForText, click, unmount } = mount(<WithUseActorRef logic={logic} />);
+    await waitForText('shut;');
     click();
-    await until('open;');
+    await waitForText('open;');
     const mountedFollowers = followers;
     await unmount();
     return { mountedFollowers };
@@ -178,11 +181,11 @@ const scenarios = {
 
   async mountedAgain(cluster) {
     const logic = machines.actor(cluster, 'door', newKey());
-    for (const turn of [0, 1, 2]) {
-      const { until, unmount } = mounted(<ByActor logic={logic} />);
-      await until(`shut ${turn};`);
+    for (const round of [0, 1, 2]) {
+      const { until: waitForText, unmount } = mount(<WithUseActor logic={logic} />);
+      await waitForText(`shut ${round};`);
       await logic.execute({ type: 'open' });
-      await until(`open ${turn + 1};`);
+      await waitForText(`open ${round + 1};`);
       await unmount();
       await logic.execute({ type: 'shut' });
     }
@@ -190,10 +193,12 @@ const scenarios = {
 
   async manyActorsOfOneLogic(cluster) {
     const logic = machines.actor(cluster, 'door', newKey());
-    const { until, unmount } = mounted(times(50, (i) => <ByActor key={i} logic={logic} />));
-    await until('shut 0;'.repeat(50));
+    const { until: waitForText, unmount } = mount(
+      times(50, (i) => <WithUseActor key={i} logic={logic} />),
+    );
+    await waitForText('shut 0;'.repeat(50));
     await logic.execute({ type: 'open' });
-    await until('open 1;'.repeat(50));
+    await waitForText('open 1;'.repeat(50));
     const mountedFollowers = followers;
     await unmount();
     return { mountedFollowers };
@@ -202,10 +207,12 @@ const scenarios = {
   async manySelectorsOfOneActor(cluster) {
     const logic = machines.actor(cluster, 'door', newKey());
     const actor = createActor(logic).start();
-    const { until, unmount } = mounted(times(50, (i) => <Opened key={i} actor={actor} />));
-    await until('0;'.repeat(50));
+    const { until: waitForText, unmount } = mount(
+      times(50, (i) => <Opened key={i} actor={actor} />),
+    );
+    await waitForText('0;'.repeat(50));
     actor.send({ type: 'open' });
-    await until('1;'.repeat(50));
+    await waitForText('1;'.repeat(50));
     const mountedFollowers = followers;
     actor.stop();
     await unmount();
@@ -214,11 +221,11 @@ const scenarios = {
 
   async logicMadeAtEachRender(cluster) {
     const key = newKey();
-    const Inline = () => <ByActor logic={machines.actor(cluster, 'door', key)} />;
-    const { until, click, unmount } = mounted(<Inline />);
-    await until('shut 0;');
+    const Inline = () => <WithUseActor logic={machines.actor(cluster, 'door', key)} />;
+    const { until: waitForText, click, unmount } = mount(<Inline />);
+    await waitForText('shut 0;');
     click();
-    await until('open 1;');
+    await waitForText('open 1;');
     await unmount();
   },
 
@@ -230,34 +237,34 @@ const scenarios = {
     function Chosen() {
       const [number, setNumber] = useState(0);
       show = setNumber;
-      return <ByActor key={keys[number]} logic={logics[number]} />;
+      return <WithUseActor key={keys[number]} logic={logics[number]} />;
     }
-    const { until, unmount } = mounted(<Chosen />);
-    await until('shut 0;');
+    const { until: waitForText, unmount } = mount(<Chosen />);
+    await waitForText('shut 0;');
     show(1);
-    await until('open 1;');
+    await waitForText('open 1;');
     const mountedFollowers = followers;
     show(0);
-    await until('shut 0;');
+    await waitForText('shut 0;');
     await unmount();
     return { mountedFollowers };
   },
 
   async final(cluster) {
     const logic = machines.actor(cluster, 'door', newKey());
-    const { until, unmount } = mounted(<ByActor logic={logic} />);
+    const { until: waitForText, unmount } = mount(<WithUseActor logic={logic} />);
     await logic.execute({ type: 'brick' });
-    await until('bricked 0;');
-    const late = mounted(<ByActor logic={logic} />);
+    await waitForText('bricked 0;');
+    const late = mount(<WithUseActor logic={logic} />);
     await late.until('bricked 0;');
     await late.unmount();
     await unmount();
   },
 };
 
-const places = { here, elsewhere };
+const connectionKinds = { here, elsewhere };
 
 globalThis.runScenario = async (name, where) => {
-  const connection = places[where](await starting);
+  const connection = connectionKinds[where](await clusterPromise);
   return scenarios[name](connection);
 };

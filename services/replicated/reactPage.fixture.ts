@@ -54,11 +54,11 @@ export async function buildPage(source: string): Promise<BuiltPage> {
   if (!('output' in built)) throw new Error('expected a single build output from Vite');
   const files = new Map<string, string | Uint8Array>();
   let code = '';
-  for (const one of built.output) {
-    files.set(`/${one.fileName}`, one.type === 'chunk' ? one.code : one.source);
-    if (one.type !== 'chunk') continue;
-    code += one.code;
-    if (isScript && one.isEntry) files.set('/index.html', pageOf(one.fileName));
+  for (const file of built.output) {
+    files.set(`/${file.fileName}`, file.type === 'chunk' ? file.code : file.source);
+    if (file.type !== 'chunk') continue;
+    code += file.code;
+    if (isScript && file.isEntry) files.set('/index.html', pageOf(file.fileName));
   }
   return { files, code, warnings };
 }
@@ -71,7 +71,7 @@ function pageOf(script: string): string {
 export interface OpenPage {
   readonly page: Page;
   /** Console warnings, console errors and uncaught exceptions. */
-  readonly faults: readonly string[];
+  readonly problems: readonly string[];
   close(): Promise<void>;
 }
 
@@ -89,20 +89,20 @@ export async function openPage({ files }: BuiltPage, query = ''): Promise<OpenPa
     browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
     const page = await browser.newPage();
     page.setDefaultTimeout(patienceMs);
-    const faults: string[] = [];
-    page.on('pageerror', (error) => faults.push(String(error)));
+    const problems: string[] = [];
+    page.on('pageerror', (error) => problems.push(String(error)));
     page.on('console', (message) => {
-      if (['warning', 'error'].includes(message.type())) faults.push(message.text());
+      if (['warning', 'error'].includes(message.type())) problems.push(message.text());
     });
     await page.goto(`http://127.0.0.1:${port}/${query}`);
-    return { page, faults, close };
+    return { page, problems, close };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-const types: Readonly<Record<string, string>> = {
+const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html',
   '.js': 'text/javascript',
   '.css': 'text/css',
@@ -113,7 +113,7 @@ function serve(files: BuiltPage['files']): Promise<Server> {
     const { pathname } = new URL(request.url ?? '/', 'http://localhost');
     const name = pathname === '/' ? '/index.html' : pathname;
     const content = files.get(name);
-    const type = types[path.extname(name)] ?? 'application/octet-stream';
+    const type = contentTypes[path.extname(name)] ?? 'application/octet-stream';
     response.writeHead(content === undefined ? 404 : 200, { 'content-type': type });
     response.end(content);
   });

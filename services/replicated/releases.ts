@@ -5,12 +5,12 @@
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { HostedMachine } from './hostedMachine.js';
-import { type Instance, partsOf } from './instance.js';
+import { type Instance, parseAddress } from './instance.js';
 import { pack } from './packing/pack.js';
-import { type PackedState, parsedState } from './packing/packedState.js';
+import { type PackedState, parseState } from './packing/packedState.js';
 import { unpack } from './packing/unpack.js';
-import { areTrapsSet, withTraps } from './validation/platformTraps.js';
-import { type Occasion, onOccasion } from './validation/stepContext.js';
+import { areTrapsEnabled, withTraps } from './validation/platformTraps.js';
+import { onOccasion, type StepContext } from './validation/stepContext.js';
 
 /** An instance as an earlier version of the machines left it. */
 export interface OldInstance {
@@ -33,7 +33,7 @@ export interface OldInstance {
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 
-export interface Release {
+export interface MachineRelease {
   /** 1 or higher. */
   readonly version: number;
   readonly machines: ReadonlyMap<string, HostedMachine>;
@@ -45,17 +45,17 @@ export interface Release {
 
 export class Releases {
   /** The newest version. */
-  readonly own: Release;
-  readonly #byVersion: ReadonlyMap<number, Release>;
+  readonly newest: MachineRelease;
+  readonly #byVersion: ReadonlyMap<number, MachineRelease>;
 
   /** Takes at least one version, newest first. */
-  constructor(releases: readonly Release[]) {
-    this.own = releases[0]!;
+  constructor(releases: readonly MachineRelease[]) {
+    this.newest = releases[0]!;
     this.#byVersion = new Map(releases.map((release) => [release.version, release]));
   }
 
   /** All versions, newest first. */
-  all(): readonly Release[] {
+  all(): readonly MachineRelease[] {
     return [...this.#byVersion.values()];
   }
 
@@ -64,29 +64,33 @@ export class Releases {
   }
 
   /** Returns a version. Throws {@link CannotApply} if this server lacks it. */
-  at(version: number): Release {
+  at(version: number): MachineRelease {
     const release = this.#byVersion.get(version);
     if (release !== undefined) return release;
-    const known = [...this.#byVersion.keys()].toReversed().join(' and ');
-    const isNewer = version > this.own.version;
+    const available = [...this.#byVersion.keys()].toReversed().join(' and ');
+    const isNewer = version > this.newest.version;
     const remedy = isNewer
       ? 'start it with the newer code'
       : `replicate() needs \`before\`, which is version ${version}`;
     throw new CannotApply(
       'RAFT_VERSION',
-      `the log is at version ${version} of the machines, and this server has ${known}: ${remedy}`,
+      `the log is at version ${version} of the machines, and this server has ${available}: ${remedy}`,
     );
   }
 }
 
 /** Returns the state of an instance, migrated to `release`. Errors from `migrate` propagate. */
-export function stateIn(release: Release, instance: Instance, occasion: Occasion): PackedState {
+export function migratedStateOf(
+  release: MachineRelease,
+  instance: Instance,
+  stepContext: StepContext,
+): PackedState {
   const { address, text, release: from } = instance;
-  return migrated(release, { address, state: parsedState(text), from }, occasion);
+  return migrateState(release, { address, state: parseState(text), from }, stepContext);
 }
 
 /** A state, its instance's address, and the version of the machines that produced it. */
-export interface Made {
+export interface VersionedState {
   readonly address: string;
   readonly state: PackedState;
   readonly from: number;
@@ -95,14 +99,14 @@ export interface Made {
 /**
  * Migrates a state to `release` if it comes from an older version. Errors from `migrate` propagate.
  */
-export function migrated(
-  release: Omit<Release, 'machines'>,
-  { address, state, from }: Made,
-  occasion: Occasion,
+export function migrateState(
+  release: Omit<MachineRelease, 'machines'>,
+  { address, state, from }: VersionedState,
+  stepContext: StepContext,
 ): PackedState {
   const { migrate, version, traps } = release;
   if (from >= version || migrate === undefined) return state;
-  const { machine, key } = partsOf(address);
+  const { machine, key } = parseAddress(address);
   const { value, context, output, error, ...rest } = state;
   const old: OldInstance = {
     machine,
@@ -113,12 +117,19 @@ export function migrated(
     ...(output === undefined ? {} : { output: unpack(output, 'output') }),
     ...(error === undefined ? {} : { error: unpack(error, 'error') }),
   };
-  const run = () => packed(migrate(old, from));
-  const isTrapped = areTrapsSet(traps, occasion.isSimulated);
-  return onOccasion(occasion, isTrapped ? () => withTraps(run) : run);
+  const run = () => packMigrated(migrate(old, from));
+  const isTrapped = areTrapsEnabled(traps, stepContext.isSimulated);
+  return onOccasion(stepContext, isTrapped ? () => withTraps(run) : run);
 }
 
-function packed({ status, value, context, output, error, history }: OldInstance): PackedState {
+function packMigrated({
+  status,
+  value,
+  context,
+  output,
+  error,
+  history,
+}: OldInstance): PackedState {
   return {
     status,
     value: pack(value, 'the value of a migrated state'),

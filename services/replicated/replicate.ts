@@ -39,21 +39,21 @@ import type { ServerId } from '../../machines/entry.js';
 import type { DoWork } from './activities/activityRunner.js';
 import type { ActorConnection } from './changes/follow.js';
 import { HostedMachine } from './hostedMachine.js';
-import { type InstanceAnswer, type InstanceView, readAddress } from './instanceCommand.js';
+import { type InstanceAnswer, type InstanceView, resolveAddress } from './instanceCommand.js';
 import { Instances } from './instances.js';
 import { limits } from './limits.js';
-import { type Migrate, type Release, Releases } from './releases.js';
+import { type MachineRelease, type Migrate, Releases } from './releases.js';
 import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
 import { versionsMax } from './rules.js';
 import { upgrade as upgradeLog } from './upgrade.js';
-import { examine } from './validation/examine.js';
+import { validateMachine } from './validation/examine.js';
 import { NotReplicable } from './validation/notReplicable.js';
-import { rehearse } from './validation/rehearse.js';
+import { dryRun } from './validation/rehearse.js';
 
-export type Machines = Readonly<Record<string, AnyStateMachine>>;
+export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
 
 /** An event and the instance that it is addressed to. */
-export type ActorCommand<Ms extends Machines> = {
+export type ActorCommand<Ms extends MachinesByName> = {
   [K in keyof Ms & string]: {
     readonly machine: K;
     readonly key: string;
@@ -61,12 +61,12 @@ export type ActorCommand<Ms extends Machines> = {
   };
 }[keyof Ms & string];
 
-export interface ActorQuery<Ms extends Machines> {
+export interface ActorQuery<Ms extends MachinesByName> {
   readonly machine: keyof Ms & string;
   readonly key: string;
 }
 
-export interface ReplicateOptions<Ms extends Machines> {
+export interface ReplicateOptions<Ms extends MachinesByName> {
   /** For each machine, computes the input of a new instance from its key. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
   /** How long a final instance is retained, in ms of log time. Default: one hour. */
@@ -95,7 +95,7 @@ export interface ReplicateOptions<Ms extends Machines> {
 }
 
 /** A state machine factory. All servers of a cluster must use the same machines and options. */
-export interface Replicated<Ms extends Machines>
+export interface Replicated<Ms extends MachinesByName>
   extends MakeStateMachine<
     ActorCommand<Ms>,
     InstanceAnswer,
@@ -130,72 +130,85 @@ const releasesOf = new WeakMap<Replicated<any>, Releases>();
  * instance of it; throws {@link NotReplicable} with all problems found. The state of an instance is
  * copied at each step and limited to 1 MiB of JSON, so put unbounded data into separate instances.
  */
-export function replicate<Ms extends Machines>(
+export function replicate<Ms extends MachinesByName>(
   machines: Ms,
   options: ReplicateOptions<Ms> = {},
 ): Replicated<Ms> {
   const { finalKeptMs = finalKeptMsDefault, compareEveryMs = compareEveryMsDefault } = options;
   const { delayMsMax } = limits;
-  assertWhole('finalKeptMs', finalKeptMs, 0, delayMsMax);
-  assertWhole('compareEveryMs', compareEveryMs, 1, 2 ** 31 - 1);
-  const own = releaseOf(machines, options);
-  const releases = new Releases([own, ...earlier(own, options.before)]);
-  const fixed = { releases, finalKeptMs, compareEveryMs, ...testing(options) };
-  const make = (_: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
-    new Instances({ ...fixed, isSimulated });
+  assertIntegerInRange('finalKeptMs', finalKeptMs, 0, delayMsMax);
+  assertIntegerInRange('compareEveryMs', compareEveryMs, 1, 2 ** 31 - 1);
+  const newest = createRelease(machines, options);
+  const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
+  const instancesOptions = { releases, finalKeptMs, compareEveryMs, ...testOptions(options) };
+  const createInstances = (_: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
+    new Instances({ ...instancesOptions, isSimulated });
   const actor: Replicated<Ms>['actor'] = (connection, name, key) => {
-    const { machine: hosted } = readAddress({ machine: name, key }, own.machines);
+    const { machine: hosted } = resolveAddress({ machine: name, key }, newest.machines);
     const machine = machines[name]!;
-    return replicatedLogic({ connection, hosted, machine, key, release: own });
+    return replicatedLogic({ connection, hosted, machine, key, release: newest });
   };
-  const upgrade: Replicated<Ms>['upgrade'] = async (connection, call) => {
-    await upgradeLog(connection, own.version, call);
+  const upgrade: Replicated<Ms>['upgrade'] = async (connection, callOptions) => {
+    await upgradeLog(connection, newest.version, callOptions);
   };
-  const replicated = Object.assign(make as unknown as Replicated<Ms>, { actor, upgrade });
+  const replicated = Object.assign(createInstances as unknown as Replicated<Ms>, {
+    actor,
+    upgrade,
+  });
   releasesOf.set(replicated, releases);
   return replicated;
 }
 
-function releaseOf<Ms extends Machines>(machines: Ms, options: ReplicateOptions<Ms>): Release {
+function createRelease<Ms extends MachinesByName>(
+  machines: Ms,
+  options: ReplicateOptions<Ms>,
+): MachineRelease {
   const { version = 1, traps, migrate } = options;
-  assertWhole('version', version, 1, versionsMax - 1);
-  const named = Object.entries(machines);
-  const unnamable = named.find(([name]) => name === '' || name.includes('/'));
-  if (unnamable !== undefined)
-    throw new RangeError(`${unnamable[0]}: a machine name must be non-empty and have no slash`);
+  assertIntegerInRange('version', version, 1, versionsMax - 1);
+  const entries = Object.entries(machines);
+  const badlyNamed = entries.find(([name]) => name === '' || name.includes('/'));
+  if (badlyNamed !== undefined)
+    throw new RangeError(`${badlyNamed[0]}: a machine name must be non-empty and have no slash`);
   const inputs: Readonly<Record<string, ((key: string) => unknown) | undefined>> =
     options.input ?? {};
   const hosted = new Map<string, HostedMachine>();
-  const findings = named.flatMap(([name, machine]) => {
-    const found = examine(name, machine);
-    if (found.length > 0) return found;
+  const findings = entries.flatMap(([name, machine]) => {
+    const staticFindings = validateMachine(name, machine);
+    if (staticFindings.length > 0) return staticFindings;
     const host = (input: (key: string) => unknown) =>
       new HostedMachine({ name, machine, input, traps });
-    const one = host(inputs[name] ?? ((key) => ({ key })));
-    hosted.set(name, one);
-    return rehearse(one, machine.id, inputs[name] === undefined ? host : undefined);
+    const hostedMachine = host(inputs[name] ?? ((key) => ({ key })));
+    hosted.set(name, hostedMachine);
+    return dryRun(hostedMachine, machine.id, inputs[name] === undefined ? host : undefined);
   });
   if (findings.length > 0) throw new NotReplicable(findings);
   return { version, machines: hosted, migrate, traps };
 }
 
 /** Returns the earlier versions, after checking that `newest` can host their instances. */
-function earlier(own: Release, before: Replicated<any> | undefined): readonly Release[] {
+function earlierReleases(
+  newest: MachineRelease,
+  before: Replicated<any> | undefined,
+): readonly MachineRelease[] {
   if (before === undefined) return [];
   const releases = releasesOf.get(before)!;
-  if (releases.own.version >= own.version) {
-    throw new RangeError(`version: ${own.version} must be higher than ${releases.own.version}`);
-  }
-  const lost = [...releases.own.machines.keys()].filter((name) => !own.machines.has(name));
-  if (lost.length > 0) {
+  if (releases.newest.version >= newest.version) {
     throw new RangeError(
-      `${lost.join()}: it may have instances, but version ${own.version} lacks it`,
+      `version: ${newest.version} must be higher than ${releases.newest.version}`,
+    );
+  }
+  const missingMachines = [...releases.newest.machines.keys()].filter(
+    (name) => !newest.machines.has(name),
+  );
+  if (missingMachines.length > 0) {
+    throw new RangeError(
+      `${missingMachines.join()}: it may have instances, but version ${newest.version} lacks it`,
     );
   }
   return releases.all();
 }
 
-function assertWhole(name: string, value: number, min: number, max: number): void {
+function assertIntegerInRange(name: string, value: number, min: number, max: number): void {
   if (Number.isSafeInteger(value) && value >= min && value <= max) return;
   throw new RangeError(`${name}: ${value} is not an integer from ${min} to ${max}`);
 }
@@ -203,6 +216,6 @@ function assertWhole(name: string, value: number, min: number, max: number): voi
 /** The key of a test-only option that replaces how activities are run. */
 export const doingWork = Symbol('how activities are done');
 
-function testing(options: object): { readonly doWork: DoWork | undefined } {
+function testOptions(options: object): { readonly doWork: DoWork | undefined } {
   return { doWork: (options as { readonly [doingWork]?: DoWork })[doingWork] };
 }

@@ -60,16 +60,16 @@ const machines = replicate({ order });
 
 /** Simulates a remote client: only JSON gets through, and there is no local server. */
 function remote(cluster: ActorConnection): ActorConnection {
-  const carried = (value: unknown) => jsonCodec.decode(jsonCodec.encode(value)) as never;
+  const viaJson = (value: unknown) => jsonCodec.decode(jsonCodec.encode(value)) as never;
   return {
-    execute: async (command) => carried(await cluster.execute(carried(command))),
-    query: async (query) => carried(await cluster.query(carried(query))),
-    watch: async (query, options) => carried(await cluster.watch(carried(query), options)),
+    execute: async (command) => viaJson(await cluster.execute(viaJson(command))),
+    query: async (query) => viaJson(await cluster.query(viaJson(query))),
+    watch: async (query, options) => viaJson(await cluster.watch(viaJson(query), options)),
   };
 }
 
 let cluster: Cluster<any, any, any, any>;
-let made = 0;
+let keyCount = 0;
 
 beforeAll(async () => {
   cluster = await createCluster({ servers: 3, stateMachine: machines });
@@ -81,7 +81,7 @@ describe.each([
   ['a server', () => [...cluster.servers.values()][1] as ActorConnection],
   ['a remote client', () => remote(cluster)],
 ])('an actor on %s', (name, connection) => {
-  const logicOf = (key = `${name} ${++made}`) => machines.actor(connection(), 'order', key);
+  const logicOf = (key = `${name} ${++keyCount}`) => machines.actor(connection(), 'order', key);
 
   it('has snapshots like any other actor', async () => {
     const actor = createActor(logicOf('o1'));
@@ -130,11 +130,11 @@ describe.each([
   it('emits @rejected for an event that throws, and the state is unchanged', async () => {
     const logic = logicOf();
     const actor = createActor(logic).start();
-    const refused = new Promise<{ event: { type: string }; error: Error }>((resolve) => {
+    const rejection = new Promise<{ event: { type: string }; error: Error }>((resolve) => {
       actor.on('@rejected', (rejected) => resolve(rejected as never));
     });
     actor.send({ type: 'break' });
-    const { event, error } = await refused;
+    const { event, error } = await rejection;
     expect(event).toEqual({ type: 'break' });
     expect(error).toMatchObject({ code: 'RAFT_APPLY_THREW', message: 'it broke' });
     expect((await logic.read()).context.lines.size).toBe(0);
@@ -163,60 +163,62 @@ describe.each([
 
   it('stops, starts again, and shares its logic with others', async () => {
     const logic = logicOf();
-    const [one, other] = [createActor(logic).start(), createActor(logic).start()];
-    one.stop();
-    expect(one.getSnapshot().status).toBe('stopped');
+    const [first, other] = [createActor(logic).start(), createActor(logic).start()];
+    first.stop();
+    expect(first.getSnapshot().status).toBe('stopped');
     other.send({ type: 'add', item: 'apple' });
     await waitFor(other, ({ context }) => context.lines.size === 1);
-    expect(one.getSnapshot().context.lines.size).toBe(0);
+    expect(first.getSnapshot().context.lines.size).toBe(0);
     other.stop();
   });
 
   it('emits what the machine emits, once and in the order of the log', async () => {
     const logic = logicOf();
     const actor = createActor(logic).start();
-    const heard: string[] = [];
-    actor.on('added', ({ item }) => heard.push(item));
+    const received: string[] = [];
+    actor.on('added', ({ item }) => received.push(item));
     const items = Array.from({ length: 20 }, (_, n) => `item ${n}`);
     await Promise.all(items.map((item) => logic.execute({ type: 'add', item })));
     await waitFor(actor, ({ context }) => context.lines.size === 20);
-    expect(heard).toEqual(items);
+    expect(received).toEqual(items);
     actor.stop();
   });
 });
 
 describe('an actor on a cluster in this process', () => {
   it('emits @compacted if the server has dropped the changes', async () => {
-    const far = remote(cluster);
-    let forgets = false;
-    const watch: ActorConnection['watch'] = async (asked, options) => {
-      const answer = await far.watch(asked, options);
-      return forgets ? far.watch({ ...(asked as object), after: undefined } as never) : answer;
+    const client = remote(cluster);
+    let dropsChanges = false;
+    const watch: ActorConnection['watch'] = async (query, options) => {
+      const response = await client.watch(query, options);
+      return dropsChanges
+        ? client.watch({ ...(query as object), after: undefined } as never)
+        : response;
     };
-    const logic = machines.actor({ ...far, watch }, 'order', 'forgotten');
+    const logic = machines.actor({ ...client, watch }, 'order', 'forgotten');
     const actor = createActor(logic).start();
-    const heard: string[] = [];
-    actor.on('*', ({ type }) => heard.push(type));
+    const received: string[] = [];
+    actor.on('*', ({ type }) => received.push(type));
     await logic.execute({ type: 'add', item: 'apple' });
     await waitFor(actor, ({ context }) => context.lines.size === 1);
-    forgets = true;
+    dropsChanges = true;
     await logic.execute({ type: 'add', item: 'pear' });
     await waitFor(actor, ({ context }) => context.lines.size === 2);
-    expect(heard).toEqual(['added', '@compacted']);
+    expect(received).toEqual(['added', '@compacted']);
     actor.stop();
   });
 
   it('continues after the leader stops', async () => {
-    const own = await createCluster({ servers: 3, stateMachine: machines });
+    const ownCluster = await createCluster({ servers: 3, stateMachine: machines });
     try {
-      const logic = machines.actor(own, 'order', 'lasting');
+      const logic = machines.actor(ownCluster, 'order', 'lasting');
       const actor = createActor(logic).start();
       await logic.execute({ type: 'add', item: 'apple' });
-      await own.leader()?.stop();
+      await ownCluster.leader()?.stop();
       await logic.execute({ type: 'hurry' });
       expect(await toPromise(actor)).toEqual({ lines: 1 });
     } finally {
-      await own.stop();
+      await ownCluster.stop();
     }
   });
 
@@ -228,41 +230,41 @@ describe('an actor on a cluster in this process', () => {
 
   it('can be persisted as JSON and restored', () => {
     const logic = machines.actor(cluster, 'order', 'kept');
-    const kept = JSON.parse(JSON.stringify(createActor(logic).getPersistedSnapshot()));
-    const actor = createActor(logic, { snapshot: kept });
+    const persisted = JSON.parse(JSON.stringify(createActor(logic).getPersistedSnapshot()));
+    const actor = createActor(logic, { snapshot: persisted });
     expect(actor.getSnapshot().context).toEqual({ id: 'kept', lines: new Map() });
     expect(actor.getSnapshot().matches('open')).toBe(true);
   });
 
   it('fails if the instance was removed before the actor saw its final state', async () => {
-    const short = replicate({ order }, { finalKeptMs: 0 });
-    const own = await createCluster({ servers: 1, stateMachine: short });
+    const shortLived = replicate({ order }, { finalKeptMs: 0 });
+    const ownCluster = await createCluster({ servers: 1, stateMachine: shortLived });
     try {
-      const logic = short.actor(own, 'order', 'gone');
-      const far = remote(own);
+      const logic = shortLived.actor(ownCluster, 'order', 'gone');
+      const client = remote(ownCluster);
       let isForgotten = false;
-      let tell = () => {};
-      const isGone = new Promise<void>((resolve) => (tell = resolve));
-      const watch: ActorConnection['watch'] = async (asked, options) => {
-        const answer = await far.watch(asked, options);
-        if (!isForgotten) return answer;
-        await isGone;
-        return far.watch({ ...(asked as object), after: undefined } as never);
+      let signalRemoved = () => {};
+      const removed = new Promise<void>((resolve) => (signalRemoved = resolve));
+      const watch: ActorConnection['watch'] = async (query, options) => {
+        const response = await client.watch(query, options);
+        if (!isForgotten) return response;
+        await removed;
+        return client.watch({ ...(query as object), after: undefined } as never);
       };
-      const actor = createActor(short.actor({ ...far, watch }, 'order', 'gone')).start();
+      const actor = createActor(shortLived.actor({ ...client, watch }, 'order', 'gone')).start();
       await logic.execute({ type: 'add', item: 'apple' });
       await waitFor(actor, ({ context }) => context.lines.size === 1);
       const failed = new Promise<unknown>((resolve) => actor.subscribe({ error: resolve }));
       isForgotten = true;
       await logic.execute({ type: 'pay' });
-      while ((await own.query({ machine: 'order', key: 'gone' })) !== undefined);
-      tell();
+      while ((await ownCluster.query({ machine: 'order', key: 'gone' })) !== undefined);
+      signalRemoved();
       expect(await failed).toMatchObject({
         message: 'order/gone was removed before this actor saw its final state',
       });
       expect(actor.getPersistedSnapshot()).toMatchObject({ status: 'error' });
     } finally {
-      await own.stop();
+      await ownCluster.stop();
     }
   });
 

@@ -29,20 +29,25 @@ import type { CallOptions } from '../../actors/client/promisingClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
-import type { Treatment } from './activities/systemCommand.js';
-import { type ActorConnection, type Follower, follow, knownHere } from './changes/follow.js';
+import type { OperatorCommand } from './activities/systemCommand.js';
+import {
+  type ActorConnection,
+  localStateOf,
+  type Subscriber,
+  subscribeToInstance,
+} from './changes/follow.js';
 import type { CompactedEvent, RejectedEvent } from './changes/frontEvents.js';
-import { InTurn } from './changes/inTurn.js';
-import type { Cancel, Update } from './changes/watchable.js';
+import { SendQueue } from './changes/inTurn.js';
+import type { Unsubscribe, Update } from './changes/watchable.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { addressOf } from './instance.js';
-import type { InstanceAnswer, OfRelease } from './instanceCommand.js';
-import { excuse, waking } from './observerErrors.js';
+import type { InstanceAnswer, ReleaseTag } from './instanceCommand.js';
+import { suppressUnhandledError, withoutError } from './observerErrors.js';
 import { type Packed, pack } from './packing/pack.js';
-import { errorOf } from './packing/packedError.js';
+import { unpackError } from './packing/packedError.js';
 import { type PackedState, resolvedSnapshot } from './packing/packedState.js';
-import { packedOf, persisted } from './persisted.js';
-import { migrated, type Release } from './releases.js';
+import { fromPersistedSnapshot, toPersistedSnapshot } from './persisted.js';
+import { type MachineRelease, migrateState } from './releases.js';
 
 export type { CompactedEvent, RejectedEvent } from './changes/frontEvents.js';
 
@@ -90,13 +95,13 @@ export interface ReplicatedLogicOptions {
   readonly machine: AnyStateMachine;
   readonly key: string;
   /** This side's version of the machines, with its migration function. */
-  readonly release: Omit<Release, 'machines'>;
+  readonly release: Omit<MachineRelease, 'machines'>;
   /** Default: the connection's clock, or else the system clock. */
   readonly clock?: Clock;
 }
 
 /** Events that the proxy sends to its own actor. The `xstate.` prefix avoids clashes. */
-type Notice =
+type InternalEvent =
   | { readonly type: 'xstate.replicated.updated'; readonly update: Update }
   | {
       readonly type: 'xstate.replicated.refused';
@@ -110,19 +115,19 @@ type Notice =
 export function replicatedLogic<M extends AnyStateMachine>(
   options: ReplicatedLogicOptions,
 ): ReplicatedLogic<M> {
-  return new Front(options).logic() as unknown as ReplicatedLogic<M>;
+  return new InstanceProxy(options).logic() as unknown as ReplicatedLogic<M>;
 }
 
-type Self = AnyActorScope['self'];
+type ActorSelf = AnyActorScope['self'];
 
-class Front {
+class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
   /** One subscription per actor: actors share this logic, and React restarts them on remount. */
-  readonly #following = new WeakMap<Self, Cancel>();
-  readonly #inTurn = new InTurn();
+  readonly #subscriptions = new WeakMap<ActorSelf, Unsubscribe>();
+  readonly #sendQueue = new SendQueue();
   /** The version that the last `retry` or `forget` produced. Older updates are ignored. */
-  #treatedAt = 0;
+  #versionMin = 0;
 
   constructor(options: ReplicatedLogicOptions) {
     this.#options = options;
@@ -135,49 +140,51 @@ class Front {
       config: machine.config,
       implementations: machine.implementations,
       transition: (snapshot: AnyMachineSnapshot, event: EventObject, scope: AnyActorScope) =>
-        this.#transition(snapshot, event as Notice | EventObject, scope),
-      getInitialSnapshot: () => this.#initial(),
+        this.#transition(snapshot, event as InternalEvent | EventObject, scope),
+      getInitialSnapshot: () => this.#initialSnapshot(),
       start: (_: unknown, scope: AnyActorScope) => this.#start(scope.self),
-      getPersistedSnapshot: (snapshot: AnyMachineSnapshot) => persisted(snapshot),
+      getPersistedSnapshot: (snapshot: AnyMachineSnapshot) => toPersistedSnapshot(snapshot),
       // A snapshot from `read` is already resolved; a persisted one must be unpacked.
       restoreSnapshot: (state: object) =>
-        waking('machine' in state ? state : this.#resolved(packedOf(state))),
-      execute: async (event: EventObject, call?: CallOptions) => {
-        const answer = await this.#execute(pack(event, 'event'), call);
-        return { index: answer.index, snapshot: this.#told(answer.snapshot, answer) };
+        withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
+      execute: async (event: EventObject, callOptions?: CallOptions) => {
+        const result = await this.#execute(pack(event, 'event'), callOptions);
+        return { index: result.index, snapshot: this.#fromServer(result.snapshot, result) };
       },
-      retry: async (call?: CallOptions) => {
-        const answer = await this.#treat('retry', call);
-        return { index: answer.index, snapshot: this.#told(answer.snapshot, answer) };
+      retry: async (callOptions?: CallOptions) => {
+        const result = await this.#executeOperatorCommand('retry', callOptions);
+        return { index: result.index, snapshot: this.#fromServer(result.snapshot, result) };
       },
-      forget: async (call?: CallOptions) => {
-        await this.#treat('forget', call);
+      forget: async (callOptions?: CallOptions) => {
+        await this.#executeOperatorCommand('forget', callOptions);
       },
-      read: async (call?: ReadOptions) => {
-        const view = await this.#options.connection.query(this.#query() as never, call);
-        return view === undefined ? this.#resolved(this.#begun()) : this.#told(view.snapshot, view);
+      read: async (callOptions?: ReadOptions) => {
+        const view = await this.#options.connection.query(this.#query() as never, callOptions);
+        return view === undefined
+          ? this.#resolve(this.#initialState())
+          : this.#fromServer(view.snapshot, view);
       },
     };
   }
 
   #transition(
     snapshot: AnyMachineSnapshot,
-    event: Notice | EventObject,
+    event: InternalEvent | EventObject,
     scope: AnyActorScope,
   ): AnyMachineSnapshot {
-    const notice = event as Notice;
-    switch (notice.type) {
+    const internal = event as InternalEvent;
+    switch (internal.type) {
       case 'xstate.replicated.updated':
-        return this.#updated(snapshot, notice.update, scope);
+        return this.#applyUpdate(snapshot, internal.update, scope);
       case 'xstate.replicated.refused':
-        emitLater(scope, { ...notice, type: '@rejected' });
+        emitLater(scope, { ...internal, type: '@rejected' });
         return snapshot;
       case 'xstate.replicated.lost':
-        this.#unfollow(scope.self);
-        excuse(scope.self);
-        return { ...snapshot, status: 'error', error: notice.error } as never;
+        this.#unsubscribe(scope.self);
+        suppressUnhandledError(scope.self);
+        return { ...snapshot, status: 'error', error: internal.error } as never;
       case 'xstate.stop':
-        this.#unfollow(scope.self);
+        this.#unsubscribe(scope.self);
         return { ...snapshot, status: 'stopped' } as never;
       default:
         this.#send(event, scope.self);
@@ -185,19 +192,24 @@ class Front {
     }
   }
 
-  #updated(before: AnyMachineSnapshot, update: Update, scope: AnyActorScope): AnyMachineSnapshot {
+  #applyUpdate(
+    before: AnyMachineSnapshot,
+    update: Update,
+    scope: AnyActorScope,
+  ): AnyMachineSnapshot {
     const { state, emitted, rejected, isCompacted } = update;
     if (isCompacted === true) emitLater(scope, { type: '@compacted' });
     for (const event of emitted) emitLater(scope, event);
     if (rejected !== undefined) emitLater(scope, { ...rejected, type: '@rejected' });
-    const after = state === undefined ? this.#gone(before) : this.#told(state, update);
-    if (after.status !== 'active') this.#unfollow(scope.self);
-    if (after.status === 'error') excuse(scope.self);
+    const after =
+      state === undefined ? this.#removedSnapshot(before) : this.#fromServer(state, update);
+    if (after.status !== 'active') this.#unsubscribe(scope.self);
+    if (after.status === 'error') suppressUnhandledError(scope.self);
     return after;
   }
 
   /** The instance was removed before this actor saw its final state. */
-  #gone(before: AnyMachineSnapshot): AnyMachineSnapshot {
+  #removedSnapshot(before: AnyMachineSnapshot): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
     const error = new Error(
       `${hosted.name}/${key} was removed before this actor saw its final state`,
@@ -205,52 +217,58 @@ class Front {
     return { ...before, status: 'error', error } as never;
   }
 
-  #send(event: EventObject, self: Self): void {
-    const refused = (error: unknown) => {
+  #send(event: EventObject, self: ActorSelf): void {
+    const onRejected = (error: unknown) => {
       // An actor that has stopped or ended has no listeners left.
-      if (!this.#following.has(self)) return;
+      if (!this.#subscriptions.has(self)) return;
       self.send({ type: 'xstate.replicated.refused', event, error } as never);
     };
     try {
       // Copy the event, because the caller may mutate it while it is queued.
       const packed = JSON.parse(JSON.stringify(pack(event, 'event'))) as Packed;
       // The result arrives through the subscription, in order with all other changes.
-      this.#inTurn.send(self, () => this.#execute(packed).catch(refused));
+      this.#sendQueue.send(self, () => this.#execute(packed).catch(onRejected));
     } catch (error) {
-      this.#clock.defer(() => refused(error));
+      this.#clock.defer(() => onRejected(error));
     }
   }
 
-  async #execute(event: Packed, call?: CallOptions): Promise<InstanceAnswer> {
+  async #execute(event: Packed, callOptions?: CallOptions): Promise<InstanceAnswer> {
     const { connection, hosted, key, release } = this.#options;
     const command = { machine: hosted.name, key, event, release: release.version };
-    return connection.execute(command as never, call);
+    return connection.execute(command as never, callOptions);
   }
 
-  async #treat(duty: Treatment['duty'], call?: CallOptions): Promise<InstanceAnswer> {
+  async #executeOperatorCommand(
+    duty: OperatorCommand['duty'],
+    callOptions?: CallOptions,
+  ): Promise<InstanceAnswer> {
     const { connection } = this.#options;
-    const answer = await connection.execute({ duty, ...this.#query() } as never, call);
-    this.#treatedAt = answer.version;
-    return answer;
+    const result = await connection.execute({ duty, ...this.#query() } as never, callOptions);
+    this.#versionMin = result.version;
+    return result;
   }
 
-  #start(self: Self): void {
-    this.#unfollow(self);
+  #start(self: ActorSelf): void {
+    this.#unsubscribe(self);
     const { connection } = this.#options;
-    const follower: Follower = {
-      take: (update) => {
+    const follower: Subscriber = {
+      onUpdate: (update) => {
         // A lagging server may still report the failure that `retry` or `forget` resolved.
-        if (update.version < this.#treatedAt) return;
+        if (update.version < this.#versionMin) return;
         self.send({ type: 'xstate.replicated.updated', update } as never);
       },
-      lost: (error) => self.send({ type: 'xstate.replicated.lost', error } as never),
+      onStopped: (error) => self.send({ type: 'xstate.replicated.lost', error } as never),
     };
-    this.#following.set(self, follow(connection, this.#query(), this.#clock, follower));
+    this.#subscriptions.set(
+      self,
+      subscribeToInstance(connection, this.#query(), this.#clock, follower),
+    );
   }
 
-  #unfollow(self: Self): void {
-    this.#following.get(self)?.();
-    this.#following.delete(self);
+  #unsubscribe(self: ActorSelf): void {
+    this.#subscriptions.get(self)?.();
+    this.#subscriptions.delete(self);
   }
 
   #query() {
@@ -259,35 +277,35 @@ class Front {
   }
 
   /** Returns the locally known state, or else the machine's initial state. */
-  #initial(): AnyMachineSnapshot {
-    const known = knownHere(this.#options.connection, this.#query());
-    return known?.state === undefined
-      ? this.#resolved(this.#begun())
-      : waking(this.#told(known.state, known));
+  #initialSnapshot(): AnyMachineSnapshot {
+    const local = localStateOf(this.#options.connection, this.#query());
+    return local?.state === undefined
+      ? this.#resolve(this.#initialState())
+      : withoutError(this.#fromServer(local.state, local));
   }
 
-  #begun(): PackedState {
+  #initialState(): PackedState {
     const { hosted, key } = this.#options;
     return hosted.begin(key, { at: this.#clock.wallMs(), seed: 0 }).state;
   }
 
   /** Resolves a state from a server, migrating it if the log is at an older version. */
-  #told(state: PackedState, { release: from = 1 }: OfRelease): AnyMachineSnapshot {
+  #fromServer(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
-    const made = { address: addressOf(hosted.name, key), state, from };
-    return this.#resolved(migrated(release, made, { at: this.#clock.wallMs(), seed: 0 }));
+    const versioned = { address: addressOf(hosted.name, key), state, from };
+    return this.#resolve(migrateState(release, versioned, { at: this.#clock.wallMs(), seed: 0 }));
   }
 
-  #resolved(state: PackedState): AnyMachineSnapshot {
+  #resolve(state: PackedState): AnyMachineSnapshot {
     const { machine, hosted, key, release } = this.#options;
     try {
       const snapshot = resolvedSnapshot(machine, state);
       if (state.status !== 'error') return snapshot;
-      return { ...snapshot, error: errorOf(snapshot.error) } as never;
+      return { ...snapshot, error: unpackError(snapshot.error) } as never;
     } catch (cause) {
       const { version } = release;
-      const what = `${hosted.name}/${key} is in a state that version ${version} of the machines`;
-      const message = `${what} does not have: ${(cause as Error).message}`;
+      const subject = `${hosted.name}/${key} is in a state that version ${version} of the machines`;
+      const message = `${subject} does not have: ${(cause as Error).message}`;
       throw new RaftError('RAFT_VERSION', 'done', message, { cause });
     }
   }

@@ -28,25 +28,25 @@ const order = setup({
 });
 const machines = replicate({ order });
 
-type Own = Cluster<any, any, any, any>;
+type AnyCluster = Cluster<any, any, any, any>;
 
 /** A connection without local servers. */
-function far(own: Own): ActorConnection {
+function remoteClient(cluster: AnyCluster): ActorConnection {
   return {
-    execute: (command) => own.execute(command),
-    query: (query) => own.query(query),
-    watch: (query, options) => own.watch(query, options),
+    execute: (command) => cluster.execute(command),
+    query: (query) => cluster.query(query),
+    watch: (query, options) => cluster.watch(query, options),
   };
 }
 
 describe('an actor', () => {
   it('sends one event at a time, each as it was when sent, even after a rejection', async () => {
-    const asked: { event: unknown; answer: (error?: Error) => void }[] = [];
+    const requests: { event: unknown; answer: (error?: Error) => void }[] = [];
     const execute = ({ event }: { event: unknown }) =>
       new Promise<never>((resolve, reject) => {
         const answer = (error?: Error) =>
           error === undefined ? resolve(undefined as never) : reject(error);
-        asked.push({ event, answer });
+        requests.push({ event, answer });
       });
     const never = () => new Promise<never>(() => {});
     const logic = machines.actor({ execute, query: never, watch: never }, 'order', 'in turn');
@@ -56,21 +56,21 @@ describe('an actor', () => {
     actor.send(event as never);
     event.item = 'pear';
     actor.send(event as never);
-    expect(asked).toHaveLength(1);
+    expect(requests).toHaveLength(1);
     other.send({ type: 'pay' });
-    expect(asked).toHaveLength(2);
-    asked[0]!.answer(new Error('no leader'));
-    await eventually(() => expect(asked.length === 3).toBe(true));
-    asked[2]!.answer();
-    await eventually(() => expect(asked.length === 4).toBe(true));
-    const items = asked.map(({ event: sent }) => (sent as { item?: string }).item);
+    expect(requests).toHaveLength(2);
+    requests[0]!.answer(new Error('no leader'));
+    await eventually(() => expect(requests.length === 3).toBe(true));
+    requests[2]!.answer();
+    await eventually(() => expect(requests.length === 4).toBe(true));
+    const items = requests.map(({ event: sent }) => (sent as { item?: string }).item);
     expect(items).toEqual(['apple', undefined, 'apple', 'pear']);
-    for (const one of [actor, other]) one.stop();
+    for (const started of [actor, other]) started.stop();
   });
 
   it('starts from a snapshot that was read, instead of the initial state', async () => {
-    const own = await createCluster({ servers: 1, stateMachine: machines });
-    const logic = machines.actor(far(own), 'order', 'there');
+    const cluster = await createCluster({ servers: 1, stateMachine: machines });
+    const logic = machines.actor(remoteClient(cluster), 'order', 'there');
     await logic.execute({ type: 'add', item: 'apple' });
     expect(createActor(logic).getSnapshot().context.lines).toEqual([]);
     const snapshot = await logic.read();
@@ -80,25 +80,25 @@ describe('an actor', () => {
     actor.send({ type: 'add', item: 'pear' });
     await waitFor(actor, ({ context }) => context.lines.length === 2);
     actor.stop();
-    await own.stop();
+    await cluster.stop();
   });
 
   it.each([
-    ['cluster', (own: Own) => own],
-    ['server', (own: Own) => own.servers.get('s1')!],
-    ['client', far],
+    ['cluster', (cluster: AnyCluster) => cluster],
+    ['server', (cluster: AnyCluster) => cluster.servers.get('s1')!],
+    ['client', remoteClient],
   ])('fails once its %s has stopped, without an unhandled error', async (_, connectionTo) => {
-    const own = await createCluster({ servers: 1, stateMachine: machines });
-    const logic = machines.actor(connectionTo(own), 'order', 'left');
+    const cluster = await createCluster({ servers: 1, stateMachine: machines });
+    const logic = machines.actor(connectionTo(cluster), 'order', 'left');
     const [silent, actor] = [createActor(logic).start(), createActor(logic).start()];
     const sizes: number[] = [];
     actor.subscribe(({ context }) => sizes.push(context.lines.length));
     const stopped = { code: 'RAFT_STOPPED' };
-    const ends = [toPromise(actor), waitFor(actor, (one) => one.matches('paid'))];
+    const ends = [toPromise(actor), waitFor(actor, (snapshot) => snapshot.matches('paid'))];
     const failures = ends.map((end) => expect(end).rejects.toMatchObject(stopped));
     await logic.execute({ type: 'add', item: 'apple' });
     await waitFor(silent, ({ context }) => context.lines.length === 1);
-    await own.stop();
+    await cluster.stop();
     await Promise.all(failures);
     expect(sizes).toEqual([1]);
     await eventually(() => expect(silent.getSnapshot().status === 'error').toBe(true));

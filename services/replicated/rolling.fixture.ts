@@ -7,30 +7,36 @@ import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
 import type { ActorConnection } from './changes/follow.js';
 import type { Replicated } from './replicate.js';
 
-const systems = systemClock();
-const clock = { defer: (run: () => void) => systems.defer(run) };
+const realClock = systemClock();
+const clock = { defer: (run: () => void) => realClock.defer(run) };
 
-export const ids = ['s1', 's2', 's3'] as const;
+export const serverIds = ['s1', 's2', 's3'] as const;
 
 /** Three servers whose stores survive restarts. */
-export class Rolling {
-  readonly #stores = new Map(ids.map((id) => [id as string, memoryStore(clock)]));
+export class RollingCluster {
+  readonly #stores = new Map(serverIds.map((id) => [id as string, memoryStore(clock)]));
   readonly #servers = new Map<string, Server<any, any, any, any>>();
   readonly #failures = new Map<string, Promise<Error>>();
   readonly #network = memoryNetwork(clock);
 
-  static async start(machines: Replicated<any>): Promise<Rolling> {
-    const rolling = new Rolling();
-    for (const [id, store] of rolling.#stores) await foundServer({ ...founding(id), store });
-    for (const id of ids) await rolling.restart(id, machines);
-    return rolling;
+  static async start(machines: Replicated<any>): Promise<RollingCluster> {
+    const cluster = new RollingCluster();
+    for (const [id, store] of cluster.#stores)
+      await foundServer({ ...bootstrapOptions(id), store });
+    for (const id of serverIds) await cluster.restart(id, machines);
+    return cluster;
   }
 
   async restart(id: string, machines: Replicated<any>): Promise<void> {
     await this.#servers.get(id)?.stop();
     const store = this.#stores.get(id)!;
     const transport = this.#network.transport(id);
-    const server = createServer({ ...founding(id), store, transport, stateMachine: machines });
+    const server = createServer({
+      ...bootstrapOptions(id),
+      store,
+      transport,
+      stateMachine: machines,
+    });
     this.#servers.set(id, server);
     const failure = new Promise<Error>((resolve) => {
       server.events$.subscribe({
@@ -50,11 +56,11 @@ export class Rolling {
     return this.#failures.get(id)!;
   }
 
-  get entrance(): ActorConnection {
+  get connection(): ActorConnection {
     return {
-      execute: (...call) => this.#servers.get('s2')!.execute(...call),
-      query: (...call) => this.#servers.get('s2')!.query(...call),
-      watch: (...call) => this.#servers.get('s2')!.watch(...call),
+      execute: (...args) => this.#servers.get('s2')!.execute(...args),
+      query: (...args) => this.#servers.get('s2')!.query(...args),
+      watch: (...args) => this.#servers.get('s2')!.watch(...args),
     } as ActorConnection;
   }
 
@@ -63,6 +69,10 @@ export class Rolling {
   }
 }
 
-function founding(id: string) {
-  return { id, cluster: 'rolling', servers: Object.fromEntries(ids.map((one) => [one, one])) };
+function bootstrapOptions(id: string) {
+  return {
+    id,
+    cluster: 'rolling',
+    servers: Object.fromEntries(serverIds.map((serverId) => [serverId, serverId])),
+  };
 }

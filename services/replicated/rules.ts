@@ -19,18 +19,18 @@ export const newestRules = 2;
 /** Exclusive upper bound for versions of machines. */
 export const versionsMax = 10 ** 15;
 
-export interface RuledVersion {
+export interface ReleaseAndRules {
   /** The version of the machines; 0 if the log has none yet. */
   readonly release: number;
   readonly rules: number;
 }
 
 /** Encodes both in one number. Under rules 1 it equals the version of the machines. */
-export function ruledNumber({ release, rules }: RuledVersion): number {
+export function encodeRelease({ release, rules }: ReleaseAndRules): number {
   return (rules - 1) * versionsMax + release;
 }
 
 /** The inverse of `encodeRelease`. */
-export function ruledVersion(number: number): RuledVersion {
-  return { release: number % versionsMax, rules: Math.floor(number / versionsMax) + 1 };
+export function decodeRelease(encoded: number): ReleaseAndRules {
+  return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }

@@ -14,7 +14,7 @@ const add = { type: 'add' };
 
 describe('state digests', () => {
   it('are proposed by the leader some time after a change', () => {
-    const leader = new InstancesLog(counter, { compareEveryMs: 500 }).takesOffice(7);
+    const leader = new InstancesLog(counter, { compareEveryMs: 500 }).becomeLeader(7);
     const follower = new InstancesLog(counter);
     for (const log of [leader, follower]) log.send(add);
     leader.clock.advance(499);
@@ -31,7 +31,7 @@ describe('state digests', () => {
   });
 
   it('are not proposed again while the state is unchanged', () => {
-    const leader = new InstancesLog(counter, { compareEveryMs: 500 }).takesOffice();
+    const leader = new InstancesLog(counter, { compareEveryMs: 500 }).becomeLeader();
     leader.send(add);
     leader.clock.advance(500);
     leader.commit();
@@ -39,7 +39,7 @@ describe('state digests', () => {
     leader.send({ type: 'look' });
     leader.clock.advance(5_000);
     expect(leader.proposed).toEqual([]);
-    leader.leavesOffice();
+    leader.stepDown();
     leader.send(add);
     leader.clock.advance(5_000);
     expect(leader.proposed).toEqual([]);
@@ -49,21 +49,21 @@ describe('state digests', () => {
   it('stop a diverged server with an error that has both digests and a remedy', () => {
     const log = new InstancesLog(counter);
     log.send(add);
-    const own = log.instances.digest();
+    const localDigest = log.instances.digest();
     const check = { duty: 'check', index: 1, digest: '0123456789abcdef' };
     log.send(add);
-    const stopped = () => log.apply(check);
-    expect(stopped).toThrow(CannotApply);
-    expect(stopped).toThrow(expect.objectContaining({ code: 'RAFT_DIVERGED' }));
-    for (const said of [own, check.digest, 'entry 1', 'leader of term 1', 'folder']) {
-      expect(stopped).toThrow(said);
+    const applyCheck = () => log.apply(check);
+    expect(applyCheck).toThrow(CannotApply);
+    expect(applyCheck).toThrow(expect.objectContaining({ code: 'RAFT_DIVERGED' }));
+    for (const fragment of [localDigest, check.digest, 'entry 1', 'leader of term 1', 'folder']) {
+      expect(applyCheck).toThrow(fragment);
     }
   });
 
   it('are kept for a limited number of commands, and cleared by a snapshot', () => {
     const digests = new RecentDigests(4);
-    for (let index = 1; index <= 6; index++) digests.note(index, { low: index, high: -index });
-    expect(digests.last).toBe(6);
+    for (let index = 1; index <= 6; index++) digests.record(index, { low: index, high: -index });
+    expect(digests.lastIndex).toBe(6);
     expect([2, 3, 6, 7].map((index) => digests.get(index))).toEqual([
       undefined,
       { low: 3, high: -3 },
@@ -71,7 +71,7 @@ describe('state digests', () => {
       undefined,
     ]);
     digests.clear();
-    expect([digests.last, digests.get(6), digests.get(0)]).toEqual([0, undefined, undefined]);
+    expect([digests.lastIndex, digests.get(6), digests.get(0)]).toEqual([0, undefined, undefined]);
     const log = new InstancesLog(counter);
     log.send(add);
     log.instances.restore(new InstancesLog(counter).instances.snapshot());

@@ -6,54 +6,54 @@
 import type { Office } from '../../actors/applying/office.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../actors/time/clock.js';
-import type { Duty } from './activities/systemCommand.js';
-import { digestText } from './instance.js';
+import type { SystemCommand } from './activities/systemCommand.js';
+import { formatDigest } from './instance.js';
 import type { RecentDigests } from './recentDigests.js';
 
 export class StateChecks {
-  readonly #office: Office<Duty>;
+  readonly #leaderContext: Office<SystemCommand>;
   readonly #digests: RecentDigests;
-  readonly #everyMs: number;
+  readonly #intervalMs: number;
   #cancel: Cancel | undefined;
   /** The last digest proposed. An unchanged state is not compared again. */
-  #said: string | undefined;
+  #lastProposedDigest: string | undefined;
 
-  constructor(office: Office<Duty>, digests: RecentDigests, everyMs: number) {
-    this.#office = office;
+  constructor(leaderContext: Office<SystemCommand>, digests: RecentDigests, intervalMs: number) {
+    this.#leaderContext = leaderContext;
     this.#digests = digests;
-    this.#everyMs = everyMs;
-    this.noted();
+    this.#intervalMs = intervalMs;
+    this.schedule();
   }
 
   /** Schedules a comparison, unless one is pending. Called after each command. */
-  noted(): void {
-    this.#cancel ??= this.#office.clock.schedule(this.#everyMs, () => {
+  schedule(): void {
+    this.#cancel ??= this.#leaderContext.clock.schedule(this.#intervalMs, () => {
       this.#cancel = undefined;
-      const { last: index } = this.#digests;
-      const found = this.#digests.get(index);
-      const digest = found && digestText(found);
-      if (digest === undefined || digest === this.#said) return;
-      this.#said = digest;
-      this.#office.propose({ duty: 'check', index, digest });
+      const { lastIndex: index } = this.#digests;
+      const latest = this.#digests.get(index);
+      const digest = latest && formatDigest(latest);
+      if (digest === undefined || digest === this.#lastProposedDigest) return;
+      this.#lastProposedDigest = digest;
+      this.#leaderContext.propose({ duty: 'check', index, digest });
     });
   }
 
-  leave(): void {
+  stop(): void {
     this.#cancel?.();
   }
 }
 
 /** Throws {@link CannotApply} if this server's digest at `index` differs from the leader's. */
-export function compare(
+export function assertSameDigest(
   digests: RecentDigests,
-  { index, digest: said }: Duty & { readonly duty: 'check' },
+  { index, digest: leaderDigest }: SystemCommand & { readonly duty: 'check' },
   term: number,
 ): void {
-  const own = digests.get(index);
-  if (own === undefined || digestText(own) === said) return;
+  const localDigest = digests.get(index);
+  if (localDigest === undefined || formatDigest(localDigest) === leaderDigest) return;
   throw new CannotApply(
     'RAFT_DIVERGED',
-    `after entry ${index} the state digest is ${digestText(own)} here, but ${said} on the ` +
+    `after entry ${index} the state digest is ${formatDigest(localDigest)} here, but ${leaderDigest} on the ` +
       `leader of term ${term}: the machines are nondeterministic or differ between servers. ` +
       'Fix them and restart all servers with the same code; each replays its log. Do not ' +
       'delete any data folder',

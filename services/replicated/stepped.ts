@@ -5,7 +5,7 @@ import type { Packed } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
 
 /** A request from a step to arm or cancel a timer. */
-export type TimerOrder =
+export type TimerCommand =
   | {
       readonly type: 'arm';
       /** Undefined if the timer cannot be cancelled. */
@@ -15,15 +15,15 @@ export type TimerOrder =
     }
   | { readonly type: 'cancel'; readonly id: string };
 
-export interface Stepped {
+export interface StepResult {
   readonly state: PackedState;
   readonly emitted: readonly EventObject[];
   /** The timer commands, in execution order. */
-  readonly timers: readonly TimerOrder[];
+  readonly timers: readonly TimerCommand[];
   /** The ids of all activities that the active states invoke. */
   readonly invocations: readonly string[];
   /** The subset of those activities that this step started. */
-  readonly begun: readonly Begun[];
+  readonly started: readonly StartedActivity[];
 }
 
-export type Begun = Omit<Activity, 'number' | 'claim'>;
+export type StartedActivity = Omit<Activity, 'number' | 'claim'>;

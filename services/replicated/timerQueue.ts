@@ -8,84 +8,84 @@
 import type { Instance, Timer } from './instance.js';
 
 /** A timer and the address of its instance. */
-export interface Pending {
+export interface QueuedTimer {
   readonly address: string;
   readonly timer: Timer;
 }
 
 export class TimerQueue {
-  readonly #heap: Pending[] = [];
-  readonly #places = new Map<number, number>();
+  readonly #heap: QueuedTimer[] = [];
+  readonly #positions = new Map<number, number>();
 
   get length(): number {
     return this.#heap.length;
   }
 
   /** The timer that fires next. */
-  get earliest(): Pending | undefined {
+  get earliest(): QueuedTimer | undefined {
     return this.#heap[0];
   }
 
   /** Replaces the timers of `before` with those of `after`. */
   change(before: Instance | undefined, after: Instance | undefined): void {
-    const had = before?.timers ?? [];
-    const has = after?.timers ?? [];
-    if (had === has) return;
-    for (const timer of had) if (!has.includes(timer)) this.#remove(timer);
-    for (const timer of has) {
-      if (!this.#places.has(timer.number)) this.#add({ address: after!.address, timer });
+    const oldTimers = before?.timers ?? [];
+    const newTimers = after?.timers ?? [];
+    if (oldTimers === newTimers) return;
+    for (const timer of oldTimers) if (!newTimers.includes(timer)) this.#remove(timer);
+    for (const timer of newTimers) {
+      if (!this.#positions.has(timer.number)) this.#add({ address: after!.address, timer });
     }
   }
 
-  #add(pending: Pending): void {
-    this.#heap.push(pending);
-    this.#moveUp(pending, this.#heap.length - 1);
+  #add(entry: QueuedTimer): void {
+    this.#heap.push(entry);
+    this.#siftUp(entry, this.#heap.length - 1);
   }
 
   #remove({ number }: Timer): void {
-    const place = this.#places.get(number);
-    if (place === undefined) return;
-    this.#places.delete(number);
+    const position = this.#positions.get(number);
+    if (position === undefined) return;
+    this.#positions.delete(number);
     const last = this.#heap.pop()!;
     if (last.timer.number === number) return;
-    const above = this.#heap[(place - 1) >> 1];
-    if (place > 0 && isBefore(last, above!)) this.#moveUp(last, place);
-    else this.#moveDown(last, place);
+    const parent = this.#heap[(position - 1) >> 1];
+    if (position > 0 && isBefore(last, parent!)) this.#siftUp(last, position);
+    else this.#siftDown(last, position);
   }
 
-  #moveUp(pending: Pending, from: number): void {
-    let place = from;
-    while (place > 0) {
-      const above = (place - 1) >> 1;
-      const parent = this.#heap[above]!;
-      if (isBefore(parent, pending)) break;
-      this.#put(parent, place);
-      place = above;
+  #siftUp(entry: QueuedTimer, from: number): void {
+    let position = from;
+    while (position > 0) {
+      const parentPosition = (position - 1) >> 1;
+      const parent = this.#heap[parentPosition]!;
+      if (isBefore(parent, entry)) break;
+      this.#put(parent, position);
+      position = parentPosition;
     }
-    this.#put(pending, place);
+    this.#put(entry, position);
   }
 
-  #moveDown(pending: Pending, from: number): void {
-    let place = from;
+  #siftDown(entry: QueuedTimer, from: number): void {
+    let position = from;
     for (;;) {
-      const left = 2 * place + 1;
+      const left = 2 * position + 1;
       const [leftChild, rightChild] = [this.#heap[left], this.#heap[left + 1]];
       if (leftChild === undefined) break;
       const isRight = rightChild !== undefined && isBefore(rightChild, leftChild);
       const child = isRight ? rightChild : leftChild;
-      if (isBefore(pending, child)) break;
-      this.#put(child, place);
-      place = isRight ? left + 1 : left;
+      if (isBefore(entry, child)) break;
+      this.#put(child, position);
+      position = isRight ? left + 1 : left;
     }
-    this.#put(pending, place);
+    this.#put(entry, position);
   }
 
-  #put(pending: Pending, place: number): void {
-    this.#heap[place] = pending;
-    this.#places.set(pending.timer.number, place);
+  #put(entry: QueuedTimer, position: number): void {
+    this.#heap[position] = entry;
+    this.#positions.set(entry.timer.number, position);
   }
 }
 
-function isBefore({ timer: one }: Pending, { timer: other }: Pending): boolean {
-  return one.dueMs < other.dueMs || (one.dueMs === other.dueMs && one.number < other.number);
+function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean {
+  return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.number < b.number);
 }

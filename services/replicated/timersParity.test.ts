@@ -42,7 +42,7 @@ const bells = setup({
 const rung = (log: InstancesLog) => (log.state()!.context as { rung: string[] }).rung;
 
 it('two timers with the same id both fire', () => {
-  const log = new InstancesLog(bells).adoptsRules();
+  const log = new InstancesLog(bells).adoptNewestRules();
   log.send({ type: 'twice' });
   log.instances.tick(1_000);
   expect(rung(log)).toEqual(['one', 'other']);
@@ -56,18 +56,18 @@ it('under rules 1, a timer replaces an earlier one with the same id', () => {
 });
 
 it('timers fire and are cancelled as in a plain XState actor', () => {
-  const deed = fc.oneof(
+  const operation = fc.oneof(
     fc.record({ type: fc.constant('arm'), delay: fc.integer({ min: 1, max: 40 }) }),
     fc.record({ type: fc.constant('cancel') }),
     fc.record({ type: fc.constant('wait'), ms: fc.integer({ min: 1, max: 30 }) }),
   );
-  const property = fc.property(fc.array(deed, { maxLength: 20 }), (deeds) => {
-    const log = new InstancesLog(bells, { traps: false }).adoptsRules();
+  const property = fc.property(fc.array(operation, { maxLength: 20 }), (operations) => {
+    const log = new InstancesLog(bells, { traps: false }).adoptNewestRules();
     const clock = new SimulatedClock();
     const actor = createActor(bells, { clock }).start();
     let at = 0;
     log.send({ type: 'begin' });
-    for (const [name, { type, ...rest }] of deeds.entries()) {
+    for (const [name, { type, ...rest }] of operations.entries()) {
       for (let ms = (rest as { ms?: number }).ms ?? 0; ms > 0; ms--) {
         log.instances.tick(++at);
         clock.increment(1);

@@ -25,7 +25,7 @@ const migrating = replicate(
 
 /** A log with 3,000 instances, every third of them in the state `packing`. */
 function logOf(machines: typeof stricter): InstancesLog {
-  const log = new InstancesLog(machines('s1') as unknown as Instances).adoptsRules();
+  const log = new InstancesLog(machines('s1') as unknown as Instances).adoptNewestRules();
   for (let n = 0; n < 3_000; n++) send(log, n, n % 3 === 0 ? 'pack' : 'send');
   return log;
 }
@@ -34,10 +34,10 @@ function send(log: InstancesLog, n: number, type: string): void {
   log.apply({ machine: 'order', key: `${n}`, event: { type } });
 }
 
-const connectionTo = (log: InstancesLog, meanwhile = () => {}) => ({
+const connectionTo = (log: InstancesLog, beforeExecute = () => {}) => ({
   query: async (query: never) => log.instances.query(query),
   execute: async (command: never) => {
-    meanwhile();
+    beforeExecute();
     return log.apply(command);
   },
 });
@@ -65,14 +65,14 @@ it('succeeds if those instances are migrated', async () => {
 });
 
 it('is rejected if an instance enters a removed state after the check', async () => {
-  const log = new InstancesLog(stricter('s1') as unknown as Instances).adoptsRules();
+  const log = new InstancesLog(stricter('s1') as unknown as Instances).adoptNewestRules();
   send(log, 1, 'look');
-  const late = upgrade(connectionTo(log, () => send(log, 1, 'pack')) as never, 2);
-  await expect(late).rejects.toThrow('the states of 1 instance: 1 of order in "packing"');
+  const upgrading = upgrade(connectionTo(log, () => send(log, 1, 'pack')) as never, 2);
+  await expect(upgrading).rejects.toThrow('the states of 1 instance: 1 of order in "packing"');
 });
 
 it('is rejected while the leader lacks the new version', async () => {
-  const log = new InstancesLog(before('s1') as unknown as Instances).adoptsRules();
+  const log = new InstancesLog(before('s1') as unknown as Instances).adoptNewestRules();
   send(log, 1, 'look');
   await expect(upgrade(connectionTo(log) as never, 2)).rejects.toThrow(
     'the leader has version 1 of the machines: deploy version 2 to all servers first',

@@ -5,7 +5,7 @@
 import type { CallOptions } from '../../actors/client/promisingClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ActorConnection } from './changes/follow.js';
-import { objectionTo, type Unfit } from './unfit.js';
+import { type IncompatibleCounts, upgradeProblem } from './unfit.js';
 
 /** Counts the instances that are incompatible with an upgrade, a few pages at a time. */
 export interface UpgradeQuery {
@@ -14,8 +14,8 @@ export interface UpgradeQuery {
   readonly page: number;
 }
 
-export interface UpgradeAnswer {
-  readonly unfit: Unfit;
+export interface UpgradeCheckResult {
+  readonly unfit: IncompatibleCounts;
   /** The number of the last change to any instance at the time of this response. */
   readonly version: number;
   /** The next page; absent after the last one. */
@@ -29,23 +29,31 @@ export interface UpgradeAnswer {
 export async function upgrade(
   connection: ActorConnection,
   release: number,
-  call?: CallOptions,
+  callOptions?: CallOptions,
 ): Promise<void> {
   const counts: Record<string, number> = {};
   let since: number | undefined;
   for (let page: number | undefined = 0; page !== undefined; ) {
-    const answer: UpgradeAnswer = await ask(connection, { upgrade: release, page }, call);
-    since ??= answer.version;
-    for (const [place, count] of Object.entries(answer.unfit)) {
-      counts[place] = (counts[place] ?? 0) + count;
+    const response: UpgradeCheckResult = await checkPages(
+      connection,
+      { upgrade: release, page },
+      callOptions,
+    );
+    since ??= response.version;
+    for (const [label, count] of Object.entries(response.unfit)) {
+      counts[label] = (counts[label] ?? 0) + count;
     }
-    page = answer.next;
+    page = response.next;
   }
-  const objection = objectionTo(release, counts);
-  if (objection !== undefined) throw new RaftError('RAFT_VERSION', 'notDone', objection);
-  await connection.execute({ duty: 'upgrade', release, since } as never, call);
+  const problem = upgradeProblem(release, counts);
+  if (problem !== undefined) throw new RaftError('RAFT_VERSION', 'notDone', problem);
+  await connection.execute({ duty: 'upgrade', release, since } as never, callOptions);
 }
 
-async function ask(connection: ActorConnection, query: UpgradeQuery, call?: CallOptions) {
-  return (await connection.query(query as never, call)) as unknown as UpgradeAnswer;
+async function checkPages(
+  connection: ActorConnection,
+  query: UpgradeQuery,
+  callOptions?: CallOptions,
+) {
+  return (await connection.query(query as never, callOptions)) as unknown as UpgradeCheckResult;
 }

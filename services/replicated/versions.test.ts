@@ -7,7 +7,7 @@ import { InstancesLog } from './instancesLog.fixture.js';
 import type { OldInstance } from './releases.js';
 import { type Replicated, replicate } from './replicate.js';
 import type { ReplicatedLogic } from './replicatedLogic.js';
-import { ids, Rolling } from './rolling.fixture.js';
+import { RollingCluster, serverIds } from './rolling.fixture.js';
 import { now } from './validation/stepContext.js';
 
 /** Counts cups. */
@@ -50,16 +50,16 @@ function migrate(old: OldInstance): OldInstance {
   return { ...old, value, context: { kinds: new Map([['any', cups]]) } };
 }
 
-const one = replicate({ m: first as never }, { traps: true });
+const onlyOne = replicate({ m: first as never }, { traps: true });
 const both = replicate(
   { m: second as never },
-  { version: 2, before: one, migrate, traps: true },
+  { version: 2, before: onlyOne, migrate, traps: true },
 ) as Replicated<any>;
 const onlyTwo = replicate({ m: second as never }, { version: 2, migrate, traps: true });
 
 /** Creates the log of a server that runs these machines. */
-function logOf(make: Replicated<any>): InstancesLog {
-  return new InstancesLog(make('s1') as unknown as Instances);
+function logOf(machines: Replicated<any>): InstancesLog {
+  return new InstancesLog(machines('s1') as unknown as Instances);
 }
 
 const brew = { type: 'brew' };
@@ -93,31 +93,31 @@ describe('versions of replicated machines', () => {
     log.send(brew, 0, 'other');
     const early = logOf(both);
     early.instances.restore(log.instances.snapshot());
-    for (const each of [log, early]) each.apply(upgrade);
+    for (const replica of [log, early]) replica.apply(upgrade);
     const late = logOf(onlyTwo);
     late.instances.restore(log.instances.snapshot());
-    for (const each of [log, early, late]) each.send(brew, 700_000);
+    for (const replica of [log, early, late]) replica.send(brew, 700_000);
     expect(early.instances.digest()).toBe(log.instances.digest());
     expect(late.instances.digest()).toBe(log.instances.digest());
     expect(late.state('other')).toEqual(log.state('other'));
   });
 
   it('stop a server that lacks the version of the log, with a remedy', () => {
-    const old = logOf(one);
+    const old = logOf(onlyOne);
     old.send(brew);
     expect(() => old.apply(upgrade)).toThrow(CannotApply);
     expect(() => old.apply(brew)).toThrow(
       'at version 2 of the machines, and this server has 1: start it with the newer code',
     );
-    const log = logOf(one);
+    const log = logOf(onlyOne);
     log.send(brew, 0);
-    const young = logOf(onlyTwo);
-    young.instances.restore(log.instances.snapshot());
-    const wrong = expect.objectContaining({ code: 'RAFT_VERSION' });
-    expect(() => young.send(brew)).toThrow(wrong);
-    expect(() => young.send(brew)).toThrow('`before`, which is version 1');
-    expect(() => young.instances.tick(600_000)).toThrow(wrong);
-    expect(() => young.state()).toThrow(wrong);
+    const upgraded = logOf(onlyTwo);
+    upgraded.instances.restore(log.instances.snapshot());
+    const versionError = expect.objectContaining({ code: 'RAFT_VERSION' });
+    expect(() => upgraded.send(brew)).toThrow(versionError);
+    expect(() => upgraded.send(brew)).toThrow('`before`, which is version 1');
+    expect(() => upgraded.instances.tick(600_000)).toThrow(versionError);
+    expect(() => upgraded.state()).toThrow(versionError);
   });
 
   it('cannot be downgraded', () => {
@@ -132,17 +132,17 @@ describe('versions of replicated machines', () => {
     const named = logOf(onlyTwo);
     named.apply({ machine: 'm', key: 'k', event: brew, release: 2 });
     expect(named.state()!.value).toBe('running');
-    const led = logOf(both).takesOffice();
-    expect(led.proposed).toEqual([upgrade]);
-    led.commit();
-    led.send(brew);
-    expect(led.state()!.value).toBe('running');
-    expect(logOf(one).takesOffice().proposed).toEqual([]);
+    const leaderLog = logOf(both).becomeLeader();
+    expect(leaderLog.proposed).toEqual([upgrade]);
+    leaderLog.commit();
+    leaderLog.send(brew);
+    expect(leaderLog.state()!.value).toBe('running');
+    expect(logOf(onlyOne).becomeLeader().proposed).toEqual([]);
     // A command without `release` means version 1.
     const log = logOf(both);
     log.send(brew);
     expect(log.state()!.value).toBe('on');
-    expect(log.takesOffice().proposed).toEqual([]);
+    expect(log.becomeLeader().proposed).toEqual([]);
   });
 
   it('reject events if the migration throws, and keep the old state', () => {
@@ -150,7 +150,7 @@ describe('versions of replicated machines', () => {
       { m: second as never },
       {
         version: 2,
-        before: one,
+        before: onlyOne,
         migrate() {
           throw new Error('what is a cup?');
         },
@@ -172,7 +172,7 @@ describe('versions of replicated machines', () => {
       { m: second as never },
       {
         version: 2,
-        before: one,
+        before: onlyOne,
         traps: true,
         migrate(old) {
           times.push(now());
@@ -190,37 +190,37 @@ describe('versions of replicated machines', () => {
 
   it('must increase, and must keep every machine', () => {
     const { m } = { m: second as never };
-    expect(() => replicate({ m }, { before: one })).toThrow('version: 1 must be higher than 1');
-    expect(() => replicate({ n: m }, { version: 2, before: one })).toThrow('m: it may have');
+    expect(() => replicate({ m }, { before: onlyOne })).toThrow('version: 1 must be higher than 1');
+    expect(() => replicate({ n: m }, { version: 2, before: onlyOne })).toThrow('m: it may have');
     expect(() => replicate({ m }, { version: 0 })).toThrow('version: 0');
   });
 
   it('allow a rolling upgrade: first the code on each server, then the log', async () => {
-    const rolling = await Rolling.start(one);
+    const cluster = await RollingCluster.start(onlyOne);
     try {
-      const old = one.actor(rolling.entrance, 'm', 'k');
+      const old = onlyOne.actor(cluster.connection, 'm', 'k');
       await old.execute(brew as never);
-      for (const id of ids) {
-        await rolling.restart(id, both);
+      for (const id of serverIds) {
+        await cluster.restart(id, both);
         await old.execute(brew as never);
       }
-      const young = both.actor(rolling.entrance, 'm', 'k');
-      await seesMigrated(young, 4);
-      await seesMigrated(both.actor(rolling.server('s1'), 'm', 'k'), 4);
-      await both.upgrade(rolling.entrance);
-      await both.upgrade(rolling.entrance);
-      const { snapshot } = await young.execute(brew as never);
+      const upgraded = both.actor(cluster.connection, 'm', 'k');
+      await expectMigrated(upgraded, 4);
+      await expectMigrated(both.actor(cluster.server('s1'), 'm', 'k'), 4);
+      await both.upgrade(cluster.connection);
+      await both.upgrade(cluster.connection);
+      const { snapshot } = await upgraded.execute(brew as never);
       expect(snapshot.value).toBe('running');
       expect((snapshot.context as any).kinds).toEqual(new Map([['any', 5]]));
-      await expect(one.upgrade(rolling.entrance)).rejects.toThrow('cannot go back');
+      await expect(onlyOne.upgrade(cluster.connection)).rejects.toThrow('cannot go back');
       await expect(old.read()).rejects.toMatchObject({ code: 'RAFT_VERSION' });
       // Its log still has entries for version 1.
-      await rolling.restart('s1', onlyTwo);
-      expect(await rolling.failure('s1')).toMatchObject({ code: 'RAFT_VERSION' });
-      await rolling.restart('s1', both);
-      expect((await young.read()).context).toEqual(snapshot.context);
+      await cluster.restart('s1', onlyTwo);
+      expect(await cluster.failure('s1')).toMatchObject({ code: 'RAFT_VERSION' });
+      await cluster.restart('s1', both);
+      expect((await upgraded.read()).context).toEqual(snapshot.context);
     } finally {
-      await rolling.stop();
+      await cluster.stop();
     }
   });
 });
@@ -228,7 +228,7 @@ describe('versions of replicated machines', () => {
 /**
  * Checks that reads, results and subscriptions are migrated while the log is at the old version.
  */
-async function seesMigrated(logic: ReplicatedLogic<any>, cups: number): Promise<void> {
+async function expectMigrated(logic: ReplicatedLogic<any>, cups: number): Promise<void> {
   const migrated = { value: 'running', context: { kinds: new Map([['any', cups]]) } };
   expect(await logic.read()).toMatchObject(migrated);
   expect((await logic.execute({ type: 'look' })).snapshot).toMatchObject(migrated);

@@ -3,51 +3,51 @@ import { assign, createActor, fromPromise, setup, toPromise } from 'xstate';
 import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import { limits } from '../limits.js';
 import { activity } from './activity.js';
-import { charge, logOf } from './orderLog.fixture.js';
+import { charge, createActivityLog } from './orderLog.fixture.js';
 
 describe('an activity', () => {
   it('is started only by the leader, once its claim is committed', () => {
-    const { log, works } = logOf();
+    const { log, works: runs } = createActivityLog();
     log.send({ type: 'pay' });
     log.commit();
-    expect([log.proposed, works, log.instances.size.activities]).toEqual([[], [], 1]);
-    log.takesOffice();
+    expect([log.proposed, runs, log.instances.size.activities]).toEqual([[], [], 1]);
+    log.becomeLeader();
     expect(log.proposed).toEqual([{ duty: 'claim', numbers: [1] }]);
     log.clock.settle();
-    expect(works).toEqual([]);
+    expect(runs).toEqual([]);
     log.commit();
-    expect(works).toMatchObject([{ input: { amount: 5 }, token: log.index }]);
-    expect(works[0]!.signal.aborted).toBe(false);
+    expect(runs).toMatchObject([{ input: { amount: 5 }, token: log.index }]);
+    expect(runs[0]!.signal.aborted).toBe(false);
   });
 
   it('ends with an event that every server applies', () => {
-    const { log, works, context } = logOf();
-    log.takesOffice().send({ type: 'pay' });
+    const { log, works: runs, context } = createActivityLog();
+    log.becomeLeader().send({ type: 'pay' });
     const seen = log.watch();
     log.commit();
-    works[0]!.done({ output: 'paid' });
+    runs[0]!.done({ output: 'paid' });
     log.commit();
     expect(log.state()!.value).toBe('open');
     expect(context().receipts).toEqual(['paid']);
     expect(seen.at(-1)!.emitted).toEqual([{ type: 'charged' }]);
     expect(log.instances.size.activities).toBe(0);
-    expect(works[0]!.signal.aborted).toBe(false);
+    expect(runs[0]!.signal.aborted).toBe(false);
     log.clock.advance(1_000);
     expect(log.proposed.filter(({ duty }) => duty === 'claim')).toEqual([]);
   });
 
   it('delivers its failure as a serializable error', () => {
-    const { log, works, context } = logOf();
-    log.takesOffice();
+    const { log, works: runs, context } = createActivityLog();
+    log.becomeLeader();
     const errors = [
       Object.assign(new TypeError('no card'), { code: 'E_CARD', card: {} }),
       'a text',
       undefined,
     ];
-    for (const [turn, error] of errors.entries()) {
+    for (const [index, error] of errors.entries()) {
       log.send({ type: 'pay' });
       log.commit();
-      works[turn]!.done({ error });
+      runs[index]!.done({ error });
       log.commit();
     }
     expect(context().failures).toEqual([
@@ -58,105 +58,105 @@ describe('an activity', () => {
   });
 
   it('fails with the path of the value if its output cannot be serialized', () => {
-    const { log, works, context } = logOf();
-    log.takesOffice();
+    const { log, works: runs, context } = createActivityLog();
+    log.becomeLeader();
     const outputs = [{ call: () => 1 }, 'x'.repeat(limits.stateLengthMax)];
-    for (const [turn, output] of outputs.entries()) {
+    for (const [index, output] of outputs.entries()) {
       log.send({ type: 'pay' });
       log.commit();
-      works[turn]!.done({ output });
+      runs[index]!.done({ output });
       log.commit();
     }
-    const [one, other] = context().failures as { message: string }[];
-    expect(one!.message).toContain('the output of activity card of m/k.call');
+    const [first, other] = context().failures as { message: string }[];
+    expect(first!.message).toContain('the output of activity card of m/k.call');
     expect(other!.message).toContain(`stateLengthMax is ${limits.stateLengthMax}`);
   });
 
   it('is aborted when its state is exited, and its outcome is ignored', () => {
-    const { log, works, context } = logOf();
-    log.takesOffice().send({ type: 'pay' });
+    const { log, works: runs, context } = createActivityLog();
+    log.becomeLeader().send({ type: 'pay' });
     log.commit();
     log.send({ type: 'cancel' });
     log.clock.settle();
-    expect(works[0]!.signal.aborted).toBe(true);
-    works[0]!.done({ output: 'late' });
+    expect(runs[0]!.signal.aborted).toBe(true);
+    runs[0]!.done({ output: 'late' });
     log.commit();
     expect(context().receipts).toEqual([]);
     expect(log.instances.size.activities).toBe(0);
   });
 
   it('runs again with a higher token when its state is re-entered', () => {
-    const { log, works, context } = logOf();
-    log.takesOffice().send({ type: 'pay' });
+    const { log, works: runs, context } = createActivityLog();
+    log.becomeLeader().send({ type: 'pay' });
     log.commit();
     log.send({ type: 'again' });
     log.commit();
-    expect(works).toHaveLength(2);
-    expect(works[0]!.signal.aborted).toBe(true);
-    expect(works[1]!.token).toBeGreaterThan(works[0]!.token);
-    works[1]!.done({ output: 'second' });
-    works[0]!.done({ output: 'first' });
+    expect(runs).toHaveLength(2);
+    expect(runs[0]!.signal.aborted).toBe(true);
+    expect(runs[1]!.token).toBeGreaterThan(runs[0]!.token);
+    runs[1]!.done({ output: 'second' });
+    runs[0]!.done({ output: 'first' });
     log.commit();
     expect(context().receipts).toEqual(['second']);
   });
 
   it('keeps running while its state is active', () => {
-    const { log, works } = logOf();
-    log.takesOffice().send({ type: 'pay' });
+    const { log, works: runs } = createActivityLog();
+    log.becomeLeader().send({ type: 'pay' });
     log.commit();
     log.send({ type: 'look' });
     log.commit();
-    expect(works).toHaveLength(1);
-    expect(works[0]!.signal.aborted).toBe(false);
+    expect(runs).toHaveLength(1);
+    expect(runs[0]!.signal.aborted).toBe(false);
   });
 
   it('runs independently of its siblings, including inline ones', () => {
-    const { log, works, context } = logOf();
-    log.takesOffice().send({ type: 'both' });
+    const { log, works: runs, context } = createActivityLog();
+    log.becomeLeader().send({ type: 'both' });
     log.commit();
-    expect(works.map(({ input }) => input)).toEqual([{ amount: 1 }, undefined]);
-    works[1]!.done({ output: 'two' });
+    expect(runs.map(({ input }) => input)).toEqual([{ amount: 1 }, undefined]);
+    runs[1]!.done({ output: 'two' });
     log.commit();
     expect([context().receipts, log.instances.size.activities]).toEqual([['two'], 1]);
-    expect(works[0]!.signal.aborted).toBe(false);
-    works[0]!.done({ output: 'one' });
+    expect(runs[0]!.signal.aborted).toBe(false);
+    runs[0]!.done({ output: 'one' });
     log.commit();
     expect(context().receipts).toEqual(['two', 'one']);
   });
 
   it('does not start if its state is exited in the same step', () => {
-    const { log, works } = logOf();
-    log.takesOffice().send({ type: 'blink' });
+    const { log, works: runs } = createActivityLog();
+    log.becomeLeader().send({ type: 'blink' });
     log.commit();
-    expect([works, log.instances.size.activities]).toEqual([[], 0]);
+    expect([runs, log.instances.size.activities]).toEqual([[], 0]);
   });
 
   it('waits while too many are running', () => {
-    const { log, works } = logOf();
-    log.takesOffice();
+    const { log, works: runs } = createActivityLog();
+    log.becomeLeader();
     const max = limits.activitiesAtOnceMax;
     for (let n = 0; n < max + 3; n++) log.send({ type: 'pay' }, 0, `key${n}`);
     log.commit();
     log.clock.advance(200);
     log.commit();
-    expect(works).toHaveLength(max);
-    for (const work of works.slice(0, 2)) work.done({ output: 'paid' });
+    expect(runs).toHaveLength(max);
+    for (const work of runs.slice(0, 2)) work.done({ output: 'paid' });
     log.commit();
     log.clock.advance(100);
     log.commit();
-    expect(works).toHaveLength(max + 2);
+    expect(runs).toHaveLength(max + 2);
   });
 
   it('is stored in snapshots with its claim, and can be settled after a restore', () => {
-    const { log, works } = logOf();
-    log.takesOffice().send({ type: 'pay' });
+    const { log, works: runs } = createActivityLog();
+    log.becomeLeader().send({ type: 'pay' });
     log.commit();
-    const { log: other, works: others, context } = logOf();
+    const { log: other, works: otherRuns, context } = createActivityLog();
     other.instances.restore(log.instances.snapshot());
     expect(other.instances.digest()).toBe(log.instances.digest());
-    other.apply({ duty: 'settle', number: 1, token: works[0]!.token, output: 'paid' });
+    other.apply({ duty: 'settle', number: 1, token: runs[0]!.token, output: 'paid' });
     expect(context().receipts).toEqual(['paid']);
-    expect(others).toEqual([]);
+    expect(otherRuns).toEqual([]);
   });
 
   it('ends if the machine throws on its outcome, and watchers are notified', () => {
@@ -175,25 +175,25 @@ describe('an activity', () => {
         },
       },
     });
-    const { log, works } = logOf(fragile);
-    log.takesOffice().send({ type: 'any' });
+    const { log, works: runs } = createActivityLog(fragile);
+    log.becomeLeader().send({ type: 'any' });
     const seen = log.watch();
     log.commit();
-    works[0]!.done({ output: 1 });
+    runs[0]!.done({ output: 1 });
     log.commit();
     expect(seen.at(-1)!.rejected).toMatchObject({ error: { message: 'no room' } });
     expect(log.instances.size.activities).toBe(0);
   });
 
   it('ends the instance if it fails without onError under rules 1', () => {
-    const careless = setup({ actors: { charge } }).createMachine({
+    const unhandled = setup({ actors: { charge } }).createMachine({
       initial: 'charging',
       states: { charging: { invoke: { id: 'card', src: 'charge', input: { amount: 1 } } } },
     });
-    const { log, works } = logOf(careless);
-    log.takesOffice().send({ type: 'any' });
+    const { log, works: runs } = createActivityLog(unhandled);
+    log.becomeLeader().send({ type: 'any' });
     log.commit();
-    works[0]!.done({ error: new Error('no card') });
+    runs[0]!.done({ error: new Error('no card') });
     log.commit();
     expect(log.state()).toMatchObject({ status: 'error', error: { message: 'no card' } });
     expect(() => log.send({ type: 'any' })).toThrow('is final');
@@ -211,11 +211,11 @@ describe('an activity', () => {
 });
 
 describe('an invoked actor that is not an activity', () => {
-  const invoking = (logic: object, more: object = {}) =>
+  const invoking = (logic: object, overrides: object = {}) =>
     setup({ actors: { work: logic as never } }).createMachine({
       id: 'm',
       initial: 'busy',
-      states: { busy: { invoke: { src: 'work', ...more } as never } },
+      states: { busy: { invoke: { src: 'work', ...overrides } as never } },
     });
 
   it('is rejected by name before a cluster starts', () => {

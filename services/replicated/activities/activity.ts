@@ -22,7 +22,7 @@ export interface ActivityCall<I = unknown> {
 
 export type ActivityWork<O = unknown, I = unknown> = (call: ActivityCall<I>) => PromiseLike<O>;
 
-const works = new WeakMap<object, ActivityWork>();
+const functionsByLogic = new WeakMap<object, ActivityWork>();
 
 /**
  * Creates actor logic for `invoke`. In a replicated machine the leader runs `work` at least once:
@@ -35,11 +35,11 @@ const works = new WeakMap<object, ActivityWork>();
  */
 export function activity<O, I = unknown>(work: ActivityWork<O, I>): PromiseActorLogic<O, I> {
   const logic = fromPromise<O, I>(({ input, signal }) => work({ input, signal, token: 0 }));
-  works.set(logic, work as ActivityWork);
+  functionsByLogic.set(logic, work as ActivityWork);
   return logic;
 }
 
 /** Returns the function of an activity, or undefined for any other logic. */
-export function workOf(logic: unknown): ActivityWork | undefined {
-  return typeof logic === 'object' && logic !== null ? works.get(logic) : undefined;
+export function activityFunctionOf(logic: unknown): ActivityWork | undefined {
+  return typeof logic === 'object' && logic !== null ? functionsByLogic.get(logic) : undefined;
 }

@@ -27,12 +27,17 @@ export class ActivityIndex {
 
   /** Replaces the activities of `before` with those of `after`. */
   change(before: Instance | undefined, after: Instance | undefined): void {
-    const had = before?.activities ?? [];
-    const has = after?.activities ?? [];
-    if (had === has || (had.length === 0 && has.length === 0)) return;
+    const oldActivities = before?.activities ?? [];
+    const newActivities = after?.activities ?? [];
+    if (
+      oldActivities === newActivities ||
+      (oldActivities.length === 0 && newActivities.length === 0)
+    )
+      return;
     this.#revision++;
-    const kept = new Set(has.map(({ number }) => number));
-    for (const { number } of had) if (!kept.has(number)) this.#addresses.delete(number);
-    for (const number of kept) this.#addresses.set(number, after!.address);
+    const newNumbers = new Set(newActivities.map(({ number }) => number));
+    for (const { number } of oldActivities)
+      if (!newNumbers.has(number)) this.#addresses.delete(number);
+    for (const number of newNumbers) this.#addresses.set(number, after!.address);
   }
 }

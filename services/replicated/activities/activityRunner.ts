@@ -8,13 +8,13 @@ import type { Office } from '../../../actors/applying/office.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { limits } from '../limits.js';
 import { type Packed, pack } from '../packing/pack.js';
-import { packedError } from '../packing/packedError.js';
+import { packError } from '../packing/packedError.js';
 import type { ActivityCall, ActivityWork } from './activity.js';
 import type { ActivityIndex } from './activityIndex.js';
-import type { Duty, Settled } from './systemCommand.js';
+import type { SettleCommand, SystemCommand } from './systemCommand.js';
 
 /** An activity whose claim by this server has been applied. */
-export interface Granted {
+export interface ClaimedActivity {
   readonly number: number;
   readonly token: number;
   readonly input: unknown;
@@ -28,120 +28,124 @@ export interface Granted {
 export type DoWork = (
   work: ActivityWork,
   call: ActivityCall,
-  done: (outcome: WorkOutcome) => void,
+  done: (outcome: ActivityOutcome) => void,
   clock: Clock,
 ) => void;
 
-export type WorkOutcome = { readonly output: unknown } | { readonly error: unknown };
+export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
 
 /** Delay before a failed proposal is retried. */
-const againMs = 100;
+const retryDelayMs = 100;
 
-interface Running {
+interface RunningActivity {
   readonly abort: AbortController;
   isDone: boolean;
 }
 
 export class ActivityRunner {
-  readonly #office: Office<Duty>;
-  readonly #doWork: DoWork;
-  readonly #index: () => ActivityIndex;
-  readonly #running = new Map<number, Running>();
+  readonly #leaderContext: Office<SystemCommand>;
+  readonly #executor: DoWork;
+  readonly #getIndex: () => ActivityIndex;
+  readonly #running = new Map<number, RunningActivity>();
   /** The activities whose claims are proposed but not applied yet. */
-  readonly #claimed = new Set<number>();
+  readonly #claimsInFlight = new Set<number>();
   #revision = -1;
-  #cancelAgain: Cancel | undefined;
-  #isOver = false;
+  #cancelRetry: Cancel | undefined;
+  #isStopped = false;
 
-  constructor(office: Office<Duty>, index: () => ActivityIndex, doWork: DoWork = doPromise) {
-    this.#office = office;
-    this.#index = index;
-    this.#doWork = doWork;
-    this.look();
+  constructor(
+    leaderContext: Office<SystemCommand>,
+    getIndex: () => ActivityIndex,
+    executor: DoWork = promiseExecutor,
+  ) {
+    this.#leaderContext = leaderContext;
+    this.#getIndex = getIndex;
+    this.#executor = executor;
+    this.reconcile();
   }
 
   /** Aborts cancelled activities and claims new ones. Called after each applied entry. */
-  look(): void {
-    const { revision } = this.#index();
-    if (revision === this.#revision || this.#isOver) return;
+  reconcile(): void {
+    const { revision } = this.#getIndex();
+    if (revision === this.#revision || this.#isStopped) return;
     this.#revision = revision;
     for (const [number, { abort, isDone }] of this.#running) {
-      if (this.#index().get(number) !== undefined) continue;
+      if (this.#getIndex().get(number) !== undefined) continue;
       this.#running.delete(number);
       if (!isDone)
-        this.#office.clock.defer(() => abort.abort(new Error('the activity was cancelled')));
+        this.#leaderContext.clock.defer(() => abort.abort(new Error('the activity was cancelled')));
     }
     this.#claim();
   }
 
   /** Starts an activity whose claim was applied in this term. */
-  granted({ number, token, input, work, title }: Granted): void {
-    this.#claimed.delete(number);
-    if (this.#running.has(number) || this.#isOver) return;
-    const running: Running = { abort: new AbortController(), isDone: false };
+  start({ number, token, input, work, title }: ClaimedActivity): void {
+    this.#claimsInFlight.delete(number);
+    if (this.#running.has(number) || this.#isStopped) return;
+    const running: RunningActivity = { abort: new AbortController(), isDone: false };
     this.#running.set(number, running);
-    const settle = (outcome: WorkOutcome) => {
+    const settle = (outcome: ActivityOutcome) => {
       if (this.#running.get(number) !== running) return;
       running.isDone = true;
-      this.#settle({ duty: 'settle', number, token, ...packedOutcome(outcome, title) });
+      this.#proposeOutcome({ duty: 'settle', number, token, ...packOutcome(outcome, title) });
     };
-    this.#office.clock.defer(() => {
+    this.#leaderContext.clock.defer(() => {
       if (this.#running.get(number) !== running) return;
       if (work === undefined)
         return settle({ error: new Error(`${title} is not defined in this version`) });
       const call = { input, token, signal: running.abort.signal };
-      this.#doWork(work, call, settle, this.#office.clock);
+      this.#executor(work, call, settle, this.#leaderContext.clock);
     });
   }
 
   /** Aborts all running activities. Called when this server loses leadership. */
-  leave(): void {
-    this.#isOver = true;
-    this.#cancelAgain?.();
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelRetry?.();
     const reason = new Error('this server lost leadership');
     for (const { abort, isDone } of this.#running.values()) {
-      if (!isDone) this.#office.clock.defer(() => abort.abort(reason));
+      if (!isDone) this.#leaderContext.clock.defer(() => abort.abort(reason));
     }
     this.#running.clear();
   }
 
   #claim(): void {
-    const room = limits.activitiesAtOnceMax - this.#running.size - this.#claimed.size;
-    if (room <= 0 || this.#isOver) return;
+    const capacity = limits.activitiesAtOnceMax - this.#running.size - this.#claimsInFlight.size;
+    if (capacity <= 0 || this.#isStopped) return;
     const numbers: number[] = [];
-    for (const number of this.#index().numbers()) {
-      if (numbers.length === room) break;
-      if (!this.#running.has(number) && !this.#claimed.has(number)) numbers.push(number);
+    for (const number of this.#getIndex().numbers()) {
+      if (numbers.length === capacity) break;
+      if (!this.#running.has(number) && !this.#claimsInFlight.has(number)) numbers.push(number);
     }
     if (numbers.length === 0) return;
-    for (const number of numbers) this.#claimed.add(number);
-    this.#office.propose({ duty: 'claim', numbers }, () => {
+    for (const number of numbers) this.#claimsInFlight.add(number);
+    this.#leaderContext.propose({ duty: 'claim', numbers }, () => {
       // Any activity that was not granted has been cancelled, or the proposal was lost.
-      for (const number of numbers) this.#claimed.delete(number);
-      this.#again();
+      for (const number of numbers) this.#claimsInFlight.delete(number);
+      this.#scheduleClaim();
     });
   }
 
   /** Schedules another attempt to claim activities. */
-  #again(): void {
-    if (this.#isOver) return;
-    this.#cancelAgain ??= this.#office.clock.schedule(againMs, () => {
-      this.#cancelAgain = undefined;
+  #scheduleClaim(): void {
+    if (this.#isStopped) return;
+    this.#cancelRetry ??= this.#leaderContext.clock.schedule(retryDelayMs, () => {
+      this.#cancelRetry = undefined;
       this.#claim();
     });
   }
 
-  #settle(settled: Settled): void {
-    this.#office.propose(settled, (isApplied) => {
-      if (isApplied || this.#isOver) return;
-      this.#office.clock.schedule(againMs, () => {
-        if (this.#running.has(settled.number)) this.#settle(settled);
+  #proposeOutcome(command: SettleCommand): void {
+    this.#leaderContext.propose(command, (isApplied) => {
+      if (isApplied || this.#isStopped) return;
+      this.#leaderContext.clock.schedule(retryDelayMs, () => {
+        if (this.#running.has(command.number)) this.#proposeOutcome(command);
       });
     });
   }
 }
 
-const doPromise: DoWork = (work, call, done) => {
+const promiseExecutor: DoWork = (work, call, done) => {
   // A synchronous throw counts as a rejection.
   new Promise((resolve) => resolve(work(call))).then(
     (output) => done({ output }),
@@ -149,17 +153,17 @@ const doPromise: DoWork = (work, call, done) => {
   );
 };
 
-function packedOutcome(outcome: WorkOutcome, title: string): { output?: Packed; error?: Packed } {
-  if ('error' in outcome) return { error: packedError(outcome.error) };
+function packOutcome(outcome: ActivityOutcome, title: string): { output?: Packed; error?: Packed } {
+  if ('error' in outcome) return { error: packError(outcome.error) };
   if (outcome.output === undefined) return {};
   try {
     const output = pack(outcome.output, `the output of ${title}`);
     const { length } = JSON.stringify(output);
     const { stateLengthMax } = limits;
     if (length <= stateLengthMax) return { output };
-    const what = `the output of ${title} has ${length} characters`;
-    throw new Error(`${what}: stateLengthMax is ${stateLengthMax}`);
+    const problem = `the output of ${title} has ${length} characters`;
+    throw new Error(`${problem}: stateLengthMax is ${stateLengthMax}`);
   } catch (error) {
-    return { error: packedError(error) };
+    return { error: packError(error) };
   }
 }

@@ -2,48 +2,51 @@
 import type { EventObject } from 'xstate';
 import type { Activity, Instance } from '../instance.js';
 import { unpack } from '../packing/unpack.js';
-import type { Population } from '../population.js';
-import type { Settled } from './systemCommand.js';
+import type { InstanceStore } from '../population.js';
+import type { SettleCommand } from './systemCommand.js';
 
 /** An activity and the instance that invoked it. */
-export interface Waiting {
+export interface PendingActivity {
   readonly instance: Instance;
   readonly activity: Activity;
 }
 
 /** Looks up an activity by number. Returns undefined if it has ended. */
-export function waitingFor(population: Population, number: number): Waiting | undefined {
-  const address = population.activities.get(number);
+export function findPendingActivity(
+  store: InstanceStore,
+  number: number,
+): PendingActivity | undefined {
+  const address = store.activities.get(number);
   if (address === undefined) return undefined;
-  const instance = population.get(address)!;
-  return { instance, activity: instance.activities.find((one) => one.number === number)! };
+  const instance = store.get(address)!;
+  return { instance, activity: instance.activities.find((other) => other.number === number)! };
 }
 
 /**
  * Assigns activities to the leader of `term` and returns them. Skips those that have ended or were
  * already claimed in this term.
  */
-export function claim(
-  population: Population,
+export function claimActivities(
+  store: InstanceStore,
   numbers: readonly number[],
   { term, token }: NonNullable<Activity['claim']>,
-): readonly Waiting[] {
+): readonly PendingActivity[] {
   return numbers.flatMap((number) => {
-    const waiting = waitingFor(population, number);
-    if (waiting === undefined || waiting.activity.claim?.term === term) return [];
-    const activity = { ...waiting.activity, claim: { term, token } };
-    const { activities } = waiting.instance;
-    const instance = population.change({
-      ...waiting.instance,
-      activities: activities.map((one) => (one === waiting.activity ? activity : one)),
-      lastNumber: population.lastNumber,
+    const pending = findPendingActivity(store, number);
+    if (pending === undefined || pending.activity.claim?.term === term) return [];
+    const activity = { ...pending.activity, claim: { term, token } };
+    const { activities } = pending.instance;
+    const instance = store.change({
+      ...pending.instance,
+      activities: activities.map((other) => (other === pending.activity ? activity : other)),
+      lastNumber: store.lastNumber,
     });
     return [{ instance, activity }];
   });
 }
 
 /** Builds XState's done or error event for the invocation with this id. */
-export function outcomeEvent(id: string, { output, error }: Settled): EventObject {
+export function outcomeEvent(id: string, { output, error }: SettleCommand): EventObject {
   const done = { type: `xstate.done.actor.${id}`, output: unpack(output, 'output'), actorId: id };
   const failed = { type: `xstate.error.actor.${id}`, error: unpack(error, 'error'), actorId: id };
   return error === undefined ? done : failed;

@@ -3,7 +3,7 @@ import { assign, emit, setup } from 'xstate';
 import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import { doingWork } from '../replicate.js';
 import { type ActivityCall, activity } from './activity.js';
-import type { DoWork, WorkOutcome } from './activityRunner.js';
+import type { ActivityOutcome, DoWork } from './activityRunner.js';
 
 export const charge = activity<string, { amount: number }>(() => Promise.resolve('never asked'));
 
@@ -58,15 +58,15 @@ const order = setup({
 });
 
 /** A running activity, which the test completes with `done`. */
-export interface Work extends ActivityCall {
-  readonly done: (outcome: WorkOutcome) => void;
+export interface ActivityRun extends ActivityCall {
+  readonly done: (outcome: ActivityOutcome) => void;
 }
 
 /** Returns a log, the activities that its leader has started, and a getter for the context. */
-export function logOf(machine: object = order, options: object = {}) {
-  const works: Work[] = [];
-  const doWork: DoWork = (_, call, done) => works.push({ ...call, done });
-  const log = new Log(machine, { ...options, [doingWork]: doWork });
+export function createActivityLog(machine: object = order, options: object = {}) {
+  const runs: ActivityRun[] = [];
+  const executor: DoWork = (_, call, done) => runs.push({ ...call, done });
+  const log = new Log(machine, { ...options, [doingWork]: executor });
   const context = () => log.state()!.context as { receipts: string[]; failures: unknown[] };
-  return { log, works, context };
+  return { log, runs, context };
 }

@@ -4,10 +4,10 @@
  */
 import type { Packed } from '../packing/pack.js';
 
-export type Duty =
+export type SystemCommand =
   /** The leader of the entry's term claims these activities. */
   | { readonly duty: 'claim'; readonly numbers: readonly number[] }
-  | Settled
+  | SettleCommand
   /** The leader's state digest after the command at `index`. */
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
   /**
@@ -20,17 +20,17 @@ export type Duty =
       /** The change number up to which all instances were checked; absent if they were not. */
       readonly since?: number;
     }
-  | Treatment;
+  | OperatorCommand;
 
 /** Resumes a failed instance (`retry`), or removes any instance (`forget`). */
-export interface Treatment {
+export interface OperatorCommand {
   readonly duty: 'retry' | 'forget';
   readonly machine: string;
   readonly key: string;
 }
 
 /** The outcome of an activity. */
-export interface Settled {
+export interface SettleCommand {
   readonly duty: 'settle';
   readonly number: number;
   /** The token of the claim under which the activity ran. */
@@ -41,23 +41,29 @@ export interface Settled {
 }
 
 /** Returns undefined for an event command. Throws for a malformed or unknown system command. */
-export function dutyOf(command: unknown): Duty | undefined {
+export function parseSystemCommand(command: unknown): SystemCommand | undefined {
   const { duty } = Object(command) as { readonly duty?: unknown };
   if (duty === undefined) return undefined;
-  const read = readers[duty as Duty['duty']];
-  const known = read?.(command as never);
-  if (known === undefined) throw new Error(`invalid system command: ${JSON.stringify(command)}`);
-  return known;
+  const parse = parsers[duty as SystemCommand['duty']];
+  const parsed = parse?.(command as never);
+  if (parsed === undefined) throw new Error(`invalid system command: ${JSON.stringify(command)}`);
+  return parsed;
 }
 
-const readers: { readonly [D in Duty['duty']]: (of: Duty & { duty: D }) => Duty | undefined } = {
-  claim: (of) => (Array.isArray(of.numbers) && of.numbers.every(isCount) ? of : undefined),
-  settle: (of) => (isCount(of.number) && isCount(of.token) ? of : undefined),
-  check: (of) => (isCount(of.index) && typeof of.digest === 'string' ? of : undefined),
-  upgrade: (of) => (isCount(of.release) && of.release > 0 ? of : undefined),
+const parsers: {
+  readonly [D in SystemCommand['duty']]: (
+    command: SystemCommand & { duty: D },
+  ) => SystemCommand | undefined;
+} = {
+  claim: (command) =>
+    Array.isArray(command.numbers) && command.numbers.every(isCount) ? command : undefined,
+  settle: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
+  check: (command) =>
+    isCount(command.index) && typeof command.digest === 'string' ? command : undefined,
+  upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),
   // The address is validated when the command is applied, as for events.
-  retry: (of) => of,
-  forget: (of) => of,
+  retry: (command) => command,
+  forget: (command) => command,
 };
 
 function isCount(value: unknown): value is number {

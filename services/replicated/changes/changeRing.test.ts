@@ -7,13 +7,13 @@ import { type Change, ChangeRing } from './changeRing.js';
 const state: PackedState = { status: 'active', value: 'on', context: {} };
 const text = JSON.stringify(state);
 
-function change(version: number, rest: Partial<Change> = {}): Change {
-  return { address: 'order/1', version, text, emitted: [], ...rest };
+function change(version: number, overrides: Partial<Change> = {}): Change {
+  return { address: 'order/1', version, text, emitted: [], ...overrides };
 }
 
 function ringOf(...changes: readonly Change[]): ChangeRing {
   const ring = new ChangeRing();
-  for (const one of changes) ring.add(one);
+  for (const entry of changes) ring.add(entry);
   return ring;
 }
 
@@ -60,7 +60,7 @@ describe('recent changes', () => {
 
   it('are unavailable from before a snapshot', () => {
     const ring = ringOf(change(2), change(4));
-    ring.begin(7);
+    ring.reset(7);
     expect(versions(ring, 6)).toBeUndefined();
     expect(versions(ring, 7)).toEqual([]);
     ring.add(change(8));
@@ -94,16 +94,16 @@ describe('recent changes', () => {
   });
 
   it('are returned in batches if they are long', () => {
-    const emitted = [{ type: 'told', long: 'x'.repeat(limits.answerLengthMax / 4) }];
+    const emitted = [{ type: 'told', long: 'x'.repeat(limits.responseLengthMax / 4) }];
     const ring = new ChangeRing();
     for (let version = 1; version <= 10; version++) ring.add(change(version, { emitted }));
     const seen: number[] = [];
     const parts: number[] = [];
-    for (let isCut = true; isCut; ) {
+    for (let isTruncated = true; isTruncated; ) {
       const part = ring.after('order/1', seen.at(-1) ?? 0)!;
       seen.push(...part.changes.map(({ version }) => version));
       parts.push(part.changes.length);
-      isCut = part.isCut;
+      isTruncated = part.isTruncated;
     }
     expect(seen).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
     expect(parts).toEqual([4, 4, 2]);

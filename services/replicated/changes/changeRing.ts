@@ -9,7 +9,7 @@ import type { EventObject } from 'xstate';
 import type { InstanceChange } from '../instanceCommand.js';
 import { limits } from '../limits.js';
 import { pack } from '../packing/pack.js';
-import { parsedState } from '../packing/packedState.js';
+import { parseState } from '../packing/packedState.js';
 
 /** One change to an instance, as a step produces it. */
 export interface Change {
@@ -24,85 +24,86 @@ export interface Change {
 }
 
 /** A change in serialized form. */
-interface Kept extends Pick<Change, 'address' | 'version' | 'text'> {
+interface StoredChange extends Pick<Change, 'address' | 'version' | 'text'> {
   /** `emitted` and `rejected` as JSON. Most changes have neither. */
-  readonly rest: string | undefined;
+  readonly eventsJson: string | undefined;
   readonly length: number;
 }
 
 /** The requested changes, or a prefix of them. */
-export interface Recent {
+export interface ChangeBatch {
   readonly changes: readonly InstanceChange[];
   /** True if more changes follow. */
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
 }
 
 export class ChangeRing {
-  #kept: Kept[] = [];
+  #changes: StoredChange[] = [];
   /** The position of the oldest retained change. */
-  #first = 0;
-  #length = 0;
+  #oldestIndex = 0;
+  #totalLength = 0;
   /** Every change after this version is retained. */
-  #since = 0;
+  #retainedAfter = 0;
 
   /** The number of retained changes, and their total length in characters. */
   get size(): { readonly changes: number; readonly length: number } {
-    return { changes: this.#kept.length - this.#first, length: this.#length };
+    return { changes: this.#changes.length - this.#oldestIndex, length: this.#totalLength };
   }
 
   /** Drops all changes, and starts recording after `version`. */
-  begin(version: number): void {
-    this.#kept = [];
-    this.#first = 0;
-    this.#length = 0;
-    this.#since = version;
+  reset(version: number): void {
+    this.#changes = [];
+    this.#oldestIndex = 0;
+    this.#totalLength = 0;
+    this.#retainedAfter = version;
   }
 
   /** Appends a change. Versions must increase. */
   add({ address, version, text, emitted, rejected }: Change): void {
-    const hasRest = emitted.length > 0 || rejected !== undefined;
-    const rest = hasRest ? restOf(emitted, rejected) : undefined;
-    const length = address.length + (text?.length ?? 0) + (rest?.length ?? 0);
-    if (length > limits.changeLengthMax) return this.begin(version);
-    this.#kept.push({ address, version, text, rest, length });
-    this.#length += length;
+    const hasEvents = emitted.length > 0 || rejected !== undefined;
+    const eventsJson = hasEvents ? serializeEvents(emitted, rejected) : undefined;
+    const length = address.length + (text?.length ?? 0) + (eventsJson?.length ?? 0);
+    if (length > limits.changeLengthMax) return this.reset(version);
+    this.#changes.push({ address, version, text, eventsJson, length });
+    this.#totalLength += length;
     const { changesMax, changesLengthMax } = limits;
-    while (this.size.changes > changesMax || this.#length > changesLengthMax) this.#forget();
+    while (this.size.changes > changesMax || this.#totalLength > changesLengthMax)
+      this.#dropOldest();
   }
 
   /**
    * Returns up to about 1 MiB of an instance's changes after `version`, oldest first. Returns
    * undefined if some may have been dropped.
    */
-  after(address: string, version: number): Recent | undefined {
-    if (version < this.#since) return undefined;
+  after(address: string, version: number): ChangeBatch | undefined {
+    if (version < this.#retainedAfter) return undefined;
     const changes: InstanceChange[] = [];
     let length = 0;
-    for (let at = this.#firstAfter(version); at < this.#kept.length; at++) {
-      const kept = this.#kept[at]!;
-      if (kept.address !== address) continue;
-      if (length > limits.answerLengthMax) return { changes, isCut: true };
-      changes.push(changeOf(kept));
-      length += kept.length;
+    for (let index = this.#firstAfter(version); index < this.#changes.length; index++) {
+      const stored = this.#changes[index]!;
+      if (stored.address !== address) continue;
+      if (length > limits.responseLengthMax) return { changes, isTruncated: true };
+      changes.push(parseChange(stored));
+      length += stored.length;
     }
-    return { changes, isCut: false };
+    return { changes, isTruncated: false };
   }
 
-  #forget(): void {
-    const { version, length } = this.#kept[this.#first]!;
-    this.#since = version;
-    this.#length -= length;
-    this.#kept[this.#first++] = nothing;
-    if (this.#first * 2 < this.#kept.length) return;
-    this.#kept = this.#kept.slice(this.#first);
-    this.#first = 0;
+  #dropOldest(): void {
+    const { version, length } = this.#changes[this.#oldestIndex]!;
+    this.#retainedAfter = version;
+    this.#totalLength -= length;
+    this.#changes[this.#oldestIndex++] = tombstone;
+    if (this.#oldestIndex * 2 < this.#changes.length) return;
+    this.#changes = this.#changes.slice(this.#oldestIndex);
+    this.#oldestIndex = 0;
   }
 
   #firstAfter(version: number): number {
-    let [low, high] = [this.#first, this.#kept.length];
+    let [low, high] = [this.#oldestIndex, this.#changes.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#kept[middle]!.version > version) high = middle;
+      if (this.#changes[middle]!.version > version) high = middle;
       else low = middle + 1;
     }
     return low;
@@ -110,17 +111,23 @@ export class ChangeRing {
 }
 
 /** Replaces a dropped change, so that its strings can be garbage-collected. */
-const nothing: Kept = { address: '', version: 0, text: undefined, rest: undefined, length: 0 };
+const tombstone: StoredChange = {
+  address: '',
+  version: 0,
+  text: undefined,
+  eventsJson: undefined,
+  length: 0,
+};
 
-function changeOf({ version, text, rest }: Kept): InstanceChange {
+function parseChange({ version, text, eventsJson }: StoredChange): InstanceChange {
   return {
     version,
-    ...(text === undefined ? {} : { snapshot: parsedState(text) }),
-    ...(rest === undefined ? {} : (JSON.parse(rest) as Partial<InstanceChange>)),
+    ...(text === undefined ? {} : { snapshot: parseState(text) }),
+    ...(eventsJson === undefined ? {} : (JSON.parse(eventsJson) as Partial<InstanceChange>)),
   };
 }
 
-function restOf(emitted: readonly EventObject[], rejected: Change['rejected']): string {
+function serializeEvents(emitted: readonly EventObject[], rejected: Change['rejected']): string {
   return JSON.stringify({
     ...(emitted.length === 0 ? {} : { emitted: emitted.map((event) => pack(event, 'event')) }),
     ...(rejected === undefined

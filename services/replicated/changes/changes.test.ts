@@ -13,68 +13,68 @@ const query = { machine: 'm', key: 'k', watch: true } as const;
 
 function startLog() {
   const log = new Log(counter);
-  const answers: InstanceChanges[] = [];
+  const responses: InstanceChanges[] = [];
   const watch = (after?: number) =>
     log.instances.watch({ ...query, ...(after === undefined ? {} : { after }) }, (changes) =>
-      answers.push(changes),
+      responses.push(changes),
     );
-  const present = (after: number) => log.instances.query({ ...query, after });
-  return { log, answers, watch, present };
+  const queryChanges = (after: number) => log.instances.query({ ...query, after });
+  return { log, responses, watch, queryChanges };
 }
 
-function versionsOf(answer: InstanceChanges | undefined) {
-  if (answer === undefined) return undefined;
-  return 'changes' in answer ? answer.changes.map(({ version }) => version) : 'compacted';
+function versionsOf(response: InstanceChanges | undefined) {
+  if (response === undefined) return undefined;
+  return 'changes' in response ? response.changes.map(({ version }) => version) : 'compacted';
 }
 
 const counted = (n: number) => ({ status: 'active', value: 'on', context: { n } });
 
 describe('a watch', () => {
   it('starts with the current state, or with none if the instance does not exist', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     watch();
     log.send({ type: 'add' });
     watch();
-    expect(answers).toEqual([
+    expect(responses).toEqual([
       { version: 0, compacted: true },
       { version: 1, compacted: true, snapshot: counted(1) },
     ]);
   });
 
   it('resumes right after its version, with no gaps or duplicates', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     for (let n = 0; n < 3; n++) log.send({ type: 'add' });
     for (const after of [0, 1, 2]) watch(after);
-    expect(answers.map(versionsOf)).toEqual([[1, 2, 3], [2, 3], [3]]);
-    expect(answers[2]).toEqual({
+    expect(responses.map(versionsOf)).toEqual([[1, 2, 3], [2, 3], [3]]);
+    expect(responses[2]).toEqual({
       version: 3,
       changes: [{ version: 3, snapshot: counted(3), emitted: [{ type: 'added', n: 3 }] }],
     });
   });
 
   it('waits for the next change to its instance', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     log.send({ type: 'add' });
     watch(1);
     log.send({ type: 'add' }, 0, 'another');
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     log.send({ type: 'add' });
     log.send({ type: 'add' });
-    expect(answers).toMatchObject([{ version: 3, changes: [{ version: 3 }] }]);
+    expect(responses).toMatchObject([{ version: 3, changes: [{ version: 3 }] }]);
   });
 
   it('receives nothing after it is cancelled', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     log.send({ type: 'add' });
     const cancel = watch(1);
     cancel();
     cancel();
     log.send({ type: 'add' });
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
   });
 
   it('receives timer steps, rejected events, the final state and the removal', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     log.send({ type: 'wait' });
     log.instances.tick(10);
     log.send({ type: 'doom' }, 20);
@@ -82,7 +82,7 @@ describe('a watch', () => {
     log.send({ type: 'end' }, 40);
     log.instances.tick(140);
     watch(0);
-    const { changes } = answers[0] as Extract<InstanceChanges, { changes: unknown }>;
+    const { changes } = responses[0] as Extract<InstanceChanges, { changes: unknown }>;
     const values = changes.map(({ snapshot }) => snapshot?.value);
     expect(values).toEqual(['waiting', 'on', 'doomed', 'doomed', 'off', undefined]);
     expect(changes[3]).toMatchObject({
@@ -91,38 +91,38 @@ describe('a watch', () => {
   });
 
   it('waits until a lagging server has caught up', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     log.send({ type: 'add' });
     watch(3);
     log.send({ type: 'add' });
     log.send({ type: 'add' });
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     log.send({ type: 'add' });
-    expect(answers.map(versionsOf)).toEqual([[4]]);
+    expect(responses.map(versionsOf)).toEqual([[4]]);
   });
 
   it('returns the version to resume from when it is run as a query', () => {
-    const { log, present } = startLog();
+    const { log, present: queryChanges } = startLog();
     log.send({ type: 'add' });
     for (let n = 0; n < 5; n++) log.send({ type: 'add' }, 0, 'another');
-    expect(present(1)).toEqual({ version: 6, changes: [] });
-    expect(present(9)).toEqual({ version: 9, changes: [] });
-    expect(versionsOf(present(0))).toEqual([1]);
+    expect(queryChanges(1)).toEqual({ version: 6, changes: [] });
+    expect(queryChanges(9)).toEqual({ version: 9, changes: [] });
+    expect(versionsOf(queryChanges(0))).toEqual([1]);
   });
 
   it('restarts from the current state if changes were dropped', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     for (let n = 0; n < 3; n++) log.send({ type: 'add' });
     log.instances.restore([...log.instances.snapshot()]);
     watch(1);
-    expect(answers).toEqual([{ version: 3, compacted: true, snapshot: counted(3) }]);
+    expect(responses).toEqual([{ version: 3, compacted: true, snapshot: counted(3) }]);
     watch(3);
     log.send({ type: 'add' });
-    expect(versionsOf(answers[1])).toEqual([4]);
+    expect(versionsOf(responses[1])).toEqual([4]);
   });
 
   it('is answered when a snapshot changes its instance', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     log.send({ type: 'add' });
     const other = startLog().log;
     for (const key of ['k', 'x', 'x']) other.send({ type: 'add' }, 0, key);
@@ -130,21 +130,21 @@ describe('a watch', () => {
     other.send({ type: 'add' });
     watch(1);
     log.instances.restore(same);
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     log.instances.restore([...other.instances.snapshot()]);
-    expect(answers).toEqual([{ version: 4, compacted: true, snapshot: counted(2) }]);
+    expect(responses).toEqual([{ version: 4, compacted: true, snapshot: counted(2) }]);
   });
 
   it('restarts from the migrated state after an upgrade', () => {
     const before = replicate({ m: counter });
     const migrate = (old: OldInstance) => ({ ...old, context: { n: 100 } });
-    const make = replicate({ m: counter }, { version: 2, before, migrate });
-    const log = new Log(make('s1') as unknown as Instances);
+    const machines = replicate({ m: counter }, { version: 2, before, migrate });
+    const log = new Log(machines('s1') as unknown as Instances);
     const after = (version: number) => log.instances.query({ ...query, after: version });
     log.apply({ machine: 'm', key: 'k', event: { type: 'add' }, release: 1 });
     log.send({ type: 'add' });
     expect(versionsOf(after(1))).toEqual([2]);
-    for (let twice = 0; twice < 2; twice++) {
+    for (let attempt = 0; attempt < 2; attempt++) {
       log.apply({ duty: 'upgrade', release: 2 });
       expect(after(1)).toEqual({ version: 2, release: 2, compacted: true, snapshot: counted(100) });
       expect(after(2)).toEqual({ version: 2, changes: [] });
@@ -155,35 +155,35 @@ describe('a watch', () => {
   });
 
   it('of a missing instance gets no state when a snapshot changes another instance', () => {
-    const { log, answers, watch } = startLog();
+    const { log, answers: responses, watch } = startLog();
     log.send({ type: 'add' });
     watch(1);
-    log.instances.watch({ ...query, key: 'nobody', after: 1 }, (one) => answers.push(one));
+    log.instances.watch({ ...query, key: 'nobody', after: 1 }, (value) => responses.push(value));
     const other = startLog().log;
     for (let n = 0; n < 4; n++) other.send({ type: 'add' });
     log.instances.restore([...other.instances.snapshot()]);
-    expect(answers).toEqual([
+    expect(responses).toEqual([
       { version: 4, compacted: true, snapshot: counted(4) },
       { version: 4, compacted: true },
     ]);
   });
 
   it('misses nothing while other instances overflow the buffer', () => {
-    const { log, answers, watch, present } = startLog();
+    const { log, answers: responses, watch, present: queryChanges } = startLog();
     log.send({ type: 'add' });
     watch(1);
     for (let n = 0; n <= limits.changesMax; n++) log.send({ type: 'add' }, 0, 'another');
-    expect(versionsOf(present(1))).toEqual([]);
-    expect(versionsOf(present(0))).toBe('compacted');
+    expect(versionsOf(queryChanges(1))).toEqual([]);
+    expect(versionsOf(queryChanges(0))).toBe('compacted');
     log.send({ type: 'add' });
-    expect(answers.map(versionsOf)).toEqual([[limits.changesMax + 3]]);
+    expect(responses.map(versionsOf)).toEqual([[limits.changesMax + 3]]);
   });
 
   it.each([-1, 1.5, Number.NaN, '1', null, {}])('is rejected for after: %j', (after) => {
     const { log } = startLog();
-    const asked = { ...query, after: after as number };
-    expect(() => log.instances.watch(asked, () => {})).toThrow('after must be a version');
-    expect(() => log.instances.query(asked)).toThrow('after must be a version');
+    const request = { ...query, after: after as number };
+    expect(() => log.instances.watch(request, () => {})).toThrow('after must be a version');
+    expect(() => log.instances.query(request)).toThrow('after must be a version');
   });
 
   it('waits, responds or throws for any query, and never changes the state', () => {
@@ -191,7 +191,7 @@ describe('a watch', () => {
     log.send({ type: 'add' });
     const digest = log.instances.digest();
     const sometimes = { held: 0, answered: 0, refused: 0 };
-    const asked = fc.record(
+    const request = fc.record(
       {
         machine: fc.oneof(fc.constant('m'), fc.jsonValue()),
         key: fc.oneof(fc.constant('k'), fc.jsonValue()),
@@ -201,15 +201,15 @@ describe('a watch', () => {
       { requiredKeys: [] },
     );
     const property = fc.property(
-      fc.oneof({ weight: 9, arbitrary: asked }, { weight: 1, arbitrary: fc.jsonValue() }),
-      (one) => {
-        const answers: unknown[] = [];
+      fc.oneof({ weight: 9, arbitrary: request }, { weight: 1, arbitrary: fc.jsonValue() }),
+      (value) => {
+        const responses: unknown[] = [];
         try {
-          log.instances.watch(one as never, (answer) => answers.push(answer))();
-          sometimes[answers.length === 0 ? 'held' : 'answered']++;
+          log.instances.watch(value as never, (response) => responses.push(response))();
+          sometimes[responses.length === 0 ? 'held' : 'answered']++;
         } catch (error) {
           expect(error).toBeInstanceOf(Error);
-          expect(answers).toEqual([]);
+          expect(responses).toEqual([]);
           sometimes.refused++;
         }
       },
@@ -221,7 +221,7 @@ describe('a watch', () => {
 
   it('is rejected for a malformed query', () => {
     const { log } = startLog();
-    const watching = (asked: object) => () => log.instances.watch(asked as never, () => {});
+    const watching = (request: object) => () => log.instances.watch(request as never, () => {});
     expect(watching({ machine: 'm', key: 'k' })).toThrow('watch: true');
     expect(watching({ ...query, machine: 'x' })).toThrow('there is no machine x');
     expect(watching({ ...query, key: '' })).toThrow('a key must be a string');

@@ -2,92 +2,92 @@
  * Serves the long polls of remote watchers: returns an instance's changes after a version, or its
  * current state if those changes have been dropped.
  */
-import type { InstanceChanges, InstanceQuery, OfRelease } from '../instanceCommand.js';
-import type { Population } from '../population.js';
-import type { Cancel, Update } from './watchable.js';
+import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../instanceCommand.js';
+import type { InstanceStore } from '../population.js';
+import type { Unsubscribe, Update } from './watchable.js';
 import type { Watchers } from './watchers.js';
 
 /** The parts of a server's instances that watches read. */
-export interface Watched {
+export interface ChangeSource {
   readonly watchers: Watchers;
-  readonly population: Population;
+  readonly store: InstanceStore;
   /** The version of the machines to tag responses with. */
-  readonly ofRelease: OfRelease;
+  readonly releaseTag: ReleaseTag;
   /** Returns the current state of an instance. */
   updateOf(address: string): Update;
 }
 
 /** Validates the version after which a watch resumes. Undefined requests the current state. */
-export function readAfter({ after }: Pick<InstanceQuery, 'after'>): number | undefined {
+export function validateAfter({ after }: Pick<InstanceQuery, 'after'>): number | undefined {
   if (after === undefined || (Number.isSafeInteger(after) && after >= 0)) return after;
   throw new Error('after must be a version from an earlier watch response');
 }
 
-export class Changes {
-  readonly #watched: Watched;
+export class ChangeFeed {
+  readonly #source: ChangeSource;
   /** Caches the response for the latest change, which thousands of watchers may be waiting for. */
   #latest:
-    | { readonly address: string; readonly version: number; readonly told: InstanceChanges }
+    | { readonly address: string; readonly version: number; readonly response: InstanceChanges }
     | undefined;
 
-  constructor(watched: Watched) {
-    this.#watched = watched;
+  constructor(source: ChangeSource) {
+    this.#source = source;
   }
 
   /** Returns the instance's changes after a version, without waiting. */
-  now(address: string, after: number | undefined): InstanceChanges {
-    const { version } = this.#watched.population;
-    if (after === undefined) return this.#present(address);
+  read(address: string, after: number | undefined): InstanceChanges {
+    const { version } = this.#source.store;
+    if (after === undefined) return this.#currentState(address);
     // This server may lag behind the one that the watcher used before.
     if (after >= version) return { version: after, changes: [] };
-    const changed = this.#watched.population.get(address)?.version;
-    if (changed !== undefined && changed <= after) return { version, changes: [] };
-    return this.#since(address, after);
+    const lastChanged = this.#source.store.get(address)?.version;
+    if (lastChanged !== undefined && lastChanged <= after) return { version, changes: [] };
+    return this.#changesAfter(address, after);
   }
 
   /** Like `read`, but waits until there is a change. Calls `respond` at most once. */
-  next(
+  waitForChange(
     address: string,
     after: number | undefined,
-    answer: (changes: InstanceChanges) => void,
-  ): Cancel {
-    const now = this.now(address, after);
-    if ('compacted' in now || now.changes.length > 0) {
-      answer(now);
+    respond: (changes: InstanceChanges) => void,
+  ): Unsubscribe {
+    const current = this.read(address, after);
+    if ('compacted' in current || current.changes.length > 0) {
+      respond(current);
       return () => {};
     }
     // The instance is unchanged up to this version, even if the buffer drops older changes.
-    const since = now.version;
-    const cancel = this.#watched.watchers.add(address, (version) => {
+    const since = current.version;
+    const cancel = this.#source.watchers.add(address, (version) => {
       if (version <= since) return;
       cancel();
-      answer(this.#change(address, version));
+      respond(this.#responseForChange(address, version));
     });
     return cancel;
   }
 
-  #change(address: string, version: number): InstanceChanges {
+  #responseForChange(address: string, version: number): InstanceChanges {
     if (this.#latest?.version !== version || this.#latest.address !== address) {
-      this.#latest = { address, version, told: this.#since(address, version - 1) };
+      this.#latest = { address, version, response: this.#changesAfter(address, version - 1) };
     }
-    return this.#latest.told;
+    return this.#latest.response;
   }
 
-  #since(address: string, after: number): InstanceChanges {
-    const { watchers, population, ofRelease } = this.#watched;
+  #changesAfter(address: string, after: number): InstanceChanges {
+    const { watchers, store, releaseTag } = this.#source;
     const recent = watchers.recent.after(address, after);
-    if (recent === undefined) return this.#present(address);
-    const { changes, isCut } = recent;
+    if (recent === undefined) return this.#currentState(address);
+    const { changes, isTruncated } = recent;
     // One tag fits all changes, because an upgrade resets the buffer.
-    const version = isCut ? changes.at(-1)!.version : population.version;
-    return { version, changes, ...ofRelease };
+    const version = isTruncated ? changes.at(-1)!.version : store.version;
+    return { version, changes, ...releaseTag };
   }
 
-  #present(address: string): InstanceChanges {
-    const { population, ofRelease } = this.#watched;
-    const { version } = population;
-    const { state } = this.#watched.updateOf(address);
+  #currentState(address: string): InstanceChanges {
+    const { store, releaseTag } = this.#source;
+    const { version } = store;
+    const { state } = this.#source.updateOf(address);
     const snapshot = state === undefined ? {} : { snapshot: state };
-    return { version, compacted: true, ...snapshot, ...ofRelease };
+    return { version, compacted: true, ...snapshot, ...releaseTag };
   }
 }

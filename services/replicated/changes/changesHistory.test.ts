@@ -19,14 +19,14 @@ type Entry = { readonly at: number; readonly key?: string; readonly type?: strin
 class Server {
   instances: Instances;
   applied = 0;
-  readonly #make: () => Instances;
+  readonly #createInstances: () => Instances;
   readonly #entries: readonly Entry[];
   #snapshot: { readonly chunks: readonly Uint8Array[]; readonly applied: number } | undefined;
 
-  constructor(make: () => Instances, entries: readonly Entry[]) {
-    this.#make = make;
+  constructor(createInstances: () => Instances, entries: readonly Entry[]) {
+    this.#createInstances = createInstances;
     this.#entries = entries;
-    this.instances = make();
+    this.instances = createInstances();
   }
 
   apply(count: number): void {
@@ -51,13 +51,13 @@ class Server {
   }
 
   restart(): void {
-    this.instances = this.#make();
+    this.instances = this.#createInstances();
     this.applied = 0;
     if (this.#snapshot !== undefined) this.install(this);
   }
 
-  install(of: Server): void {
-    const snapshot = of.#snapshot;
+  install(source: Server): void {
+    const snapshot = source.#snapshot;
     if (snapshot === undefined || snapshot.applied < this.applied) return;
     this.instances.restore(snapshot.chunks);
     this.applied = snapshot.applied;
@@ -93,84 +93,84 @@ describe('a watcher that switches between servers', () => {
   );
 
   it('receives each change once and in order, or learns that some were dropped', () => {
-    const sometimes = { told: 0, compacted: 0, several: 0, removed: 0, rejected: 0, waited: 0 };
+    const caseCounts = { told: 0, compacted: 0, several: 0, removed: 0, rejected: 0, waited: 0 };
     const make = replicate({ m: counter }, { finalKeptMs: 100, traps: true });
     const fresh = () => make('s') as unknown as Instances;
     const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
       const entries: Entry[] = [];
       const servers = [0, 1, 2].map(() => new Server(fresh, entries));
-      const [truth, source] = [[] as Update[], new Server(fresh, entries)];
-      source.instances.observe('m', 'k', (update) => truth.push(update));
-      const watcher = new Watcher(sometimes);
+      const [allUpdates, source] = [[] as Update[], new Server(fresh, entries)];
+      source.instances.observe('m', 'k', (update) => allUpdates.push(update));
+      const watcher = new Watcher(caseCounts);
       let at = 0;
       const append = (ms: number, rest: Omit<Entry, 'at'> = {}) => {
         at += ms;
         entries.push({ at, ...rest });
         source.apply(1);
       };
-      watcher.ask(servers[0]!);
-      for (const one of steps) {
-        if (one.what === 'append') append(one.ms, { key: one.key, type: one.type });
-        else if (one.what === 'tick') append(one.ms);
+      watcher.poll(servers[0]!);
+      for (const action of steps) {
+        if (action.what === 'append') append(action.ms, { key: action.key, type: action.type });
+        else if (action.what === 'tick') append(action.ms);
         else {
-          const its = servers[one.server]!;
-          if (one.what === 'apply') its.apply(one.count);
-          else if (one.what === 'snapshot') its.takeSnapshot();
-          else if (one.what === 'install') its.install(servers[one.of]!);
-          else if (one.what === 'watch') watcher.ask(its);
-          else if (one.what === 'expire') watcher.expire();
+          const target = servers[action.server]!;
+          if (action.what === 'apply') target.apply(action.count);
+          else if (action.what === 'snapshot') target.takeSnapshot();
+          else if (action.what === 'install') target.install(servers[action.of]!);
+          else if (action.what === 'watch') watcher.poll(target);
+          else if (action.what === 'expire') watcher.expire();
           else {
-            if (one.what === 'forget') its.takeSnapshot();
-            its.restart();
-            watcher.lost(its);
+            if (action.what === 'forget') target.takeSnapshot();
+            target.restart();
+            watcher.lost(target);
           }
         }
       }
       servers[0]!.apply(entries.length);
-      watcher.ask(servers[0]!);
-      watcher.check(truth);
+      watcher.poll(servers[0]!);
+      watcher.check(allUpdates);
     });
     fc.assert(property, { seed: 1, numRuns: 150 });
-    expect(Object.entries(sometimes).filter(([, times]) => times < 10)).toEqual([]);
+    expect(Object.entries(caseCounts).filter(([, times]) => times < 10)).toEqual([]);
   });
 });
 
-type Sometimes = Record<
+type CaseCounts = Record<
   'told' | 'compacted' | 'several' | 'removed' | 'rejected' | 'waited',
   number
 >;
 
 /** Long-polls any server, and records the responses. */
 class Watcher {
-  readonly #sometimes: Sometimes;
-  readonly #answers: { readonly after: number | undefined; readonly answer: InstanceChanges }[] =
+  readonly #caseCounts: CaseCounts;
+  readonly #responses: { readonly after: number | undefined; readonly answer: InstanceChanges }[] =
     [];
   #after: number | undefined;
   #server: Server | undefined;
   #cancel = () => {};
 
-  constructor(sometimes: Sometimes) {
-    this.#sometimes = sometimes;
+  constructor(caseCounts: CaseCounts) {
+    this.#caseCounts = caseCounts;
   }
 
-  ask(server: Server): void {
+  poll(server: Server): void {
     this.#cancel();
     this.#server = server;
-    let isInside = true;
-    let isOver = false;
-    const asked = { ...query, ...(this.#after === undefined ? {} : { after: this.#after }) };
-    const cancel = server.instances.watch(asked, (answer) => {
-      expect(isOver).toBe(false);
-      isOver = true;
-      if (!isInside) this.#sometimes.waited++;
-      this.#take(answer);
-      if (isInside) this.ask(server);
+    let isSynchronous = true;
+    let isDone = false;
+    const request = { ...query, ...(this.#after === undefined ? {} : { after: this.#after }) };
+    const cancel = server.instances.watch(request, (answer) => {
+      expect(isDone).toBe(false);
+      isDone = true;
+      if (!isSynchronous) this.#caseCounts.waited++;
+      this.#record(answer);
+      if (isSynchronous) this.poll(server);
       else this.#server = undefined;
     });
-    isInside = false;
-    if (isOver) return;
+    isSynchronous = false;
+    if (isDone) return;
     this.#cancel = () => {
-      isOver = true;
+      isDone = true;
       cancel();
     };
   }
@@ -180,46 +180,48 @@ class Watcher {
     if (this.#server === undefined) return;
     const server = this.#server;
     this.#cancel();
-    this.#take(server.instances.query({ ...query, after: this.#after! }));
-    this.ask(server);
+    this.#record(server.instances.query({ ...query, after: this.#after! }));
+    this.poll(server);
   }
 
   lost(server: Server): void {
     if (this.#server === server) this.#server = undefined;
   }
 
-  #take(answer: InstanceChanges): void {
-    this.#answers.push({ after: this.#after, answer });
+  #record(answer: InstanceChanges): void {
+    this.#responses.push({ after: this.#after, answer });
     this.#after = answer.version;
   }
 
   /** Checks the responses against the complete list of changes. */
-  check(truth: readonly Update[]): void {
-    for (const { after, answer } of this.#answers) {
+  check(allUpdates: readonly Update[]): void {
+    for (const { after, answer } of this.#responses) {
       const { version } = answer;
       if (after !== undefined) expect(version).toBeGreaterThanOrEqual(after);
       if ('compacted' in answer) {
-        const last = truth.findLast((update) => update.version <= version);
-        if (after !== undefined) this.#sometimes.compacted++;
+        const last = allUpdates.findLast((update) => update.version <= version);
+        if (after !== undefined) this.#caseCounts.compacted++;
         expect(answer.snapshot).toEqual(last?.state);
         continue;
       }
-      const due = truth.filter((one) => one.version > after! && one.version <= version);
-      expect(answer.changes).toEqual(due.map(told));
-      if (due.length > 0) this.#sometimes.told++;
-      if (due.length > 1) this.#sometimes.several++;
-      for (const { state, rejected } of due) {
-        if (state === undefined) this.#sometimes.removed++;
-        if (rejected !== undefined) this.#sometimes.rejected++;
+      const expected = allUpdates.filter(
+        (update) => update.version > after! && update.version <= version,
+      );
+      expect(answer.changes).toEqual(expected.map(toWireChange));
+      if (expected.length > 0) this.#caseCounts.told++;
+      if (expected.length > 1) this.#caseCounts.several++;
+      for (const { state, rejected } of expected) {
+        if (state === undefined) this.#caseCounts.removed++;
+        if (rejected !== undefined) this.#caseCounts.rejected++;
       }
     }
-    const last = truth.at(-1);
+    const last = allUpdates.at(-1);
     if (last !== undefined) expect(this.#after).toBeGreaterThanOrEqual(last.version);
   }
 }
 
 /** Converts an update to its wire form. */
-function told({ version, state, emitted, rejected }: Update): InstanceChange {
+function toWireChange({ version, state, emitted, rejected }: Update): InstanceChange {
   return {
     version,
     ...(state === undefined ? {} : { snapshot: state }),

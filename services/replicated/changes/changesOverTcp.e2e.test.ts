@@ -23,11 +23,11 @@ const machines = replicate({ counter });
 type AnyServer = Server<any, any, any, any>;
 
 /** A long timeout for commands during restarts and under load. */
-const patiently = { timeoutMs: patienceMs };
+const longTimeout = { timeoutMs: patienceMs };
 
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {
-  for (const close of closing.splice(0).toReversed()) await close();
+  for (const close of cleanups.splice(0).toReversed()) await close();
 });
 
 /** Starts three servers on free ports, and returns functions to stop and start each. */
@@ -35,30 +35,35 @@ async function startServers() {
   const ids = ['a', 'b', 'c'];
   const ports = await freePorts(ids.length);
   const addresses = ports.map((port) => `${loopback}:${port}`);
-  const servers = Object.fromEntries(ids.map((id, at) => [id, addresses[at]!]));
+  const servers = Object.fromEntries(ids.map((id, index) => [id, addresses[index]!]));
   const clock = systemClock();
-  const founding = ids.map((id) => {
+  const serverOptions = ids.map((id) => {
     const store = memoryStore({ defer: (run) => clock.defer(run) });
     return { id, cluster: 'e2e', servers, store };
   });
   const running = new Map<string, AnyServer>();
-  const start = async (at: number) => {
+  const start = async (index: number) => {
     const settings = { electionTimeoutMinMs: 100, electionTimeoutMaxMs: 200 };
     const transport = tcpTransport();
-    const server = createServer({ ...founding[at]!, stateMachine: machines, transport, settings });
-    running.set(ids[at]!, server);
+    const server = createServer({
+      ...serverOptions[index]!,
+      stateMachine: machines,
+      transport,
+      settings,
+    });
+    running.set(ids[index]!, server);
     await server.start();
   };
-  const stop = (at: number) => running.get(ids[at]!)!.stop();
-  for (const one of founding) await foundServer(one);
-  await Promise.all(ids.map((_, at) => start(at)));
-  closing.push(async () => {
+  const stop = (index: number) => running.get(ids[index]!)!.stop();
+  for (const options of serverOptions) await foundServer(options);
+  await Promise.all(ids.map((_, index) => start(index)));
+  cleanups.push(async () => {
     await Promise.all([...running.values()].map((server) => server.stop()));
   });
   const clientOf = () => {
     const options = { servers: addresses, cluster: 'e2e', reconnectMinMs: 1, reconnectMaxMs: 50 };
     const client = createClient<any, any, any, any>({ port: tcpClientPort(options) });
-    closing.push(() => client.stop());
+    cleanups.push(() => client.stop());
     return client;
   };
   return { start, stop, clientOf, count: ids.length };
@@ -71,16 +76,16 @@ describe('an actor at a client', () => {
     const watching = Array.from({ length: 4 }, () => {
       const actor = createActor(machines.actor(clientOf(), 'counter', 'shared')).start();
       const seen: number[] = [];
-      const heard: unknown[] = [];
+      const received: unknown[] = [];
       actor.subscribe(({ context }) => seen.push(context.n));
-      actor.on('*', (event) => heard.push(event));
-      return { actor, seen, heard };
+      actor.on('*', (event) => received.push(event));
+      return { actor, seen, heard: received };
     });
     // Wait until every actor is subscribed, so that no changes are coalesced.
     let sent = 0;
     const add = async (times: number) => {
       for (let n = 0; n < times; n++) {
-        await sender.execute({ type: 'add' }, patiently);
+        await sender.execute({ type: 'add' }, longTimeout);
         sent++;
       }
     };
@@ -88,21 +93,23 @@ describe('an actor at a client', () => {
     await Promise.all(
       watching.map(({ actor }) => waitFor(actor, ({ context }) => context.n === sent)),
     );
-    for (let at = 0; at < count; at++) {
+    for (let index = 0; index < count; index++) {
       const adding = add(20);
-      await stop(at);
+      await stop(index);
       await adding;
       await add(5);
-      await start(at);
+      await start(index);
       await add(5);
     }
     await Promise.all(
       watching.map(({ actor }) => waitFor(actor, ({ context }) => context.n === sent)),
     );
     const all = Array.from({ length: sent }, (_, n) => n + 1);
-    for (const { actor, seen, heard } of watching) {
+    for (const { actor, seen, heard: received } of watching) {
       expect(seen).toEqual(all);
-      expect(heard.slice(-all.length + 1)).toEqual(all.slice(1).map((n) => ({ type: 'added', n })));
+      expect(received.slice(-all.length + 1)).toEqual(
+        all.slice(1).map((n) => ({ type: 'added', n })),
+      );
       actor.stop();
     }
   });
@@ -115,7 +122,7 @@ describe('an actor at a client', () => {
     );
     const [first] = actors;
     const logic = machines.actor(client, 'counter', 'one of many 0');
-    for (let n = 0; n < 20; n++) await logic.execute({ type: 'add' }, patiently);
+    for (let n = 0; n < 20; n++) await logic.execute({ type: 'add' }, longTimeout);
     await waitFor(first!, ({ context }) => context.n === 20);
     for (const actor of actors) actor.stop();
   });

@@ -3,34 +3,34 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { InstanceChanges } from '../instanceCommand.js';
 import type { PackedState } from '../packing/packedState.js';
-import { type ActorConnection, follow } from './follow.js';
-import { instancesHere, type QueryHere, type Update, type Watchable } from './watchable.js';
+import { type ActorConnection, subscribeToInstance } from './follow.js';
+import { type LocalQuery, localInstances, type Update, type Watchable } from './watchable.js';
 import { Watchers } from './watchers.js';
 
 const state: PackedState = { status: 'active', value: 'on', context: {} };
 const query = { machine: 'order', key: '1' };
 
-function update(version: number, rest: Partial<Update> = {}): Update {
-  return { version, state, emitted: [], ...rest };
+function update(version: number, overrides: Partial<Update> = {}): Update {
+  return { version, state, emitted: [], ...overrides };
 }
 
 /** A clock that never advances and records its callbacks. */
-class StandingClock implements Clock {
+class FrozenClock implements Clock {
   readonly deferred: (() => void)[] = [];
   readonly waiting: { ms: number; run: () => void }[] = [];
   monotonicMs = () => 0;
   wallMs = () => 0;
   defer = (run: () => void) => void this.deferred.push(run);
   schedule = (ms: number, run: () => void) => {
-    const one = { ms, run };
-    this.waiting.push(one);
+    const timer = { ms, run };
+    this.waiting.push(timer);
     return () => {
-      if (this.waiting.includes(one)) this.waiting.splice(this.waiting.indexOf(one), 1);
+      if (this.waiting.includes(timer)) this.waiting.splice(this.waiting.indexOf(timer), 1);
     };
   };
 
   /** Runs the deferred callbacks. */
-  turn(): void {
+  runDeferred(): void {
     for (const run of this.deferred.splice(0)) run();
   }
 }
@@ -39,46 +39,46 @@ class StandingClock implements Clock {
 class LocalServer implements ActorConnection, Watchable {
   readonly propose = () => {};
   readonly #watchers = new Watchers();
-  #first: Update;
+  #current: Update;
 
   constructor(first: Update) {
-    this.#first = first;
+    this.#current = first;
   }
 
   execute = () => Promise.reject(new Error('no'));
 
-  query(asked: Partial<QueryHere>): Promise<undefined> {
-    asked[instancesHere]?.(this);
+  query(request: Partial<LocalQuery>): Promise<undefined> {
+    request[localInstances]?.(this);
     return Promise.resolve(undefined);
   }
 
   watch = () => Promise.reject(new Error('no'));
 
-  observe(machine: string, key: string, take: (update: Update) => void) {
-    take(this.#first);
-    return this.#watchers.add(`${machine}/${key}`, (_, update) => take(update()));
+  observe(machine: string, key: string, listener: (update: Update) => void) {
+    listener(this.#current);
+    return this.#watchers.add(`${machine}/${key}`, (_, update) => listener(update()));
   }
 
   change(to: Update): void {
-    this.#first = to;
+    this.#current = to;
     const text = to.state === undefined ? undefined : JSON.stringify(to.state);
-    this.#watchers.tell({ ...to, address: 'order/1', text, rejected: undefined });
+    this.#watchers.notify({ ...to, address: 'order/1', text, rejected: undefined });
   }
 
   /** Simulates the installation of a snapshot. */
   install(to: Update): void {
-    this.#first = to;
-    this.#watchers.tellAll(to.version, () => to);
+    this.#current = to;
+    this.#watchers.notifyAll(to.version, () => to);
   }
 }
 
-function following(connection: unknown) {
-  const clock = new StandingClock();
+function subscribe(connection: unknown) {
+  const clock = new FrozenClock();
   const seen: Update[] = [];
   const lost: RaftError[] = [];
-  const cancel = follow(connection as ActorConnection, query, clock, {
-    take: (one) => seen.push(one),
-    lost: (error) => lost.push(error),
+  const cancel = subscribeToInstance(connection as ActorConnection, query, clock, {
+    onUpdate: (received) => seen.push(received),
+    onStopped: (error) => lost.push(error),
   });
   return { clock, seen, lost, cancel };
 }
@@ -86,39 +86,39 @@ function following(connection: unknown) {
 describe('a local subscription', () => {
   it('delivers changes in order, but not while entries are being applied', () => {
     const server = new LocalServer(update(3));
-    const { clock, seen } = following(server);
+    const { clock, seen } = subscribe(server);
     server.change(update(5, { emitted: [{ type: 'added' }] }));
     server.change(update(7));
     expect(seen).toEqual([]);
-    clock.turn();
+    clock.runDeferred();
     expect(seen.map(({ version }) => version)).toEqual([3, 5, 7]);
     expect(seen[1]?.emitted).toEqual([{ type: 'added' }]);
   });
 
   it('delivers each change once, from the first server that reports it', () => {
-    const [one, other] = [new LocalServer(update(3)), new LocalServer(update(1))];
-    const { clock, seen } = following({
+    const [first, other] = [new LocalServer(update(3)), new LocalServer(update(1))];
+    const { clock, seen } = subscribe({
       servers: new Map([
-        ['s1', one],
+        ['s1', first],
         ['s2', other],
       ]),
     });
     other.change(update(3, { emitted: [{ type: 'late' }] }));
-    one.change(update(4));
+    first.change(update(4));
     other.change(update(4));
     other.change(update(6));
-    clock.turn();
+    clock.runDeferred();
     expect(seen.map(({ version }) => version)).toEqual([3, 4, 6]);
     expect(seen.flatMap(({ emitted }) => emitted)).toEqual([]);
   });
 
   it('reports the removal of an instance, but not its initial absence', () => {
     const server = new LocalServer(update(3, { state: undefined }));
-    const { clock, seen } = following(server);
+    const { clock, seen } = subscribe(server);
     server.change(update(4));
     server.change(update(5, { state: undefined }));
-    clock.turn();
-    expect(seen.map(({ version, state: of }) => [version, of === undefined])).toEqual([
+    clock.runDeferred();
+    expect(seen.map(({ version, state: current }) => [version, current === undefined])).toEqual([
       [4, false],
       [5, true],
     ]);
@@ -126,20 +126,20 @@ describe('a local subscription', () => {
 
   it('delivers nothing after it is cancelled, not even queued updates', () => {
     const server = new LocalServer(update(3));
-    const { clock, seen, cancel } = following(server);
+    const { clock, seen, cancel } = subscribe(server);
     cancel();
     server.change(update(4));
-    clock.turn();
+    clock.runDeferred();
     expect(seen).toEqual([]);
   });
 
   it('reports changes skipped by a snapshot, unless the instance is new to it', () => {
     const server = new LocalServer(update(3, { state: undefined }));
-    const { clock, seen } = following(server);
+    const { clock, seen } = subscribe(server);
     server.install(update(4));
     server.install(update(4));
     server.install(update(6));
-    clock.turn();
+    clock.runDeferred();
     expect(seen.map(({ version, isCompacted }) => [version, isCompacted])).toEqual([
       [4, undefined],
       [6, true],
@@ -149,43 +149,43 @@ describe('a local subscription', () => {
 
 describe('a remote subscription', () => {
   /** Fakes a server that returns these responses or errors in order, and then hangs. */
-  function remote(answers: (InstanceChanges | Error)[]) {
+  function remote(responses: (InstanceChanges | Error)[]) {
     const asked: { after?: number }[] = [];
     const signals: AbortSignal[] = [];
     const connection: ActorConnection = {
       execute: () => Promise.reject(new Error('no')),
       query: () => Promise.reject(new Error('no')),
-      watch(one, options) {
-        asked.push(one);
+      watch(request, options) {
+        asked.push(request);
         signals.push(options!.signal!);
-        const answer = answers.shift();
-        if (answer === undefined) return new Promise(() => {});
-        return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
+        const response = responses.shift();
+        if (response === undefined) return new Promise(() => {});
+        return response instanceof Error ? Promise.reject(response) : Promise.resolve(response);
       },
     };
-    return { asked, signals, ...following(connection) };
+    return { asked, signals, ...subscribe(connection) };
   }
 
   /** Lets all available responses arrive and be delivered. */
-  async function round({ clock }: { clock: StandingClock }): Promise<void> {
+  async function flush({ clock }: { clock: FrozenClock }): Promise<void> {
     for (let turn = 0; turn < 20; turn++) await Promise.resolve();
-    clock.turn();
+    clock.runDeferred();
   }
 
   const absent = (version: number): InstanceChanges => ({ version, compacted: true });
   const present = (version: number): InstanceChanges => ({ ...absent(version), snapshot: state });
 
   it('polls again from the new version after each response', async () => {
-    const front = remote([
+    const client = remote([
       present(3),
       { version: 6, changes: [] },
       { version: 9, changes: [{ version: 8, snapshot: state }] },
     ]);
-    await round(front);
-    expect(front.asked).toEqual(
+    await flush(client);
+    expect(client.asked).toEqual(
       [undefined, 3, 6, 9].map((after) => ({ ...query, watch: true, after })),
     );
-    expect(front.seen).toEqual([update(3), update(8)]);
+    expect(client.seen).toEqual([update(3), update(8)]);
   });
 
   it('delivers each change in order, with its emitted and rejected events', async () => {
@@ -196,9 +196,9 @@ describe('a remote subscription', () => {
       { version: 5, snapshot: state, rejected },
       { version: 6, snapshot: state },
     ];
-    const front = remote([present(3), { version: 7, changes }]);
-    await round(front);
-    expect(front.seen).toEqual([
+    const client = remote([present(3), { version: 7, changes }]);
+    await flush(client);
+    expect(client.seen).toEqual([
       update(3),
       update(4, { emitted: [{ type: 'added', at: new Date(5) } as never] }),
       update(5, { rejected: { event: { type: 'tick', n: 7n }, error: new Error('it broke') } }),
@@ -207,48 +207,48 @@ describe('a remote subscription', () => {
   });
 
   it('reports dropped changes, except in the first response', async () => {
-    const front = remote([present(3), present(9)]);
-    await round(front);
-    expect(front.seen).toEqual([update(3), update(9, { isCompacted: true })]);
+    const client = remote([present(3), present(9)]);
+    await flush(client);
+    expect(client.seen).toEqual([update(3), update(9, { isCompacted: true })]);
   });
 
   it('reports the removal of an instance, but not its initial absence', async () => {
     const changes = [{ version: 5, snapshot: state }, { version: 6 }];
-    const front = remote([absent(3), { version: 7, changes }]);
-    await round(front);
-    expect(front.seen).toEqual([update(5), update(6, { state: undefined })]);
+    const client = remote([absent(3), { version: 7, changes }]);
+    await flush(client);
+    expect(client.seen).toEqual([update(5), update(6, { state: undefined })]);
     const late = remote([present(3), absent(8)]);
-    await round(late);
-    expect(late.seen.map(({ state: of }) => of === undefined)).toEqual([false, true]);
+    await flush(late);
+    expect(late.seen.map(({ state: current }) => current === undefined)).toEqual([false, true]);
   });
 
   it('retries a rejected watch after a second, from the same version', async () => {
-    const front = remote([present(3), new Error('there is no machine order'), present(4)]);
-    await round(front);
-    expect(front.asked).toHaveLength(2);
-    expect(front.clock.waiting.map(({ ms }) => ms)).toEqual([1_000]);
-    front.clock.waiting[0]!.run();
-    await round(front);
-    expect(front.asked.map(({ after }) => after)).toEqual([undefined, 3, 3, 4]);
+    const client = remote([present(3), new Error('there is no machine order'), present(4)]);
+    await flush(client);
+    expect(client.asked).toHaveLength(2);
+    expect(client.clock.waiting.map(({ ms }) => ms)).toEqual([1_000]);
+    client.clock.waiting[0]!.run();
+    await flush(client);
+    expect(client.asked.map(({ after }) => after)).toEqual([undefined, 3, 3, 4]);
   });
 
   it('stops polling and reports the error once its connection has stopped', async () => {
     const stopped = new RaftError('RAFT_STOPPED', 'notDone', 'the client was stopped');
-    const front = remote([stopped]);
-    await round(front);
-    expect([front.asked.length, front.clock.waiting, front.lost]).toEqual([1, [], [stopped]]);
+    const client = remote([stopped]);
+    await flush(client);
+    expect([client.asked.length, client.clock.waiting, client.lost]).toEqual([1, [], [stopped]]);
   });
 
   it('stops polling and ignores the pending response once it is cancelled', async () => {
-    const front = remote([present(3)]);
-    front.cancel();
-    await round(front);
-    expect(front.asked).toHaveLength(1);
-    expect(front.signals[0]!.aborted).toBe(true);
-    expect(front.seen).toEqual([]);
-    const refused = remote([new Error('no')]);
-    await round(refused);
-    refused.cancel();
-    expect(refused.clock.waiting).toEqual([]);
+    const client = remote([present(3)]);
+    client.cancel();
+    await flush(client);
+    expect(client.asked).toHaveLength(1);
+    expect(client.signals[0]!.aborted).toBe(true);
+    expect(client.seen).toEqual([]);
+    const rejectedClient = remote([new Error('no')]);
+    await flush(rejectedClient);
+    rejectedClient.cancel();
+    expect(rejectedClient.clock.waiting).toEqual([]);
   });
 });

@@ -14,11 +14,11 @@ import type {
   InstanceChanges,
   InstanceQuery,
   InstanceView,
-  OfRelease,
+  ReleaseTag,
 } from '../instanceCommand.js';
 import type { Packed } from '../packing/pack.js';
 import { unpack } from '../packing/unpack.js';
-import { type Cancel, instancesHere, type Update, type Watchable } from './watchable.js';
+import { localInstances, type Unsubscribe, type Update, type Watchable } from './watchable.js';
 
 /**
  * A server, cluster or client that runs replicated machines. A custom connection must forward the
@@ -34,42 +34,47 @@ export interface ActorConnection {
 }
 
 /** Delay before a rejected watch is retried. The server may have been upgraded by then. */
-const askAgainMs = 1_000;
+const watchRetryDelayMs = 1_000;
 
 /** The callbacks run in a later event-loop tick, never while entries are being applied. */
-export interface Follower {
-  take(update: Update): void;
+export interface Subscriber {
+  onUpdate(update: Update): void;
   /** Called when the connection has stopped. No updates follow. */
-  lost(error: RaftError): void;
+  onStopped(error: RaftError): void;
 }
 
-export function follow(
+export function subscribeToInstance(
   connection: ActorConnection,
   query: InstanceQuery,
   clock: Clock,
-  follower: Follower,
-): Cancel {
-  const news = new News(clock, follower);
-  const watchables = watchablesOf(connection, query);
-  if (watchables.length === 0) return followFromAfar(connection, query, clock, news);
+  subscriber: Subscriber,
+): Unsubscribe {
+  const queue = new UpdateQueue(clock, subscriber);
+  const watchables = localWatchables(connection, query);
+  if (watchables.length === 0) return longPoll(connection, query, clock, queue);
   const cancels = watchables.map((watchable) =>
-    watchable.observe(query.machine, query.key, (update) => news.put(update)),
+    watchable.observe(query.machine, query.key, (update) => queue.put(update)),
   );
   const { events$ } = connection as { readonly events$?: Stream<unknown> };
-  const stopped = () =>
-    news.lose(new RaftError('RAFT_STOPPED', 'notDone', 'the connection of this actor has stopped'));
-  const events = events$?.subscribe({ complete: stopped });
+  const onComplete = () =>
+    queue.fail(
+      new RaftError('RAFT_STOPPED', 'notDone', 'the connection of this actor has stopped'),
+    );
+  const events = events$?.subscribe({ complete: onComplete });
   return () => {
-    news.end();
+    queue.close();
     events?.unsubscribe();
     for (const cancel of cancels) cancel();
   };
 }
 
 /** Returns the newest state of an instance on the servers in this process, without any request. */
-export function knownHere(connection: ActorConnection, query: InstanceQuery): Update | undefined {
+export function localStateOf(
+  connection: ActorConnection,
+  query: InstanceQuery,
+): Update | undefined {
   let latest: Update | undefined;
-  for (const watchable of watchablesOf(connection, query)) {
+  for (const watchable of localWatchables(connection, query)) {
     const cancel = watchable.observe(query.machine, query.key, (update) => {
       if (latest === undefined || latest.version < update.version) latest = update;
     });
@@ -79,115 +84,118 @@ export function knownHere(connection: ActorConnection, query: InstanceQuery): Up
 }
 
 /** Returns the instances of each of the connection's servers that runs in this process. */
-function watchablesOf(connection: ActorConnection, query: InstanceQuery): readonly Watchable[] {
+function localWatchables(connection: ActorConnection, query: InstanceQuery): readonly Watchable[] {
   const { servers, propose } = connection as ActorConnection & {
     readonly servers?: ReadonlyMap<string, ActorConnection>;
     readonly propose?: unknown;
   };
   if (servers !== undefined) {
-    return [...servers.values()].flatMap((server) => watchablesOf(server, query));
+    return [...servers.values()].flatMap((server) => localWatchables(server, query));
   }
   // A connection without `propose` is a client, which would send the query over the network.
   if (propose === undefined) return [];
-  const found: Watchable[] = [];
-  const local = { ...query, [instancesHere]: (watchable: Watchable) => found.push(watchable) };
+  const watchables: Watchable[] = [];
+  const local = {
+    ...query,
+    [localInstances]: (watchable: Watchable) => watchables.push(watchable),
+  };
   connection.query(local as never, { consistency: 'local' }).catch(() => {});
-  return found;
+  return watchables;
 }
 
 /**
  * Deduplicates the updates from one or more servers by version, and delivers them asynchronously.
  */
-class News {
+class UpdateQueue {
   readonly #clock: Clock;
-  readonly #follower: Follower;
+  readonly #subscriber: Subscriber;
   #version = -1;
-  #hasBegun = false;
-  #waiting: Update[] = [];
-  #isOver = false;
+  #instanceExists = false;
+  #pending: Update[] = [];
+  #isClosed = false;
 
-  constructor(clock: Clock, follower: Follower) {
+  constructor(clock: Clock, subscriber: Subscriber) {
     this.#clock = clock;
-    this.#follower = follower;
+    this.#subscriber = subscriber;
   }
 
   put(update: Update): void {
-    if (this.#isOver || update.version <= this.#version) return;
+    if (this.#isClosed || update.version <= this.#version) return;
     this.#version = update.version;
     const { isCompacted, ...rest } = update;
     // Skip updates for an instance that does not exist yet. A new subscriber has missed nothing.
-    if (update.state === undefined && !this.#hasBegun) return;
-    const told = this.#hasBegun && isCompacted === true ? update : rest;
-    this.#hasBegun = update.state !== undefined;
-    if (this.#waiting.push(told) === 1) this.#clock.defer(() => this.#deliver());
+    if (update.state === undefined && !this.#instanceExists) return;
+    const toDeliver = this.#instanceExists && isCompacted === true ? update : rest;
+    this.#instanceExists = update.state !== undefined;
+    if (this.#pending.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
   }
 
   /** Reports the end of the connection, after the queued updates. */
-  lose(error: RaftError): void {
+  fail(error: RaftError): void {
     this.#clock.defer(() => {
-      if (!this.#isOver) this.#follower.lost(error);
+      if (!this.#isClosed) this.#subscriber.onStopped(error);
     });
   }
 
-  end(): void {
-    this.#isOver = true;
+  close(): void {
+    this.#isClosed = true;
   }
 
   #deliver(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const update of waiting) if (!this.#isOver) this.#follower.take(update);
+    const pending = this.#pending;
+    this.#pending = [];
+    for (const update of pending) if (!this.#isClosed) this.#subscriber.onUpdate(update);
   }
 }
 
-function followFromAfar(
+function longPoll(
   connection: ActorConnection,
   query: InstanceQuery,
   clock: Clock,
-  news: News,
-): Cancel {
-  const over = new AbortController();
-  const { signal } = over;
-  let cancelNext: Cancel = () => {};
-  const ask = (after?: number) => {
+  queue: UpdateQueue,
+): Unsubscribe {
+  const abortController = new AbortController();
+  const { signal } = abortController;
+  let cancelRetry: Unsubscribe = () => {};
+  const poll = (after?: number) => {
     const { machine, key } = query;
     connection.watch({ machine, key, watch: true, after } as never, { signal }).then(
-      (answer) => {
-        const changes = answer as InstanceChanges;
-        for (const update of updatesOf(changes)) news.put(update);
-        if (!signal.aborted) ask(changes.version);
+      (response) => {
+        const changes = response as InstanceChanges;
+        for (const update of updatesOf(changes)) queue.put(update);
+        if (!signal.aborted) poll(changes.version);
       },
       (error: unknown) => {
         if (signal.aborted) return;
         const isStopped = error instanceof RaftError && error.code === 'RAFT_STOPPED';
-        if (isStopped) return news.lose(error);
-        cancelNext = clock.schedule(askAgainMs, () => ask(after));
+        if (isStopped) return queue.fail(error);
+        cancelRetry = clock.schedule(watchRetryDelayMs, () => poll(after));
       },
     );
   };
-  ask();
+  poll();
   return () => {
-    news.end();
-    cancelNext();
-    over.abort();
+    queue.close();
+    cancelRetry();
+    abortController.abort();
   };
 }
 
-function updatesOf(answer: InstanceChanges): readonly Update[] {
-  const { version, release } = answer;
-  const ofRelease = release === undefined ? {} : { release };
-  if ('changes' in answer) return answer.changes.map((change) => updateOf(change, ofRelease));
-  return [{ version, state: answer.snapshot, emitted: [], isCompacted: true, ...ofRelease }];
+function updatesOf(response: InstanceChanges): readonly Update[] {
+  const { version, release } = response;
+  const releaseTag = release === undefined ? {} : { release };
+  if ('changes' in response) return response.changes.map((change) => updateOf(change, releaseTag));
+  return [{ version, state: response.snapshot, emitted: [], isCompacted: true, ...releaseTag }];
 }
 
-function updateOf(change: InstanceChange, ofRelease: OfRelease): Update {
+function updateOf(change: InstanceChange, releaseTag: ReleaseTag): Update {
   const { version, snapshot: state, emitted = [], rejected } = change;
-  const update = { version, state, emitted: emitted.map(eventOf), ...ofRelease };
+  const update = { version, state, emitted: emitted.map(unpackEvent), ...releaseTag };
   if (rejected === undefined) return update;
   const { event, message } = rejected;
-  return { ...update, rejected: { event: eventOf(event), error: new Error(message) } };
+  return { ...update, rejected: { event: unpackEvent(event), error: new Error(message) } };
 }
 
-function eventOf(packed: Packed): EventObject {
+function unpackEvent(packed: Packed): EventObject {
   return unpack(packed, 'event') as EventObject;
 }

@@ -17,7 +17,7 @@ describe('LineReader', () => {
           from = to;
         }
         expect(read).toEqual(lines);
-        expect(reader.hasRest).toBe(false);
+        expect(reader.hasPartialLine).toBe(false);
       }),
       { seed: 1, numRuns: 200 },
     );
@@ -26,7 +26,7 @@ describe('LineReader', () => {
   it('rejects an overlong line before it ends', () => {
     const reader = new LineReader(10, () => {});
     reader.push(new Uint8Array(10).fill(65));
-    expect(reader.hasRest).toBe(true);
+    expect(reader.hasPartialLine).toBe(true);
     expect(() => reader.push(new Uint8Array([65]))).toThrow('a line of more than 10 bytes');
   });
 

@@ -2,24 +2,24 @@
 
 const newline = 10;
 /** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the default decoder drops. */
-const decoding = { fatal: true, ignoreBOM: true };
+const decoderOptions = { fatal: true, ignoreBOM: true };
 
 /** Splits a stream of byte chunks into UTF-8 lines. */
 export class LineReader {
   readonly #lineBytesMax: number;
-  readonly #take: (line: string) => void;
-  readonly #decoder = new TextDecoder('utf-8', decoding);
+  readonly #onLine: (line: string) => void;
+  readonly #decoder = new TextDecoder('utf-8', decoderOptions);
   /** The chunks of the incomplete last line. */
-  #rest: Uint8Array[] = [];
-  #restBytes = 0;
+  #partialLine: Uint8Array[] = [];
+  #partialLineBytes = 0;
 
-  constructor(lineBytesMax: number, take: (line: string) => void) {
+  constructor(lineBytesMax: number, onLine: (line: string) => void) {
     this.#lineBytesMax = lineBytesMax;
-    this.#take = take;
+    this.#onLine = onLine;
   }
 
-  get hasRest(): boolean {
-    return this.#restBytes > 0;
+  get hasPartialLine(): boolean {
+    return this.#partialLineBytes > 0;
   }
 
   /**
@@ -29,28 +29,28 @@ export class LineReader {
   push(chunk: Uint8Array): void {
     let from = 0;
     for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, from)) {
-      this.#take(this.#decoder.decode(this.#joined(chunk.subarray(from, end))));
+      this.#onLine(this.#decoder.decode(this.#completeLine(chunk.subarray(from, end))));
       from = end + 1;
     }
     if (from === chunk.length) return;
     const part = chunk.slice(from);
-    this.#restBytes += part.length;
-    if (this.#restBytes > this.#lineBytesMax) {
+    this.#partialLineBytes += part.length;
+    if (this.#partialLineBytes > this.#lineBytesMax) {
       throw new RangeError(`a line of more than ${this.#lineBytesMax} bytes`);
     }
-    this.#rest.push(part);
+    this.#partialLine.push(part);
   }
 
-  #joined(last: Uint8Array): Uint8Array {
-    if (this.#restBytes === 0) return last;
-    const line = new Uint8Array(this.#restBytes + last.length);
-    let at = 0;
-    for (const part of [...this.#rest, last]) {
-      line.set(part, at);
-      at += part.length;
+  #completeLine(last: Uint8Array): Uint8Array {
+    if (this.#partialLineBytes === 0) return last;
+    const line = new Uint8Array(this.#partialLineBytes + last.length);
+    let offset = 0;
+    for (const part of [...this.#partialLine, last]) {
+      line.set(part, offset);
+      offset += part.length;
     }
-    this.#rest = [];
-    this.#restBytes = 0;
+    this.#partialLine = [];
+    this.#partialLineBytes = 0;
     return line;
   }
 }

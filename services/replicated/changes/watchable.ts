@@ -1,13 +1,13 @@
 /** The interface through which code in the same process observes a server's instances. */
 import type { EventObject } from 'xstate';
-import type { OfRelease } from '../instanceCommand.js';
+import type { ReleaseTag } from '../instanceCommand.js';
 import type { PackedState } from '../packing/packedState.js';
 
 /** Cancels a subscription. Idempotent. */
-export type Cancel = () => void;
+export type Unsubscribe = () => void;
 
 /** A notification of an instance's new state. */
-export interface Update extends OfRelease {
+export interface Update extends ReleaseTag {
   /** The number of this change among the changes to all instances. */
   readonly version: number;
   /** Undefined if the instance does not exist. */
@@ -27,15 +27,15 @@ export interface Watchable {
    * nothing. `listener` runs while entries are being applied, so it must not throw or call the
    * server.
    */
-  observe(machine: string, key: string, take: (update: Update) => void): Cancel;
+  observe(machine: string, key: string, listener: (update: Update) => void): Unsubscribe;
 }
 
 /**
  * A query with this property holds a callback that receives the server's instances. Symbols are not
  * serialized, so it works only in reads with consistency *local*.
  */
-export const instancesHere = Symbol('the instances of this server');
+export const localInstances = Symbol('the instances of this server');
 
-export interface QueryHere {
-  readonly [instancesHere]: (watchable: Watchable) => void;
+export interface LocalQuery {
+  readonly [localInstances]: (watchable: Watchable) => void;
 }

@@ -1,20 +1,20 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { base64Of, bytesOf } from './base64.js';
+import { decodeBase64, encodeBase64 } from './base64.js';
 
 describe('base64', () => {
   it('matches Buffer in both directions', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 4_000, size: 'max' }), (bytes) => {
-        const text = base64Of(bytes);
+        const text = encodeBase64(bytes);
         expect(text).toBe(Buffer.from(bytes).toString('base64'));
-        expect(bytesOf(text)).toEqual(bytes);
+        expect(decodeBase64(text)).toEqual(bytes);
       }),
       { seed: 1, numRuns: 60 },
     );
   });
 
   it.each(['A', 'AA', 'AAA', '=AAA', 'AA=A', 'A===', 'AA A', 'AA-_'])('rejects %j', (text) => {
-    expect(bytesOf(text)).toBeUndefined();
+    expect(decodeBase64(text)).toBeUndefined();
   });
 });

@@ -71,24 +71,24 @@ describe('packing', () => {
   });
 
   it('rejects circular and too deeply nested values, in both directions', () => {
-    const circle: unknown[] = [];
-    circle.push(circle);
-    expect(() => pack(circle, 'context')).toThrow(`deeper than ${depthMax}`);
-    const nested = (levels: number, around: (value: unknown) => unknown) => {
+    const circular: unknown[] = [];
+    circular.push(circular);
+    expect(() => pack(circular, 'context')).toThrow(`deeper than ${depthMax}`);
+    const nested = (levels: number, wrap: (value: unknown) => unknown) => {
       let value: unknown = 7n;
-      for (let level = 0; level < levels; level++) value = around(value);
+      for (let level = 0; level < levels; level++) value = wrap(value);
       return value;
     };
-    const kinds = [
+    const wrappers = [
       (value: unknown) => [value],
       (value: unknown) => ({ $map: value }),
       (value: unknown) => new Map([[1, value]]),
       (value: unknown) => new Set([value]),
     ];
-    for (const around of kinds) {
-      const deepest = nested(depthMax, around);
+    for (const wrap of wrappers) {
+      const deepest = nested(depthMax, wrap);
       expect(throughJson(deepest)).toStrictEqual(deepest);
-      expect(() => pack(nested(depthMax + 1, around), 'context')).toThrow(NotPackable);
+      expect(() => pack(nested(depthMax + 1, wrap), 'context')).toThrow(NotPackable);
     }
     expect(() =>
       unpack(

@@ -20,7 +20,7 @@
 
 import { limits } from '../limits.js';
 import { RealDate } from '../validation/platformTraps.js';
-import { base64Of } from './base64.js';
+import { encodeBase64 } from './base64.js';
 
 /** A JSON value. */
 export type Packed =
@@ -38,8 +38,8 @@ export const depthMax = 100;
  * Thrown for a value that cannot be packed or unpacked. The message gives its path and a remedy.
  */
 export class NotPackable extends Error {
-  constructor(path: string, what: string) {
-    super(`${path}: ${what}`);
+  constructor(path: string, problem: string) {
+    super(`${path}: ${problem}`);
     this.name = 'NotPackable';
   }
 }
@@ -78,11 +78,11 @@ function packBigint(value: bigint, path: string): Packed {
 }
 
 function packObject(value: object, path: string, depth: number): Packed {
-  refuseDepth(path, depth, depthMax);
+  assertDepth(path, depth, depthMax);
   if (Array.isArray(value)) return packArray(value, path, depth);
-  if (isPlain(value)) return packRecord(value as Record<string, unknown>, path, depth);
+  if (isPlainObject(value)) return packRecord(value as Record<string, unknown>, path, depth);
   if (value instanceof Map) {
-    const pairs = [...value].map((pair, at) => packArray(pair, `${path}.$map[${at}]`, depth));
+    const pairs = [...value].map((pair, index) => packArray(pair, `${path}.$map[${index}]`, depth));
     return { $map: pairs };
   }
   if (value instanceof Set) return { $set: packArray([...value], `${path}.$set`, depth) };
@@ -90,24 +90,24 @@ function packObject(value: object, path: string, depth: number): Packed {
     const ms = value.getTime();
     return { $date: Number.isNaN(ms) ? null : ms };
   }
-  if (value instanceof Uint8Array) return { $bytes: base64Of(value) };
+  if (value instanceof Uint8Array) return { $bytes: encodeBase64(value) };
   const name = (value.constructor as { name?: string } | undefined)?.name || 'a class';
   throw new NotPackable(path, `an object of ${name} cannot be replicated; keep its plain fields`);
 }
 
 function packArray(values: readonly unknown[], path: string, depth: number): Packed[] {
-  const names = Object.keys(values);
-  if (names.length !== values.length) {
+  const keys = Object.keys(values);
+  if (keys.length !== values.length) {
     throw new NotPackable(
       path,
       'an array with holes or named properties cannot be replicated; use a dense array',
     );
   }
   let copy: Packed[] | undefined;
-  for (let at = 0; at < values.length; at++) {
-    const value = values[at];
-    const packed = isPlainLeaf(value) ? value : packAt(value, `${path}[${at}]`, depth);
-    if (packed !== value) copy ??= values.slice(0, at) as Packed[];
+  for (let index = 0; index < values.length; index++) {
+    const value = values[index];
+    const packed = isPlainLeaf(value) ? value : packAt(value, `${path}[${index}]`, depth);
+    if (packed !== value) copy ??= values.slice(0, index) as Packed[];
     if (copy !== undefined) copy.push(packed);
   }
   return copy ?? (values as Packed[]);
@@ -121,19 +121,19 @@ function packRecord(
   if (Object.getOwnPropertySymbols(record).length > 0) {
     throw new NotPackable(path, 'a symbol key cannot be replicated; use a string');
   }
-  const names = Object.keys(record);
+  const keys = Object.keys(record);
   let copy: Record<string, Packed> | undefined;
-  for (const name of names) {
-    if (name === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
-    const value = record[name];
+  for (const key of keys) {
+    if (key === '__proto__') throw new NotPackable(path, 'rename the field named __proto__');
+    const value = record[key];
     if (isPlainLeaf(value)) continue;
-    const packed = packAt(value, `${path}.${name}`, depth);
+    const packed = packAt(value, `${path}.${key}`, depth);
     if (packed === value) continue;
     copy ??= { ...record } as Record<string, Packed>;
-    copy[name] = packed;
+    copy[key] = packed;
   }
   const packed = copy ?? (record as Record<string, Packed>);
-  return names.length === 1 && names[0]!.startsWith('$') ? { $object: packed } : packed;
+  return keys.length === 1 && keys[0]!.startsWith('$') ? { $object: packed } : packed;
 }
 
 function isPlainNumber(value: number): boolean {
@@ -146,14 +146,14 @@ export function isPlainLeaf(value: unknown): value is string | boolean | null {
 }
 
 /** Whether `value` is a plain object, from any realm. */
-function isPlain(value: object): boolean {
+function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 /** Throws if `depth` exceeds `max`. */
-export function refuseDepth(path: string, depth: number, max: number): void {
+export function assertDepth(path: string, depth: number, max: number): void {
   if (depth <= max) return;
-  const what = `nested deeper than ${max}, or circular; flatten it`;
-  throw new NotPackable(`${path.slice(0, 60)}…`, what);
+  const problem = `nested deeper than ${max}, or circular; flatten it`;
+  throw new NotPackable(`${path.slice(0, 60)}…`, problem);
 }

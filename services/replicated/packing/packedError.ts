@@ -2,7 +2,7 @@
 import type { Packed } from './pack.js';
 
 /** Converts a thrown value to JSON: its name, its message, and its code if that is a string. */
-export function packedError(error: unknown): Packed {
+export function packError(error: unknown): Packed {
   if (!(error instanceof Error)) {
     const message = typeof error === 'string' ? error : `rejected with ${String(error)}`;
     return { name: 'Error', message };
@@ -12,7 +12,7 @@ export function packedError(error: unknown): Packed {
 }
 
 /** Rebuilds an Error from the result of `packError`. */
-export function errorOf(packed: unknown): Error {
+export function unpackError(packed: unknown): Error {
   if (packed instanceof Error) return packed;
   if (typeof packed === 'string') return new Error(packed);
   const { name = 'Error', message = 'unknown', code } = Object(packed) as Partial<NodeError>;

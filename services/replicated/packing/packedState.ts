@@ -57,7 +57,7 @@ export function packSnapshot(
 }
 
 /** Serializes a state. Throws if the result exceeds `stateLengthMax`. */
-export function textOf(state: PackedState): string {
+export function stringifyState(state: PackedState): string {
   const text = JSON.stringify(state);
   const { stateLengthMax } = limits;
   if (text.length <= stateLengthMax) return text;
@@ -65,6 +65,6 @@ export function textOf(state: PackedState): string {
 }
 
 /** The inverse of `stringifyState`. */
-export function parsedState(text: string): PackedState {
+export function parseState(text: string): PackedState {
   return JSON.parse(text) as PackedState;
 }

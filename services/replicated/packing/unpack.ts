@@ -1,9 +1,9 @@
 /** Decodes the JSON that `pack.ts` produces. */
 
 import { limits } from '../limits.js';
-import { dateOf } from '../validation/platformTraps.js';
-import { bytesOf } from './base64.js';
-import { depthMax, isPlainLeaf, NotPackable, refuseDepth } from './pack.js';
+import { createDate } from '../validation/platformTraps.js';
+import { decodeBase64 } from './base64.js';
+import { assertDepth, depthMax, isPlainLeaf, NotPackable } from './pack.js';
 
 /** Packed values nest deeper: a Map becomes an object with an array of pairs. */
 const packedDepthMax = 4 * depthMax;
@@ -15,7 +15,7 @@ export function unpack(packed: unknown, path: string): unknown {
 
 function unpackAt(packed: unknown, path: string, depth: number): unknown {
   if (typeof packed !== 'object' || packed === null) return packed;
-  refuseDepth(path, depth + 1, packedDepthMax);
+  assertDepth(path, depth + 1, packedDepthMax);
   if (Array.isArray(packed)) return unpackArray(packed, path, depth + 1);
   const names = Object.keys(packed);
   if (names.length === 1 && names[0]!.startsWith('$')) {
@@ -27,10 +27,10 @@ function unpackAt(packed: unknown, path: string, depth: number): unknown {
 
 function unpackArray(packed: readonly unknown[], path: string, depth: number): unknown[] {
   let copy: unknown[] | undefined;
-  for (let at = 0; at < packed.length; at++) {
-    const item = packed[at];
-    const value = isPlainLeaf(item) ? item : unpackAt(item, `${path}[${at}]`, depth);
-    if (value !== item) copy ??= packed.slice(0, at);
+  for (let index = 0; index < packed.length; index++) {
+    const item = packed[index];
+    const value = isPlainLeaf(item) ? item : unpackAt(item, `${path}[${index}]`, depth);
+    if (value !== item) copy ??= packed.slice(0, index);
     if (copy !== undefined) copy.push(value);
   }
   return copy ?? (packed as unknown[]);
@@ -62,9 +62,9 @@ function unpackTagged(tag: string, content: unknown, path: string, depth: number
       return new Set(unpackArray(content, path, depth));
     case '$date':
       if (content !== null && typeof content !== 'number') throw malformed();
-      return dateOf(content ?? Number.NaN);
+      return createDate(content ?? Number.NaN);
     case '$bytes':
-      return (typeof content === 'string' ? bytesOf(content) : undefined) ?? fail(malformed());
+      return (typeof content === 'string' ? decodeBase64(content) : undefined) ?? fail(malformed());
     case '$bigint':
       if (typeof content !== 'string' || content.length > limits.bigintDigitsMax) throw malformed();
       if (!/^-?\d+$/u.test(content)) throw malformed();
@@ -72,7 +72,7 @@ function unpackTagged(tag: string, content: unknown, path: string, depth: number
     case '$undefined':
       return undefined;
     case '$number':
-      if (typeof content !== 'string' || !oddNumbers.has(content)) throw malformed();
+      if (typeof content !== 'string' || !nonJsonNumbers.has(content)) throw malformed();
       return Number(content);
     case '$object':
       if (typeof content !== 'object' || content === null) throw malformed();
@@ -82,12 +82,12 @@ function unpackTagged(tag: string, content: unknown, path: string, depth: number
   }
 }
 
-const oddNumbers = new Set(['NaN', 'Infinity', '-Infinity', '-0']);
+const nonJsonNumbers = new Set(['NaN', 'Infinity', '-Infinity', '-0']);
 
 function fail(error: Error): never {
   throw error;
 }
 
-function isListOf(value: unknown, fits: (item: unknown) => boolean): value is unknown[] {
-  return Array.isArray(value) && value.every(fits);
+function isListOf(value: unknown, isValidItem: (item: unknown) => boolean): value is unknown[] {
+  return Array.isArray(value) && value.every(isValidItem);
 }

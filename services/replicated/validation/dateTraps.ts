@@ -1,6 +1,6 @@
 /** Traps for the Date methods that depend on the server's time zone or locale. */
 
-const names = [
+const localDateMethods = [
   ...['Date', 'Day', 'FullYear', 'Hours', 'Minutes', 'Month', 'TimezoneOffset'].map(
     (part) => `get${part}`,
   ),
@@ -15,44 +15,44 @@ const names = [
 export class DateTraps {
   readonly #methods: Record<string, unknown>;
   readonly #traps: readonly (() => never)[];
-  #areAbout = false;
+  #hasDates = false;
   #isStepping = false;
   /** The original methods, while the traps are installed. */
-  #own: readonly unknown[] | undefined;
+  #originals: readonly unknown[] | undefined;
 
-  constructor({ prototype }: DateConstructor, trap: (name: string) => () => never) {
+  constructor({ prototype }: DateConstructor, createTrap: (name: string) => () => never) {
     this.#methods = prototype as unknown as Record<string, unknown>;
-    this.#traps = names.map(trap);
+    this.#traps = localDateMethods.map(createTrap);
   }
 
   /** Records that the current or the next step has a date. */
-  areAbout(): void {
-    this.#areAbout = true;
-    if (this.#isStepping) this.#set();
+  noteDate(): void {
+    this.#hasDates = true;
+    if (this.#isStepping) this.#install();
   }
 
   /** Starts a step. Returns a function that ends it. */
-  begin(): () => void {
-    const [wasStepping, wereSet] = [this.#isStepping, this.#own !== undefined];
+  beginStep(): () => void {
+    const [wasStepping, wereInstalled] = [this.#isStepping, this.#originals !== undefined];
     this.#isStepping = true;
-    if (this.#areAbout) this.#set();
+    if (this.#hasDates) this.#install();
     return () => {
       this.#isStepping = wasStepping;
-      this.#areAbout = wereSet;
-      if (!wereSet) this.#takeAway();
+      this.#hasDates = wereInstalled;
+      if (!wereInstalled) this.#uninstall();
     };
   }
 
-  #set(): void {
-    if (this.#own !== undefined) return;
-    this.#own = names.map((name) => this.#methods[name]);
-    names.forEach((name, at) => (this.#methods[name] = this.#traps[at]));
+  #install(): void {
+    if (this.#originals !== undefined) return;
+    this.#originals = localDateMethods.map((name) => this.#methods[name]);
+    localDateMethods.forEach((name, index) => (this.#methods[name] = this.#traps[index]));
   }
 
-  #takeAway(): void {
-    const own = this.#own;
-    if (own === undefined) return;
-    names.forEach((name, at) => (this.#methods[name] = own[at]));
-    this.#own = undefined;
+  #uninstall(): void {
+    const originals = this.#originals;
+    if (originals === undefined) return;
+    localDateMethods.forEach((name, index) => (this.#methods[name] = originals[index]));
+    this.#originals = undefined;
   }
 }

@@ -17,14 +17,14 @@ import {
   stopChild,
 } from 'xstate';
 import { replicate } from '../replicate.js';
-import { examine } from './examine.js';
+import { validateMachine } from './examine.js';
 import { NotReplicable } from './notReplicable.js';
 
 const work = fromPromise(async () => 1);
 
-function found(config: object, implementations: object = {}) {
+function findingsOf(config: object, implementations: object = {}) {
   const machine = createMachine({ id: 'm', ...config } as never, implementations as never);
-  return examine('order', machine).map(({ state, reason }) => `${state}: ${reason}`);
+  return validateMachine('order', machine).map(({ state, reason }) => `${state}: ${reason}`);
 }
 
 describe('validateMachine', () => {
@@ -50,7 +50,7 @@ describe('validateMachine', () => {
         b: { always: { guard: not('yes'), target: 'a' }, entry: ['some', raise({ type: 'y' })] },
       },
     });
-    expect(examine('order', machine)).toEqual([]);
+    expect(validateMachine('order', machine)).toEqual([]);
     expect(() => replicate({ order: machine })).not.toThrow();
   });
 
@@ -81,7 +81,7 @@ describe('validateMachine', () => {
     ['an inner state', { initial: 'a', states: { a: { entry: 'pay' } } }, 'm.a, entry: action pay'],
     ['the end of a state', { onDone: { actions: 'pay' } }, 'xstate.done.state.m: action pay'],
   ])('finds %s', (_, config, expected) => {
-    const findings = found(config);
+    const findings = findingsOf(config);
     expect(findings.join('\n')).toContain(expected);
   });
 
@@ -89,7 +89,7 @@ describe('validateMachine', () => {
     const machine = createMachine({ id: 'm', entry: 'mail' }, {
       actions: { mail: () => {} },
     } as never);
-    const [finding] = examine('order', machine);
+    const [finding] = validateMachine('order', machine);
     expect(finding?.reason).toContain('action mail is a plain function');
     expect(finding?.remedy).toContain('emit() an event');
   });
@@ -97,17 +97,17 @@ describe('validateMachine', () => {
   it('reports all machines at once, with one line per finding', () => {
     const one = createMachine({ id: 'one', entry: 'x', exit: 'y' });
     const other = createMachine({ id: 'other', invoke: { src: work } });
-    const refusal = (() => {
+    const thrown = (() => {
       try {
         return replicate({ one, other });
       } catch (error) {
         return error as NotReplicable;
       }
     })() as NotReplicable;
-    expect(refusal).toBeInstanceOf(NotReplicable);
-    expect(refusal.code).toBe('RAFT_NOT_REPLICABLE');
-    expect(refusal.findings.map(({ machine }) => machine)).toEqual(['one', 'one', 'other']);
-    expect(refusal.message.split('\n')).toHaveLength(4);
-    expect(refusal.message).toContain('- machine one, one, entry: action x has no implementation');
+    expect(thrown).toBeInstanceOf(NotReplicable);
+    expect(thrown.code).toBe('RAFT_NOT_REPLICABLE');
+    expect(thrown.findings.map(({ machine }) => machine)).toEqual(['one', 'one', 'other']);
+    expect(thrown.message.split('\n')).toHaveLength(4);
+    expect(thrown.message).toContain('- machine one, one, entry: action x has no implementation');
   });
 });

@@ -18,26 +18,26 @@ import { invocationsOf } from './invocations.js';
 import type { Finding } from './notReplicable.js';
 import { remedyFor } from './remedyFor.js';
 
-const elsewhere = 'invoke an activity(), or send an event from outside';
+const useActivityInstead = 'invoke an activity(), or send an event from outside';
 const emitInstead = 'emit() an event, and run the side effect in a listener';
 
 /** The built-in actions that cannot be replicated, each with a reason and a remedy. */
-const refused: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
-  [ownActions.sendTo]: ['an event to an actor would stay on one server', elsewhere],
+const forbiddenActions: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
+  [ownActions.sendTo]: ['an event to an actor would stay on one server', useActivityInstead],
   [ownActions.spawnChild]: [
     'a child actor runs on every server, and is lost at a restart',
-    elsewhere,
+    useActivityInstead,
   ],
   [ownActions.stopChild]: ['there are no child actors', 'remove it'],
   [ownActions.log]: ['every server would log it, and again at each replay', emitInstead],
 };
 
 /** Returns all problems of `machine`, which is to be replicated as `name`. */
-export function examine(name: string, machine: AnyStateMachine): readonly Finding[] {
-  return new Examination(name, machine).findings;
+export function validateMachine(name: string, machine: AnyStateMachine): readonly Finding[] {
+  return new MachineValidator(name, machine).findings;
 }
 
-class Examination {
+class MachineValidator {
   readonly findings: Finding[] = [];
   readonly #name: string;
   readonly #implementations: ReturnType<typeof implementationsOf>;
@@ -45,22 +45,22 @@ class Examination {
   constructor(name: string, machine: AnyStateMachine) {
     this.#name = name;
     this.#implementations = implementationsOf(machine);
-    this.#context(machine);
-    this.#invocations(machine);
-    this.#node(machine.root);
+    this.#checkContext(machine);
+    this.#checkInvocations(machine);
+    this.#checkNode(machine.root);
   }
 
-  #find(state: string, reason: string, remedy: string): void {
+  #report(state: string, reason: string, remedy: string): void {
     this.findings.push({ machine: this.#name, state, reason, remedy });
   }
 
-  #context({ id, config }: AnyStateMachine): void {
+  #checkContext({ id, config }: AnyStateMachine): void {
     const context = config.context as unknown;
     if (typeof context === 'function' || context === undefined) return;
     try {
       pack(context, 'context');
     } catch (error) {
-      this.#find(
+      this.#report(
         id,
         (error as Error).message,
         'use JSON values, Map, Set, Date, Uint8Array or bigint',
@@ -68,85 +68,90 @@ class Examination {
     }
   }
 
-  #invocations(machine: AnyStateMachine): void {
+  #checkInvocations(machine: AnyStateMachine): void {
     for (const { state, id, source, work, logic, ...rest } of invocationsOf(machine)) {
       const { isMissing, systemId } = rest;
-      const what = isInline(source) ? id : source;
-      if (isMissing) this.#missing(state, 'actor', what);
+      const label = isInline(source) ? id : source;
+      if (isMissing) this.#reportMissing(state, 'actor', label);
       else if (work === undefined) {
-        const reason = `invokes ${what}, which would run on every server`;
-        this.#find(state, reason, remedyFor(logic));
+        const reason = `invokes ${label}, which would run on every server`;
+        this.#report(state, reason, remedyFor(logic));
       }
       if (systemId === undefined) continue;
-      this.#find(
+      this.#report(
         state,
-        `${what} has the systemId ${systemId}`,
+        `${label} has the systemId ${systemId}`,
         'remove it: no actor can look it up',
       );
     }
   }
 
-  #node(node: AnyStateNode): void {
-    this.#actions(`${node.id}, entry`, node.entry);
-    this.#actions(`${node.id}, exit`, node.exit);
-    this.#actions(`${node.id}, initial`, node.initial?.actions ?? []);
+  #checkNode(node: AnyStateNode): void {
+    this.#checkActions(`${node.id}, entry`, node.entry);
+    this.#checkActions(`${node.id}, exit`, node.exit);
+    this.#checkActions(`${node.id}, initial`, node.initial?.actions ?? []);
     for (const [type, transitions] of this.#transitionsOf(node)) {
-      for (const transition of transitions) this.#transition(`${node.id}, on ${type}`, transition);
+      for (const transition of transitions)
+        this.#checkTransition(`${node.id}, on ${type}`, transition);
     }
     for (const transition of (node.always ?? []) as readonly Line[])
-      this.#transition(`${node.id}, always`, transition);
-    for (const child of Object.values(node.states)) this.#node(child);
+      this.#checkTransition(`${node.id}, always`, transition);
+    for (const child of Object.values(node.states)) this.#checkNode(child);
   }
 
   #transitionsOf(node: AnyStateNode): ReadonlyMap<string, readonly Line[]> {
     try {
       return linesByEvent(node);
     } catch (error) {
-      this.#find(node.id, (error as Error).message, 'target an existing state');
+      this.#report(node.id, (error as Error).message, 'target an existing state');
       return new Map();
     }
   }
 
-  #transition(where: string, { guard, actions, delay }: Line): void {
-    if (delay !== undefined) this.#delay(where, delay);
-    if (guard !== undefined) this.#guard(where, guard);
-    this.#actions(where, actions);
+  #checkTransition(location: string, { guard, actions, delay }: Line): void {
+    if (delay !== undefined) this.#checkDelay(location, delay);
+    if (guard !== undefined) this.#checkGuard(location, guard);
+    this.#checkActions(location, actions);
   }
 
-  #actions(where: string, actions: readonly unknown[]): void {
-    for (const action of actions) this.#action(where, action);
+  #checkActions(location: string, actions: readonly unknown[]): void {
+    for (const action of actions) this.#checkAction(location, action);
   }
 
-  #action(where: string, action: unknown): void {
-    const named = nameOf(action);
-    const known = named === undefined ? action : this.#implementations.actions[named];
-    if (known === undefined) return this.#missing(where, 'action', named!);
-    const { type, delay } = known as Made;
-    if (!isOwnAction(known)) {
-      const called = named ?? ((known as { name?: string }).name || 'an inline action');
-      const reason = `action ${called} is a plain function: it would run on every server`;
-      return this.#find(where, reason, emitInstead);
+  #checkAction(location: string, action: unknown): void {
+    const name = nameOf(action);
+    const implementation = name === undefined ? action : this.#implementations.actions[name];
+    if (implementation === undefined) return this.#reportMissing(location, 'action', name!);
+    const { type, delay } = implementation as Made;
+    if (!isOwnAction(implementation)) {
+      const label = name ?? ((implementation as { name?: string }).name || 'an inline action');
+      const reason = `action ${label} is a plain function: it would run on every server`;
+      return this.#report(location, reason, emitInstead);
     }
-    const refusal = refused[String(type)];
-    if (refusal !== undefined) this.#find(where, ...refusal);
-    if (type === ownActions.raise && delay !== undefined) this.#delay(where, delay);
+    const forbidden = forbiddenActions[String(type)];
+    if (forbidden !== undefined) this.#report(location, ...forbidden);
+    if (type === ownActions.raise && delay !== undefined) this.#checkDelay(location, delay);
   }
 
-  #guard(where: string, guard: unknown): void {
-    const named = nameOf(guard);
-    const known = named === undefined ? guard : this.#implementations.guards[named];
-    if (known === undefined) return this.#missing(where, 'guard', named!);
-    for (const part of (known as Made).guards ?? []) this.#guard(where, part);
+  #checkGuard(location: string, guard: unknown): void {
+    const name = nameOf(guard);
+    const implementation = name === undefined ? guard : this.#implementations.guards[name];
+    if (implementation === undefined) return this.#reportMissing(location, 'guard', name!);
+    for (const part of (implementation as Made).guards ?? []) this.#checkGuard(location, part);
   }
 
   /** XState treats an unknown named delay as no delay. */
-  #delay(where: string, delay: unknown): void {
+  #checkDelay(location: string, delay: unknown): void {
     if (typeof delay !== 'string' || this.#implementations.delays[delay] !== undefined) return;
-    this.#missing(where, 'delay', delay);
+    this.#reportMissing(location, 'delay', delay);
   }
 
-  #missing(where: string, kind: string, name: string): void {
-    this.#find(where, `${kind} ${name} has no implementation`, `define it in setup({ ${kind}s })`);
+  #reportMissing(location: string, kind: string, name: string): void {
+    this.#report(
+      location,
+      `${kind} ${name} has no implementation`,
+      `define it in setup({ ${kind}s })`,
+    );
   }
 }
 

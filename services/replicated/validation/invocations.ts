@@ -1,11 +1,11 @@
 /** Lists the invocations in the states of a machine. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { implementationsOf, invokedBy } from '../../../machines/xstateInternals.js';
-import { type ActivityWork, workOf } from '../activities/activity.js';
+import { type ActivityWork, activityFunctionOf } from '../activities/activity.js';
 
 export type Work = ActivityWork;
 
-export interface Invocation {
+export interface MachineInvocation {
   /** The id of the invoking state. */
   readonly state: string;
   readonly id: string;
@@ -21,18 +21,32 @@ export interface Invocation {
 }
 
 /** Returns the invocations of all states of a machine. */
-export function invocationsOf(machine: AnyStateMachine): readonly Invocation[] {
-  return ofNode(machine.root, implementationsOf(machine).actors);
+export function invocationsOf(machine: AnyStateMachine): readonly MachineInvocation[] {
+  return invocationsUnder(machine.root, implementationsOf(machine).actors);
 }
 
-function ofNode(node: AnyStateNode, actors: Readonly<Record<string, unknown>>): Invocation[] {
+function invocationsUnder(
+  node: AnyStateNode,
+  actors: Readonly<Record<string, unknown>>,
+): MachineInvocation[] {
   const invoked = invokedBy(node);
-  const own = node.invoke.map(({ id, src, systemId }, place): Invocation => {
+  const direct = node.invoke.map(({ id, src, systemId }, index): MachineInvocation => {
     const source = src as string;
-    const given = invoked[place];
-    const logic = typeof given === 'string' ? actors[given] : given;
+    const nameOrLogic = invoked[index];
+    const logic = typeof nameOrLogic === 'string' ? actors[nameOrLogic] : nameOrLogic;
     const isMissing = logic === undefined;
-    return { state: node.id, id, source, work: workOf(logic), logic, isMissing, systemId };
+    return {
+      state: node.id,
+      id,
+      source,
+      work: activityFunctionOf(logic),
+      logic,
+      isMissing,
+      systemId,
+    };
   });
-  return [...own, ...Object.values(node.states).flatMap((child) => ofNode(child, actors))];
+  return [
+    ...direct,
+    ...Object.values(node.states).flatMap((child) => invocationsUnder(child, actors)),
+  ];
 }

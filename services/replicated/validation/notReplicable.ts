@@ -17,13 +17,13 @@ export class NotReplicable extends RaftError {
   readonly findings: readonly Finding[];
 
   constructor(findings: readonly Finding[]) {
-    const lines = ['Not replicable:', ...findings.map(lineOf)];
+    const lines = ['Not replicable:', ...findings.map(formatFinding)];
     super('RAFT_NOT_REPLICABLE', 'notDone', lines.join('\n'));
     this.name = 'NotReplicable';
     this.findings = findings;
   }
 }
 
-function lineOf({ machine, state, reason, remedy }: Finding): string {
+function formatFinding({ machine, state, reason, remedy }: Finding): string {
   return `- machine ${machine}, ${state}: ${reason}; ${remedy}`;
 }

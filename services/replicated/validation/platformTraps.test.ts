@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { areTrapsSet, dateOf, NotDeterministic, withTraps } from './platformTraps.js';
+import { areTrapsEnabled, createDate, NotDeterministic, withTraps } from './platformTraps.js';
 
 describe('while a machine steps', () => {
   it.each<[string, () => unknown, string]>([
@@ -13,18 +13,18 @@ describe('while a machine steps', () => {
     ['Math.random()', () => Math.random(), 'random'],
     ['crypto.randomUUID()', () => crypto.randomUUID(), 'random'],
     ['crypto.getRandomValues()', () => crypto.getRandomValues(new Uint8Array(1)), 'random'],
-  ])('%s throws and names its replacement', (name, ask, instead) => {
-    expect(() => withTraps(ask)).toThrow(NotDeterministic);
-    expect(() => withTraps(ask)).toThrow(`${name} in a replicated machine`);
-    expect(() => withTraps(ask)).toThrow(`use ${instead}()`);
-    expect(ask()).toBeDefined();
+  ])('%s throws and names its replacement', (name, call, replacement) => {
+    expect(() => withTraps(call)).toThrow(NotDeterministic);
+    expect(() => withTraps(call)).toThrow(`${name} in a replicated machine`);
+    expect(() => withTraps(call)).toThrow(`use ${replacement}()`);
+    expect(call()).toBeDefined();
   });
 
   it('dates with an explicit time work as usual', () => {
     const texts = ['2020-01-01', '2020-01-01T10:00+02:00', 'Wed, 01 Jan 2020 08:00:00 GMT'];
-    const made = withTraps(() => [new Date(7), ...texts.map((text) => new Date(text))] as const);
-    expect(made.every((date) => date instanceof Date && date.constructor === Date)).toBe(true);
-    expect(made[0].getTime()).toBe(7);
+    const dates = withTraps(() => [new Date(7), ...texts.map((text) => new Date(text))] as const);
+    expect(dates.every((date) => date instanceof Date && date.constructor === Date)).toBe(true);
+    expect(dates[0].getTime()).toBe(7);
     expect(withTraps(() => Date.UTC(1970, 0, 1, 0, 0, 1))).toBe(1_000);
     expect(withTraps(() => new Date(7) instanceof Date)).toBe(true);
     class Day extends Date {}
@@ -37,21 +37,21 @@ describe('while a machine steps', () => {
     ['1 Jan 2020', () => Date.parse('a time that ends in Z'), 'one that ends in Z'],
     ['getHours()', () => new Date(7).getHours(), 'UTC methods'],
     ['toString()', () => String(new Date(7)), 'UTC methods'],
-  ])('%s throws because it depends on the time zone', (what, ask, instead) => {
-    expect(() => withTraps(ask)).toThrow(NotDeterministic);
-    for (const said of [what, instead]) expect(() => withTraps(ask)).toThrow(said);
-    expect(ask()).toBeDefined();
+  ])('%s throws because it depends on the time zone', (name, call, replacement) => {
+    expect(() => withTraps(call)).toThrow(NotDeterministic);
+    for (const fragment of [name, replacement]) expect(() => withTraps(call)).toThrow(fragment);
+    expect(call()).toBeDefined();
   });
 
   it('a date from the context is trapped too', () => {
     const methods = () => Object.getOwnPropertyDescriptors(Date.prototype);
     const before = methods();
-    const given = dateOf(7);
-    expect(() => withTraps(() => given.getHours())).toThrow('UTC methods');
+    const date = createDate(7);
+    expect(() => withTraps(() => date.getHours())).toThrow('UTC methods');
     withTraps(() => {
       expect(() => withTraps(() => new Date(7).getHours())).toThrow('UTC methods');
     });
-    expect(given.getHours()).toBe(new Date(7).getHours());
+    expect(date.getHours()).toBe(new Date(7).getHours());
     expect(methods()).toEqual(before);
   });
 
@@ -80,8 +80,8 @@ describe('whether traps are enabled', () => {
     { asked: undefined, isSimulated: true, isDeveloped: false, areSet: true },
     { asked: false, isSimulated: true, isDeveloped: true, areSet: false },
     { asked: true, isSimulated: false, isDeveloped: false, areSet: true },
-  ])('$asked, simulated $isSimulated, developed $isDeveloped: $areSet', (given) => {
-    const { asked, isSimulated, isDeveloped, areSet } = given;
-    expect(areTrapsSet(asked, isSimulated, isDeveloped)).toBe(areSet);
+  ])('$asked, simulated $isSimulated, developed $isDeveloped: $areSet', (row) => {
+    const { asked, isSimulated, isDeveloped, areSet } = row;
+    expect(areTrapsEnabled(asked, isSimulated, isDeveloped)).toBe(areSet);
   });
 });

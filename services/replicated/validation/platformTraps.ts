@@ -7,9 +7,9 @@
 import { DateTraps } from './dateTraps.js';
 
 /** A global object whose properties may be replaced. Not every platform has all of them. */
-type Holder = Record<string, unknown>;
+type GlobalObject = Record<string, unknown>;
 
-const platform = globalThis as unknown as Holder;
+const platform = globalThis as unknown as GlobalObject;
 declare const process: { readonly env: { readonly NODE_ENV?: string } };
 
 /** Cached, because reading the environment takes longer than a step. */
@@ -27,17 +27,17 @@ function isDevelopment(): boolean {
 
 /** Thrown when a machine does something whose result would differ between servers. */
 export class NotDeterministic extends Error {
-  constructor(reason: string, instead: string) {
-    super(`${reason}; use ${instead}`);
+  constructor(reason: string, replacement: string) {
+    super(`${reason}; use ${replacement}`);
     this.name = 'NotDeterministic';
   }
 }
 
-const now = 'now() from raftchart';
-const random = 'random() from raftchart';
+const useNow = 'now() from raftchart';
+const useRandom = 'random() from raftchart';
 
-interface Replaced {
-  readonly holder: Holder;
+interface Replacement {
+  readonly holder: GlobalObject;
   readonly name: string;
   readonly trap: unknown;
 }
@@ -45,26 +45,26 @@ interface Replaced {
 /** The original Date constructor, even while the trap is installed. */
 export const RealDate = platform['Date'] as DateConstructor;
 
-const dates = new DateTraps(RealDate, (name) =>
+const dateTraps = new DateTraps(RealDate, (name) =>
   trap(`${name}() of a date`, 'the UTC methods, such as toISOString()'),
 );
 
 /** Creates a date for the next step, and enables the Date traps for that step. */
-export function dateOf(ms: number): Date {
-  dates.areAbout();
+export function createDate(ms: number): Date {
+  dateTraps.noteDate();
   return new RealDate(ms);
 }
 
 const dateTrap: DateConstructor = new Proxy(RealDate, {
   apply(): never {
-    refuse('Date()', now);
+    throwNondeterministic('Date()', useNow);
   },
-  construct(target, values: unknown[], asked): object {
-    if (values.length === 0) refuse('new Date()', now);
-    if (values.length > 1) refuse('new Date(year, month)', 'Date.UTC()');
-    refuseLocal(values[0]);
-    dates.areAbout();
-    return Reflect.construct(target, values, asked === dateTrap ? target : asked) as object;
+  construct(target, args: unknown[], newTarget): object {
+    if (args.length === 0) throwNondeterministic('new Date()', useNow);
+    if (args.length > 1) throwNondeterministic('new Date(year, month)', 'Date.UTC()');
+    rejectLocalTime(args[0]);
+    dateTraps.noteDate();
+    return Reflect.construct(target, args, newTarget === dateTrap ? target : newTarget) as object;
   },
   get(target, name, receiver) {
     if (name === 'now') return dateNow;
@@ -72,44 +72,44 @@ const dateTrap: DateConstructor = new Proxy(RealDate, {
   },
 });
 
-const dateNow = trap('Date.now()', now);
+const dateNow = trap('Date.now()', useNow);
 
 function dateParse(text: string): number {
-  refuseLocal(text);
+  rejectLocalTime(text);
   return RealDate.parse(text);
 }
 
 /** Matches date strings that do not depend on the local time zone: date-only, or with a zone. */
-const ofZone = /^[+-]?\d+(?:-\d\d){0,2}$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)(?: \(.*\))?$/iu;
+const zoneIndependent = /^[+-]?\d+(?:-\d\d){0,2}$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)(?: \(.*\))?$/iu;
 
-function refuseLocal(time: unknown): void {
-  if (typeof time !== 'string' || ofZone.test(time.trim())) return;
-  refuse(`Date of ${time}, which has no time zone,`, 'a time that ends in Z');
+function rejectLocalTime(time: unknown): void {
+  if (typeof time !== 'string' || zoneIndependent.test(time.trim())) return;
+  throwNondeterministic(`Date of ${time}, which has no time zone,`, 'a time that ends in Z');
 }
 
-const replaced: readonly Replaced[] = [
-  ...traps(platform, { Date: dateTrap }),
-  ...traps(platform['Math'], { random: trap('Math.random()', random) }),
-  ...traps(platform['performance'], { now: trap('performance.now()', now) }),
-  ...traps(platform['process'], {
-    hrtime: Object.assign(trap('process.hrtime()', now), {
-      bigint: trap('process.hrtime.bigint()', now),
+const replacements: readonly Replacement[] = [
+  ...replacementsFor(platform, { Date: dateTrap }),
+  ...replacementsFor(platform['Math'], { random: trap('Math.random()', useRandom) }),
+  ...replacementsFor(platform['performance'], { now: trap('performance.now()', useNow) }),
+  ...replacementsFor(platform['process'], {
+    hrtime: Object.assign(trap('process.hrtime()', useNow), {
+      bigint: trap('process.hrtime.bigint()', useNow),
     }),
-    uptime: trap('process.uptime()', now),
+    uptime: trap('process.uptime()', useNow),
   }),
-  ...traps(platform['crypto'], {
-    getRandomValues: trap('crypto.getRandomValues()', random),
-    randomUUID: trap('crypto.randomUUID()', random),
+  ...replacementsFor(platform['crypto'], {
+    getRandomValues: trap('crypto.getRandomValues()', useRandom),
+    randomUUID: trap('crypto.randomUUID()', useRandom),
   }),
 ];
 
 /** Whether traps are enabled: as configured, or by default in development and in the simulator. */
-export function areTrapsSet(
-  asked: boolean | undefined,
+export function areTrapsEnabled(
+  option: boolean | undefined,
   isSimulated = false,
-  isDeveloped = inDevelopment,
+  isDevelopmentBuild = inDevelopment,
 ): boolean {
-  return asked ?? (isSimulated || isDeveloped);
+  return option ?? (isSimulated || isDevelopmentBuild);
 }
 
 /** Marks a property that was inherited rather than own before the trap replaced it. */
@@ -117,43 +117,43 @@ const inherited = Symbol('inherited');
 
 /** Runs `step` with the traps installed. */
 export function withTraps<T>(step: () => T): T {
-  const before = replaced.map(({ holder, name }) =>
+  const originals = replacements.map(({ holder, name }) =>
     Object.hasOwn(holder, name) ? holder[name] : inherited,
   );
-  for (const { holder, name, trap } of replaced) holder[name] = trap;
-  const end = dates.begin();
+  for (const { holder, name, trap } of replacements) holder[name] = trap;
+  const endStep = dateTraps.beginStep();
   try {
     return step();
   } finally {
-    end();
-    for (let at = 0; at < replaced.length; at++) {
-      const { holder, name } = replaced[at]!;
-      const had = before[at];
+    endStep();
+    for (let index = 0; index < replacements.length; index++) {
+      const { holder, name } = replacements[index]!;
+      const original = originals[index];
       // Deleting the trap exposes the inherited property again.
-      if (had === inherited) Reflect.deleteProperty(holder, name);
-      else holder[name] = had;
+      if (original === inherited) Reflect.deleteProperty(holder, name);
+      else holder[name] = original;
     }
   }
 }
 
-function trap(what: string, instead: string) {
-  return (): never => refuse(what, instead);
+function trap(call: string, replacement: string) {
+  return (): never => throwNondeterministic(call, replacement);
 }
 
-function refuse(what: string, instead: string): never {
-  const reason = `${what} in a replicated machine differs between servers`;
-  throw new NotDeterministic(reason, instead);
+function throwNondeterministic(call: string, replacement: string): never {
+  const reason = `${call} in a replicated machine differs between servers`;
+  throw new NotDeterministic(reason, replacement);
 }
 
 /** Returns the traps in `byName` whose properties exist on `holder` and are replaceable. */
-function traps(holder: unknown, byName: Holder): Replaced[] {
+function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
   if (typeof holder !== 'object' || holder === null) return [];
   return Object.entries(byName)
-    .filter(([name]) => name in holder && mayReplace(holder, name))
-    .map(([name, trap]) => ({ holder: holder as Holder, name, trap }));
+    .filter(([name]) => name in holder && isReplaceable(holder, name))
+    .map(([name, trap]) => ({ holder: holder as GlobalObject, name, trap }));
 }
 
-function mayReplace(holder: object, name: string): boolean {
-  const own = Object.getOwnPropertyDescriptor(holder, name);
-  return own === undefined ? Object.isExtensible(holder) : own.writable === true;
+function isReplaceable(holder: object, name: string): boolean {
+  const descriptor = Object.getOwnPropertyDescriptor(holder, name);
+  return descriptor === undefined ? Object.isExtensible(holder) : descriptor.writable === true;
 }

@@ -4,7 +4,7 @@ import { replicate } from '../replicate.js';
 import { NotReplicable } from './notReplicable.js';
 import { now } from './stepContext.js';
 
-function refusalOf(config: object, options: object = {}): string | undefined {
+function validationErrorOf(config: object, options: object = {}): string | undefined {
   try {
     replicate({ order: createMachine({ id: 'm', ...config } as never) }, options);
     return undefined;
@@ -34,20 +34,22 @@ describe('the dry run of a machine', () => {
     'rejects an initial state that uses %s, and suggests a remedy',
     (_, config, reason, remedy) => {
       const line = `- machine order, m, at startup: ${reason}`;
-      const refusal = refusalOf(config, { traps: true });
-      expect(refusal).toContain(line);
-      expect(refusal).toContain(`; ${remedy}`);
+      const message = validationErrorOf(config, { traps: true });
+      expect(message).toContain(line);
+      expect(message).toContain(`; ${remedy}`);
     },
   );
 
   it('accepts an initial state that uses now(), or Date.now() without traps', () => {
-    expect(refusalOf({ context: () => ({ at: now() }) }, { traps: true })).toBeUndefined();
-    expect(refusalOf({ context: () => ({ at: Date.now() }) }, { traps: false })).toBeUndefined();
+    expect(validationErrorOf({ context: () => ({ at: now() }) }, { traps: true })).toBeUndefined();
+    expect(
+      validationErrorOf({ context: () => ({ at: Date.now() }) }, { traps: false }),
+    ).toBeUndefined();
   });
 
   it('tolerates an input function that throws for the test key', () => {
     const input = (key: string) => BigInt(key);
-    expect(refusalOf({}, { input: { order: input } })).toBeUndefined();
+    expect(validationErrorOf({}, { input: { order: input } })).toBeUndefined();
   });
 });
 

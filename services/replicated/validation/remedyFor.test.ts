@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createMachine, fromCallback, fromObservable, fromPromise, fromTransition } from 'xstate';
-import { examine } from './examine.js';
+import { validateMachine } from './examine.js';
 
 it.each([
   ['a promise', fromPromise(async () => 1), 'activity()'],
@@ -10,7 +10,7 @@ it.each([
   ['a machine', createMachine({}), 'a machine of its own'],
 ])('the error for invoking %s suggests a replacement', (_, src, remedy) => {
   const machine = createMachine({ invoke: { src: src as never } });
-  const [finding] = examine('order', machine);
+  const [finding] = validateMachine('order', machine);
   expect(finding!.remedy).toContain(remedy);
   expect(finding!.remedy.includes('activity()')).toBe(remedy === 'activity()');
 });

@@ -12,12 +12,12 @@ describe('now() and random()', () => {
   });
 
   it('random() is uniform in [0, 1)', () => {
-    const drawn = Array.from({ length: 10_000 }, (_, seed) =>
+    const values = Array.from({ length: 10_000 }, (_, seed) =>
       onOccasion({ at: 0, seed }, () => random()),
     );
-    expect(drawn.every((one) => one >= 0 && one < 1)).toBe(true);
+    expect(values.every((value) => value >= 0 && value < 1)).toBe(true);
     for (let tenth = 0; tenth < 10; tenth++) {
-      const share = drawn.filter((one) => Math.floor(one * 10) === tenth).length;
+      const share = values.filter((value) => Math.floor(value * 10) === tenth).length;
       expect(Math.abs(share - 1_000)).toBeLessThan(150);
     }
   });

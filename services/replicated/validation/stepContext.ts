@@ -7,7 +7,7 @@ import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
 
 /** The time and random seed of one step. */
-export interface Occasion {
+export interface StepContext {
   /** Log time, in ms since the Unix epoch. */
   readonly at: number;
   /** The seed for `random()` during this step. */
@@ -17,18 +17,18 @@ export interface Occasion {
 }
 
 const clock = systemClock();
-const chance = systemRandom();
+const platformRandom = systemRandom();
 const twoTo32 = 2 ** 32;
 
-let occasion: Occasion | undefined;
-let draws = 0;
+let currentContext: StepContext | undefined;
+let drawCount = 0;
 
 /**
  * Returns the time in ms since the Unix epoch: the timestamp of the log entry during a step of a
  * replicated machine, and the system time elsewhere.
  */
 export function now(): number {
-  return occasion === undefined ? clock.wallMs() : occasion.at;
+  return currentContext === undefined ? clock.wallMs() : currentContext.at;
 }
 
 /**
@@ -37,23 +37,23 @@ export function now(): number {
  * the platform's randomness.
  */
 export function random(): number {
-  if (occasion === undefined) return chance.integer(twoTo32, 'random') / twoTo32;
-  let x = (occasion.seed + Math.imul(++draws, 0xc2b2ae35)) >>> 0;
+  if (currentContext === undefined) return platformRandom.integer(twoTo32, 'random') / twoTo32;
+  let x = (currentContext.seed + Math.imul(++drawCount, 0xc2b2ae35)) >>> 0;
   x = Math.imul(x ^ (x >>> 16), 0x21f0aaad);
   x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return ((x ^ (x >>> 15)) >>> 0) / twoTo32;
 }
 
 /** Runs `step` with `now()` and `random()` bound to `context`. */
-export function onOccasion<T>(during: Occasion, step: () => T): T {
-  const [before, drawn] = [occasion, draws];
-  occasion = during;
-  draws = 0;
+export function onOccasion<T>(context: StepContext, step: () => T): T {
+  const [outerContext, outerDrawCount] = [currentContext, drawCount];
+  currentContext = context;
+  drawCount = 0;
   try {
     return step();
   } finally {
-    occasion = before;
-    draws = drawn;
+    currentContext = outerContext;
+    drawCount = outerDrawCount;
   }
 }
 
@@ -62,8 +62,8 @@ export function onOccasion<T>(during: Occasion, step: () => T): T {
  */
 export function seedOf(number: number, address: string): number {
   let seed = Math.imul(number | 0, 0x9e3779b1) ^ Math.imul((number / twoTo32) | 0, 0x85ebca6b);
-  for (let at = 0; at < address.length; at++) {
-    seed = Math.imul(seed ^ address.charCodeAt(at), 0x01000193);
+  for (let index = 0; index < address.length; index++) {
+    seed = Math.imul(seed ^ address.charCodeAt(index), 0x01000193);
   }
   return seed >>> 0;
 }
