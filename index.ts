@@ -1,5 +1,6 @@
 /**
- * raftchart: Raft as statecharts. What users import; everything here runs in Node and in a browser.
+ * raftchart: Raft as statecharts. The main entry point; everything in it runs in Node and in
+ * browsers.
  */
 
 export { fromReducer, type Reducer } from './actors/applying/fromReducer.js';

@@ -1,6 +1,7 @@
 /**
- * `raftchart/diagram`: any XState machine as a picture or as text. `chartOf` reads a machine, the
- * functions `with...` and `partOf` change what is shown of it, and each `to...` writes a format.
+ * `raftchart/diagram`: exports any XState machine as a picture or as text. `chartOf` converts a
+ * machine to a chart, `partOf` and the `with...` functions transform the chart, and each `to...`
+ * function writes one format.
  */
 export {
   type Chart,

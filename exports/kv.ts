@@ -1,4 +1,4 @@
-/** `raftchart/kv`: the key-value service with its Redis front, and its clerk. */
+/** `raftchart/kv`: the key-value service, its Redis front end, and its client (`Clerk`). */
 export { Clerk, type ClerkConnection, KvError } from '../services/kv/clerk.js';
 export type { KvReport } from '../services/kv/kvReport.js';
 export type { KvGroupOptions, KvServerOptions } from '../services/kv/kvServerOptions.js';

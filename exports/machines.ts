@@ -1,4 +1,4 @@
-/** `raftchart/machines`: the protocol, as XState statecharts, and how to step them. */
+/** `raftchart/machines`: the Raft protocol as XState statecharts, and a stepper that runs them. */
 export { changeMachine, changeState } from '../machines/change.js';
 export { clientMachine } from '../machines/client/client.js';
 export * from '../machines/configuration.js';

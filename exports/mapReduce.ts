@@ -1,4 +1,4 @@
-/** `raftchart/mapreduce`: the types of apps, and jobs as replicated statecharts. */
+/** `raftchart/mapreduce`: the types for MapReduce apps, and jobs as replicated statecharts. */
 export {
   type ContentsApp,
   type Emit,

@@ -1,9 +1,9 @@
 /**
- * `raftchart/mapreduce/node`: runs jobs of MapReduce out of a program, as the command line does.
+ * `raftchart/mapreduce/node`: runs MapReduce jobs from a program, as the command line does.
  *
- * `runMapReduce` is all of it in one call, `startMapReduce` the same for whoever wants to watch,
- * cancel or leave a job. On a cluster, `connectTo` is the way to its jobs, `runWorkers` and
- * `runWorker` work for it, in processes or here, and `cancelJob` ends a job.
+ * `runMapReduce` runs a job in one call. `startMapReduce` returns a handle to watch, cancel or
+ * detach from the job. For an existing cluster, `connectTo` opens a connection, `runWorkers` starts
+ * worker processes, `runWorker` works in this process, and `cancelJob` cancels a job.
  */
 export type { JobPlan } from '../services/mapReduce/job/jobPlan.js';
 export type { JobProgress, LeftOut } from '../services/mapReduce/job/jobProgress.js';

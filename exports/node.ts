@@ -1,4 +1,4 @@
-/** `raftchart/node`: what servers and clients need to run under Node: files, and TCP with TLS. */
+/** `raftchart/node`: the Node adapters for servers and clients: file storage, and TCP with TLS. */
 
 export {
   type DiagnosticsMessage,

@@ -1,4 +1,4 @@
-/** `raftchart/properties`: the laws of Raft, and the search for a schedule that breaks one. */
+/** `raftchart/properties`: Raft's invariants, and the search for a schedule that violates one. */
 export { allLaws, lawsFor } from '../properties/laws/allLaws.js';
 export { clientLaws } from '../properties/laws/clients/clientLaws.js';
 export { definiteOutcomes } from '../properties/laws/clients/definiteOutcomes.js';

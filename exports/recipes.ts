@@ -1,11 +1,11 @@
 /**
- * `raftchart/recipes`: what clusters are wanted for most, as replicated machines with a front each.
+ * `raftchart/recipes`: common coordination primitives, each a replicated machine with a client.
  *
- * All have one shape. A recipe is an ordinary machine, for `replicate` under whatever name you give
- * it, beside machines of your own: `const machines = replicate({ lock, cron, mine })`. Each of its
- * instances, by its key, is a lock, a job, a queue of its own. The front is a function over such an
- * instance: `await acquire(machines.actor(connection, 'lock', 'printer'))`, on a server, a cluster
- * or a client alike. And an instance is an actor: `createActor` watches it as any other.
+ * A recipe is an ordinary machine. Pass it to `replicate` under any name, next to your own: `const
+ * machines = replicate({ lock, cron, mine })`. Each key is then a separate lock, job or queue. The
+ * client is a function of that instance, and works on a server, a cluster or a remote client:
+ * `await acquire(machines.actor(connection, 'lock', 'printer'))`. The instance is also actor logic,
+ * so `createActor` can watch it.
  */
 export {
   type AcquireOptions,

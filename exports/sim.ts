@@ -1,4 +1,4 @@
-/** `raftchart/sim`: whole clusters in virtual time; runs in Node and in a browser. */
+/** `raftchart/sim`: simulates whole clusters in virtual time, in Node or in a browser. */
 export * from '../sim/explore/explore.js';
 export * from '../sim/faults/fault.js';
 export type { ForkOptions } from '../sim/forkOptions.js';

@@ -1,6 +1,6 @@
 /**
- * `raftchart/testing`: tests out of machines, clusters for tests, and what every transport, log
- * store and disk must do; under any runner.
+ * `raftchart/testing`: model-based tests from machines, test clusters, and the contract suites for
+ * transports, log stores and disks. Works with any test runner.
  */
 export { diskContract } from '../testing/contracts/diskContract.js';
 export type { DiskUnderTest } from '../testing/contracts/diskUnderTest.js';

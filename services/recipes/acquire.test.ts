@@ -15,7 +15,7 @@ function ask(program: Program, options: AcquireOptions = {}): Promise<Grant> {
 }
 
 describe('a lock', () => {
-  it('is held for as long as its holder runs, and has one holder', async () => {
+  it('has one holder, who keeps it while it runs', async () => {
     const world = new SimulatedFronts({ lock });
     const [one, other] = [world.program(), world.program()];
     const first = ask(one);
@@ -36,7 +36,7 @@ describe('a lock', () => {
     expect(grant.signal.aborted).toBe(true);
   });
 
-  it('falls to the next one when its holder dies, by log time', async () => {
+  it('passes to the next waiter when the lease of a dead holder expires', async () => {
     const world = new SimulatedFronts({ lock });
     const [one, other] = [world.program(), world.program()];
     const first = ask(one);
@@ -53,7 +53,7 @@ describe('a lock', () => {
     expect(grantedMs).toBeLessThan(1_500 + 600 + 300);
   });
 
-  it('is lost to its holder, before anybody has it, when nobody confirms a renewal', async () => {
+  it('aborts the grant before the lease expires if no renewal is confirmed', async () => {
     const cut: FaultWindow = { at: 1_200, dur: 5_000, fault: { kind: 'crashAll', everyMs: 0 } };
     const world = new SimulatedFronts({ lock }, { windows: [cut] });
     const first = ask(world.program());
@@ -66,7 +66,7 @@ describe('a lock', () => {
     expect(grant.remainingMs()).toBe(0);
   });
 
-  it('is not granted to who only tries, while somebody has it', async () => {
+  it('is not granted by tryAcquire while it is held', async () => {
     const world = new SimulatedFronts({ lock });
     const [one, other] = [world.program(), world.program()];
     const first = ask(one);
@@ -77,7 +77,7 @@ describe('a lock', () => {
     expect(await tried).toBeUndefined();
   });
 
-  it('is left by who no longer wants to wait, with the reason', async () => {
+  it('drops a waiter whose signal aborts, and rejects with the reason', async () => {
     const world = new SimulatedFronts({ lock });
     const [one, other, third] = [world.program(), world.program(), world.program()];
     const first = ask(one);
@@ -95,19 +95,19 @@ describe('a lock', () => {
     expect((await last).token).toBe(2);
   });
 
-  it('lets so many wait, and refuses the next', async () => {
+  it('rejects a waiter when the queue is full', async () => {
     const world = new SimulatedFronts({ lock });
     const program = world.program();
     const waiter = { type: 'acquire', holder: 'w', leaseMs: 60_000, mayWait: true } as const;
     for (let n = 0; n <= waitersMax; n++) {
       void program.logic<Semaphore>('lock').execute({ ...waiter, claim: `${n}` });
     }
-    const late = expect(ask(program)).rejects.toThrow(`${waitersMax} wait already`);
+    const late = expect(ask(program)).rejects.toThrow(`${waitersMax} clients are waiting`);
     await world.runUntil(2_000);
     await late;
   });
 
-  it('refuses times that are none', async () => {
+  it('rejects invalid durations and permit counts', async () => {
     const program = new SimulatedFronts({ lock }).program();
     await expect(ask(program, { leaseMs: 1.5 })).rejects.toThrow('leaseMs: 1.5');
     await expect(ask(program, { leaseMs: 100, marginMs: 60 })).rejects.toThrow('marginMs: 60');
@@ -115,14 +115,14 @@ describe('a lock', () => {
   });
 });
 
-/** A lock of which everything that is heard is written down beforehand. */
+/** A lock whose responses and notifications the test scripts. */
 class ScriptedLock {
   readonly time = new ScriptedClock();
   readonly asked: number[] = [];
   #news: ((state: unknown) => void)[] = [];
   #version = 0;
 
-  /** What each `acquire` is answered with, and the last one from then on. */
+  /** Takes the contexts that successive `acquire` events return. The last one repeats. */
   acquire(...answers: readonly object[]): Promise<Grant> {
     const { clock } = this.time;
     const connection = {
@@ -131,7 +131,7 @@ class ScriptedLock {
         const context = answers[Math.min(this.asked.length, answers.length) - 1];
         return { index: 1, version: 1, snapshot: { status: 'active', value: 'held', context } };
       },
-      query: () => Promise.reject(new Error('nobody asks')),
+      query: () => Promise.reject(new Error('unexpected query')),
       watch: () => new Promise((resolve) => this.#news.push(resolve)),
     };
     const input = () => ({});
@@ -152,13 +152,13 @@ class ScriptedLock {
   }
 }
 
-describe('who waits for a lock', () => {
+describe('a waiter', () => {
   const claim = '0'.repeat(32);
   const mine = (token: number) => ({ claim, holder: 'me', untilMs: 1e15, token });
   const waiting = (lastToken: number) => ({ lastToken, holders: [], waiters: [] });
   const granted = (token: number) => ({ lastToken: token, holders: [mine(token)], waiters: [] });
 
-  it('is told by whoever watches, and not by one who is behind', async () => {
+  it('accepts its grant from a watch, but not a stale grant from a lagging server', async () => {
     const scripted = new ScriptedLock();
     let grant: Grant | undefined;
     void scripted.acquire(waiting(7)).then((one) => {
@@ -172,7 +172,7 @@ describe('who waits for a lock', () => {
     expect(grant!.remainingMs()).toBe(450 - 10);
   });
 
-  it('asks again where it hears too late that it was granted', async () => {
+  it('sends acquire again if it learns of its grant too late', async () => {
     const scripted = new ScriptedLock();
     let grant: Grant | undefined;
     void scripted.acquire(waiting(7), waiting(8)).then((one) => {

@@ -1,6 +1,6 @@
 /**
- * The front of a lock or a semaphore: asks for it, waits its turn, and holds what it was granted
- * until it is given back or lost.
+ * The client of a lock or semaphore: acquires a permit, waiting in line if needed, and renews its
+ * lease until the permit is released or lost.
  */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
@@ -8,17 +8,17 @@ import { checkedTimes, Lease, type LeaseOptions, type LeaseTimes } from './lease
 import { Owner, type OwnerOptions } from './owner.js';
 import type { Holder, Semaphore } from './semaphore.js';
 
-/** A lock or a semaphore, by its key. */
+/** The actor logic of one lock or semaphore. */
 export type SemaphoreLogic = ReplicatedLogic<Semaphore>;
 
 export interface AcquireOptions extends OwnerOptions, LeaseTimes {
-  /** A name for people who look (*anonymous*). It need not be the only one of its kind. */
+  /** A display name for the holder; it need not be unique. Default: *anonymous*. */
   readonly holder?: string | undefined;
 }
 
-/** What was granted, for as long as its signal has not aborted. */
+/** A held permit. It is valid until its signal aborts. */
 export class Grant extends Lease {
-  /** Larger than that of every grant of this lock before it. */
+  /** A fencing token, higher than that of every earlier grant of this lock. */
   readonly token: number;
 
   constructor(token: number, options: LeaseOptions) {
@@ -28,14 +28,14 @@ export class Grant extends Lease {
 }
 
 /**
- * Waits until it is granted. Rejects with the signal's reason, or with a `RaftError` where too many
- * wait already, or the connection was stopped. While it waits it renews its place in the queue.
+ * Waits for a permit, and renews its place in the queue meanwhile. Rejects with the signal's
+ * reason, or with a `RaftError` if the queue is full or the connection has stopped.
  */
 export async function acquire(logic: SemaphoreLogic, options: AcquireOptions = {}): Promise<Grant> {
   return new Acquisition(logic, options).untilGranted();
 }
 
-/** What is free now; undefined: nothing is. */
+/** Acquires a permit if one is free, and otherwise resolves with undefined. */
 export async function tryAcquire(
   logic: SemaphoreLogic,
   options: AcquireOptions = {},
@@ -43,15 +43,15 @@ export async function tryAcquire(
   return new Acquisition(logic, options).once();
 }
 
-/** Who holds, and under which tokens, of a snapshot. */
+/** Returns the current holders in a snapshot, with their tokens. */
 export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder[] {
   return context.holders;
 }
 
-/** What is known of a claim that waits. */
+/** The state of a claim that is waiting in the queue. */
 interface Standing {
   readonly sentMs: number;
-  /** Grants of before are not this one's. */
+  /** The last token issued when the claim was queued. Its grant will have a higher one. */
   readonly lastToken: number;
 }
 
@@ -93,12 +93,12 @@ class Acquisition {
     return held === undefined ? { sentMs, lastToken } : this.#granted(held.token, sentMs);
   }
 
-  /** Undefined: it is time to say again that it waits. */
+  /** Waits for the grant. Resolves with undefined when the claim must be renewed. */
   async #turn({ sentMs, lastToken }: Standing): Promise<Grant | undefined> {
     const { clock, claim } = this.#owner;
     const { leaseMs, withinMs } = this.#times;
     const forMs = sentMs + leaseMs / 3 - clock.monotonicMs();
-    // What a server that is behind knows of this claim may be long over.
+    // Compare tokens, because a lagging server may still show an expired grant of this claim.
     const token = await this.#owner.watch(
       this.#logic,
       forMs,
@@ -127,7 +127,7 @@ class Acquisition {
     });
   }
 
-  /** Whoever does not get it, and may have asked, makes room for others at once. */
+  /** On failure, releases the claim, which may have been applied, so that others need not wait. */
   async #orLeave<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await attempt();

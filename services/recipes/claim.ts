@@ -1,59 +1,61 @@
 /**
- * Claims with leases, as the machines of the recipes keep them: whoever has one keeps it by saying
- * so again, and loses it when log time has come to its end.
+ * Leased claims, as the recipe machines store them. A claim expires by log time unless its owner
+ * renews it.
  *
- * A lease lasts from the stamp of its owner's last word. Nothing else makes it longer, so that its
- * owner, who knows when it spoke, knows a time before which the lease cannot be over.
+ * A lease runs from the timestamp of the owner's last command. The owner knows when it sent that
+ * command, so it has a lower bound for the expiry.
  */
 import { now } from '../replicated/validation/stepContext.js';
 
-/** Something that lasts until its owner has been silent for too long. */
+/** A leased claim: it expires unless its owner renews it. */
 export interface Claim {
-  /** Who made it: no two are alike, not even of one program. At most 64 characters. */
+  /** A unique id for the claim, of at most 64 characters. */
   readonly claim: string;
-  /** When it is over unless it is renewed, log time, ms since 1970. */
+  /** The expiry in log time, in ms since the Unix epoch. */
   readonly untilMs: number;
 }
 
-/** What is bounded of claims. */
+/** Limits on claims. */
 export const claimLimits = {
-  /** A day. */
+  /** The longest lease: one day. */
   leaseMsMax: 24 * 60 * 60 * 1_000,
   claimLengthMax: 64,
-  /** Characters of the names that people read. */
+  /** Maximum length of a holder's or runner's display name. */
   nameLengthMax: 128,
 } as const;
 
-/** A claim that begins, or is renewed, now. Throws for what is none, alike on every server. */
+/** Creates a claim whose lease starts at the current log time. Throws for invalid arguments. */
 export function claimed({ claim, leaseMs }: { claim: string; leaseMs: number }): Claim {
   const { leaseMsMax, claimLengthMax } = claimLimits;
   if (!(Number.isSafeInteger(leaseMs) && leaseMs >= 1 && leaseMs <= leaseMsMax)) {
-    throw new RangeError(`leaseMs: ${leaseMs} is no whole number from 1 to ${leaseMsMax}`);
+    throw new RangeError(`leaseMs: ${leaseMs} is not an integer from 1 to ${leaseMsMax}`);
   }
   return { claim: checkedText('claim', claim, claimLengthMax), untilMs: now() + leaseMs };
 }
 
-/** What has a claim, after its owner's word `by`. No word, however late it comes, shortens it. */
+/** Extends a claim's lease to that of `renewal`. A renewal never shortens a lease. */
 export function renewed<T extends Claim>(one: T, by: Claim): T {
   return { ...one, untilMs: Math.max(one.untilMs, by.untilMs) };
 }
 
-/** A name that people read. Throws for what is none. */
+/** Returns `name`, or throws if it is not a valid display name. */
 export function checkedName(what: string, name: string): string {
   return checkedText(what, name, claimLimits.nameLengthMax);
 }
 
 function checkedText(what: string, text: unknown, lengthMax: number): string {
   if (typeof text === 'string' && text.length > 0 && text.length <= lengthMax) return text;
-  throw new RangeError(`${what}: a text of 1 to ${lengthMax} characters is needed`);
+  throw new RangeError(`${what}: expected a string of 1 to ${lengthMax} characters`);
 }
 
-/** Whether it is over by log time. */
+/** Whether the lease has expired by log time. */
 export function isLapsed({ untilMs }: Claim): boolean {
   return untilMs <= now();
 }
 
-/** How long it is to the end of the first, ms of log time; as long as can be if there is none. */
+/**
+ * Returns the time until the first lease expires, in ms, or `leaseMsMax` if there are no claims.
+ */
 export function untilFirstLapse(claims: readonly Claim[]): number {
   const left = claims.map(({ untilMs }) => untilMs - now());
   return Math.max(0, Math.min(claimLimits.leaseMsMax, ...left));

@@ -1,11 +1,11 @@
 /**
- * A counter that the whole cluster counts: every addition counts once, and is answered with what
- * the counter came to, so that no two of them are told the same where all add one.
+ * A replicated counter. Each addition is applied exactly once and returns the new total, so callers
+ * that each add 1 get unique numbers.
  */
 import { assign, setup } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
-/** One number, exact up to 2^53 - 1. */
+/** The counter machine: one integer, exact up to 2^53 - 1. */
 export const counter = setup({
   types: {
     context: {} as { readonly value: number },
@@ -21,21 +21,21 @@ export const counter = setup({
 });
 
 function sum(value: number, by: number): number {
-  if (!Number.isSafeInteger(by)) throw new RangeError(`add: ${by} is no whole number`);
+  if (!Number.isSafeInteger(by)) throw new RangeError(`add: ${by} is not an integer`);
   const total = value + by;
   if (Number.isSafeInteger(total)) return total;
-  throw new RangeError(`${value} and ${by} is more than can be counted exactly`);
+  throw new RangeError(`${value} + ${by} is outside the safe integer range`);
 }
 
-/** A counter as a program has it. All reject with a `RaftError`. */
+/** The client of a counter. Its methods reject with a `RaftError`. */
 export interface Counter {
-  /** Adds a whole number, 1 unless given; answers with the sum. */
+  /** Adds an integer (default 1) and resolves with the new total. */
   add(by?: number): Promise<number>;
-  /** The number at a linearizable point. */
+  /** Reads the value linearizably. */
   value(): Promise<number>;
 }
 
-/** The counter with this key. */
+/** Creates a client for the counter that `logic` addresses. */
 export function counterOf(logic: ReplicatedLogic<typeof counter>): Counter {
   return {
     add: async (by = 1) => (await logic.execute({ type: 'add', by })).snapshot.context.value,

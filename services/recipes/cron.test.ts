@@ -5,7 +5,7 @@ import { type CronContext, cron } from './cron.js';
 
 const base = { type: 'claim', claim: 'a', runner: 'ann', leaseMs: 600, mayRepeat: false } as const;
 
-/** A job that began at 1,000. */
+/** Creates a job at log time 1,000. */
 function job() {
   const log = new InstancesLog(cron);
   const send = (event: { type: string }, at: number) =>
@@ -15,19 +15,19 @@ function job() {
 }
 
 describe('a job', () => {
-  it('has no tick from before it began', () => {
+  it('ignores ticks from before it was created', () => {
     const send = job();
     expect(send({ ...base, tickMs: 900, atMs: 1_100 } as never, 1_100).run).toBeUndefined();
   });
 
-  it('counts the lease from the last word of its claim', () => {
+  it('restarts the lease when a claim is retried', () => {
     const send = job();
     const claim = { ...base, tickMs: 1_100, atMs: 1_150 } as never;
     expect(send(claim, 1_200).run?.untilMs).toBe(1_800);
     expect(send(claim, 1_500).run).toMatchObject({ untilMs: 2_100, token: 1 });
   });
 
-  it('covers what was due for its runner, and nothing that is yet to come for it', () => {
+  it('covers the ticks that are due by both the runner’s clock and log time', () => {
     const send = job();
     const claim = { ...base, tickMs: 1_100, atMs: 1_350 } as never;
     expect(send(claim, 5_000).lastMs).toBe(1_350);
@@ -35,7 +35,7 @@ describe('a job', () => {
     expect(ahead({ ...base, tickMs: 1_100, atMs: 9_000 } as never, 2_000).lastMs).toBe(2_000);
   });
 
-  it('leaves a tick that was declined to others', () => {
+  it('lets another runner claim a declined tick', () => {
     const send = job();
     send({ ...base, tickMs: 1_100, atMs: 1_150 } as never, 1_200);
     const { run, owedMs } = send({ type: 'decline', claim: 'a', token: 1 } as never, 1_250);
@@ -44,12 +44,12 @@ describe('a job', () => {
     expect(send(again, 1_300).run).toMatchObject({ tickMs: 1_100, token: 2 });
   });
 
-  it('refuses times that are none', () => {
+  it('rejects invalid claims', () => {
     const send = job();
     const wrong = (more: object) => () => send({ ...base, ...more } as never, 2_000);
-    expect(wrong({ tickMs: 1_500.5, atMs: 1_600 })).toThrow('no times in order');
-    expect(wrong({ tickMs: 1_500, atMs: 1_400 })).toThrow('no times in order');
+    expect(wrong({ tickMs: 1_500.5, atMs: 1_600 })).toThrow('integer times in order');
+    expect(wrong({ tickMs: 1_500, atMs: 1_400 })).toThrow('integer times in order');
     expect(wrong({ tickMs: 1_500, atMs: 1_600, leaseMs: 0 })).toThrow('leaseMs: 0');
-    expect(wrong({ tickMs: 1_500, atMs: 1_600, runner: '' })).toThrow('runner: a text');
+    expect(wrong({ tickMs: 1_500, atMs: 1_600, runner: '' })).toThrow('runner: expected a string');
   });
 });

@@ -1,44 +1,43 @@
 /**
- * Cron as a machine: one instance is one job, and knows which of its ticks have been claimed, and
- * who runs now. A tick is a time, ms since 1970; which times are ticks is the business of those who
- * claim them.
+ * The cron machine. An instance is one job: it records which ticks were claimed and who is running.
+ * A tick is a time in ms since the Unix epoch; the runners own the schedule.
  *
- * What runs stands for all ticks that were due when it was claimed, so that none is claimed twice,
- * and a job that was late does not run ten times to make up for it. Nothing runs before the tick
- * has come by log time, and two runs of one job never overlap.
+ * A run covers all ticks that were due when it was claimed, so no tick is claimed twice and a late
+ * job does not run once per missed tick. A run never starts before its tick in log time, and runs
+ * of one job never overlap.
  */
 import { assign, setup } from 'xstate';
 import { now } from '../replicated/validation/stepContext.js';
 import { type Claim, checkedName, claimed, renewed, untilFirstLapse } from './claim.js';
 
-/** What runs. */
+/** The current run of a job. */
 export interface CronRun extends Claim {
-  /** A name that people read. */
+  /** The display name of the runner. */
   readonly runner: string;
-  /** The first of the ticks that it stands for. */
+  /** The first tick that this run covers. */
   readonly tickMs: number;
-  /** Larger than that of every run before. */
+  /** A fencing token, higher than that of every earlier run. */
   readonly token: number;
-  /** Whether the tick is owed once more if this does not say that it is done. */
+  /** Whether the tick runs again if this run's lease expires before it reports `done`. */
   readonly mayRepeat: boolean;
 }
 
 export interface CronContext {
-  /** Ticks up to here have been claimed, or were over when the job began. */
+  /** Ticks up to this time were claimed, or had passed when the job was created. */
   readonly lastMs: number;
-  /** That of the last run; 0 before the first. */
+  /** The token of the last run; 0 before the first. */
   readonly lastToken: number;
   readonly run?: CronRun | undefined;
-  /** The tick of a run that has ended without saying so, and may be claimed again. */
+  /** The tick of a declined or expired run, which may be claimed again. */
   readonly owedMs?: number | undefined;
 }
 
 export type CronEvent =
-  /** Nothing: it lets the job begin, or answers with how it stands. */
+  /** A no-op that creates the job or reads its state. */
   | { readonly type: 'look' }
   /**
-   * `atMs`: what time it is for whoever claims; ticks up to then are covered. After `latestMs` of
-   * log time, if it is given, the tick is let go.
+   * Claims `tickMs` and all ticks up to `atMs`, the runner's current time. The claim is ignored if
+   * log time is past `latestMs`.
    */
   | {
       readonly type: 'claim';
@@ -57,12 +56,12 @@ export type CronEvent =
       readonly leaseMs: number;
     }
   | { readonly type: 'done'; readonly claim: string; readonly token: number }
-  /** It has not begun, and will not: somebody else may. */
+  /** The runner will not start this run, so another runner may claim the tick. */
   | { readonly type: 'decline'; readonly claim: string; readonly token: number };
 
 type EventOf<T extends CronEvent['type']> = Extract<CronEvent, { type: T }>;
 
-/** Claims of ticks, one at a time. */
+/** The cron machine: grants the ticks of a job to one runner at a time. */
 export const cron = setup({
   types: { context: {} as CronContext, events: {} as CronEvent },
   guards: {
@@ -99,7 +98,7 @@ export const cron = setup({
     running: {
       after: { lapse: { target: 'waiting', actions: 'abandon' } },
       on: {
-        // The same once more: its lease counts from this word on.
+        // A retried claim renews the lease.
         claim: { guard: 'isClaimedByIt', target: 'running', reenter: true, actions: 'renew' },
         renew: { guard: 'isItsRunner', target: 'running', reenter: true, actions: 'renew' },
         done: { guard: 'isItsRunner', target: 'waiting', actions: 'finish' },
@@ -119,11 +118,11 @@ function isDue({ lastMs, owedMs }: CronContext, event: EventOf<'claim'>): boolea
 function begun(context: CronContext, event: EventOf<'claim'>): Partial<CronContext> {
   const { runner, tickMs, atMs, mayRepeat } = event;
   if (!(Number.isSafeInteger(tickMs) && Number.isSafeInteger(atMs) && tickMs <= atMs)) {
-    throw new RangeError(`tickMs, atMs: ${tickMs}, ${atMs} are no times in order, ms since 1970`);
+    throw new RangeError(`tickMs, atMs: expected integer times in order, got ${tickMs}, ${atMs}`);
   }
   const token = context.lastToken + 1;
   return {
-    // A clock that is ahead, the claimant's or the leader's, must not swallow ticks to come.
+    // Take the minimum, so that a fast clock on the runner or the leader skips no future ticks.
     lastMs: Math.max(context.lastMs, Math.min(atMs, now())),
     lastToken: token,
     owedMs: undefined,

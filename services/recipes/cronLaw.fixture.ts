@@ -1,25 +1,25 @@
-/** The law of cron, over what was applied. */
+/** The invariant of the cron recipe, checked over the applied events. */
 import type { Law } from '../../sim/law.js';
 import type { CronContext, CronEvent, CronRun } from './cron.js';
 import { type Happening, lawOf } from './happenings.fixture.js';
 
 const sometimes = {
   'a tick was claimed': 0,
-  'a tick that had been claimed was refused': 0,
-  'a tick that had not come was refused': 0,
+  'an already claimed tick was rejected': 0,
+  'an early claim was rejected': 0,
   'a tick was claimed again': 0,
-  'a runner was silent for too long': 0,
+  'the lease of a run expired': 0,
   'a run was done': 0,
 };
 
-/** That of the machine of this name. */
+/** Returns the invariant for the cron machine with this name. */
 export function cronLaw(machine: string): Law {
   return lawOf({
     machine,
     name: 'Ticks Once',
     sentence:
-      'A tick is claimed once, when it has come by log time, and again only if whoever had it may' +
-      ' leave it to others, and has; no two runs of a job overlap.',
+      'A tick is claimed once, when it is due by log time, and again only if its runner ' +
+      'declined it or let an at-least-once lease expire; runs of a job never overlap.',
     sometimes,
     check: (counts) => {
       const jobs = new Map<string, Job>();
@@ -32,11 +32,11 @@ export function cronLaw(machine: string): Law {
   });
 }
 
-/** What is known of one job. */
+/** Checks the history of one job. */
 class Job {
   readonly #counts: typeof sometimes;
   #claimedMs = -Infinity;
-  /** Ticks that may be claimed once more. */
+  /** Ticks that may be claimed again. */
   readonly #again = new Set<number>();
   #last: CronRun | undefined;
 
@@ -55,15 +55,15 @@ class Job {
 
   #ended(last: CronRun, { event, at }: Happening<CronEvent, CronContext>): void {
     const isLapsed = last.untilMs <= at;
-    if (isLapsed) this.#counts['a runner was silent for too long']++;
+    if (isLapsed) this.#counts['the lease of a run expired']++;
     else if (event.type === 'done') this.#counts['a run was done']++;
     if (isLapsed ? last.mayRepeat : event.type === 'decline') this.#again.add(last.tickMs);
   }
 
   #refused(tickMs: number, at: number): void {
     const isTooEarly = tickMs > at;
-    if (isTooEarly) this.#counts['a tick that had not come was refused']++;
-    else this.#counts['a tick that had been claimed was refused']++;
+    if (isTooEarly) this.#counts['an early claim was rejected']++;
+    else this.#counts['an already claimed tick was rejected']++;
   }
 
   #began(
@@ -72,8 +72,8 @@ class Job {
     { event, at, before }: Happening<CronEvent, CronContext>,
   ): string | undefined {
     this.#counts['a tick was claimed']++;
-    if (event.type !== 'claim') return `run ${token} began by itself`;
-    if (last !== undefined && last.untilMs > at) return `run ${token} began in run ${last.token}`;
+    if (event.type !== 'claim') return `run ${token} started without a claim`;
+    if (last !== undefined && last.untilMs > at) return `run ${token} overlaps run ${last.token}`;
     if (tickMs > at) return `tick ${tickMs} was claimed at ${at}`;
     if ((event.latestMs ?? at) < at) return `tick ${tickMs} was claimed at ${at}, too late`;
     if (token <= (before?.lastToken ?? 0)) return `token ${token} is not a new one`;

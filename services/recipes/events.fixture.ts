@@ -1,4 +1,4 @@
-/** For tests: events for the machines of the recipes, few enough to meet each other. */
+/** Test fixture: arbitrary events for the recipes, from domains small enough to collide. */
 import * as fc from 'fast-check';
 
 const few = fc.constantFrom('a', 'b');
@@ -8,7 +8,7 @@ const early = fc.constantFrom(1, 1, 2);
 const leaseMs = fc.constantFrom(40, 250, 1_500, 1_500);
 const of = <T extends string>(type: T) => fc.constant(type);
 
-/** For locks and semaphores. */
+/** Events for locks and semaphores. */
 export const semaphoreEvent = fc.oneof(
   {
     arbitrary: fc.record({
@@ -24,7 +24,7 @@ export const semaphoreEvent = fc.oneof(
   fc.record({ type: of('release'), claim: many, token }, { requiredKeys: ['type', 'claim'] }),
 );
 
-/** When every run of the simulator begins: on the first of January 2020. */
+/** The start time of every simulation: 1 January 2020. */
 export const beginningMs = 1_577_836_800_000;
 
 const tickMs = fc.nat(10).map((ticks) => beginningMs + 400 * ticks);
@@ -59,7 +59,7 @@ export const mapEvent = fc.oneof(
 
 const group = fc.constantFrom('a', 'b', 'c', 'd');
 const someGroups = fc.uniqueArray(group, { minLength: 1, maxLength: 2 });
-/** For a controller of ten shards. */
+/** Events for a controller of ten shards. */
 export const shardsEvent = fc.oneof(
   {
     arbitrary: someGroups.map((names) => ({

@@ -1,4 +1,4 @@
-/** A plan that becomes what is: groups join and leave, and shards move while clients count. */
+/** Tests that shards migrate to match the plan as groups join and leave. */
 import { expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { replicate } from '../replicated/replicate.js';
@@ -9,7 +9,7 @@ import { shards } from '../shards/shards.js';
 import { followShards } from './followShards.js';
 import { shardsOf } from './shardsOf.js';
 
-it('moves shards to whom the controller gives them', async () => {
+it('moves shards to the groups that the controller assigns', async () => {
   const machines = replicate({ shards: shards(counterShards) });
   const planning = await createCluster({ servers: 1, stateMachine: machines });
   const logic = machines.actor(planning, 'shards', 'plan');

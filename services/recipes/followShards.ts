@@ -1,7 +1,7 @@
 /**
- * Tells a group what the shard controller wants, from one change to the next. Its leader gives away
- * what is to be elsewhere, by itself: so the plan becomes what is. Run it beside each group;
- * several at a time do no harm, since a group keeps the newest plan.
+ * Forwards each new configuration of the shard controller to one group, whose leader then migrates
+ * the shards that it no longer owns. Run it next to each group. Running several is harmless,
+ * because a group keeps only the newest plan.
  */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { ShardConnection } from '../shards/moveShards.js';
@@ -10,17 +10,18 @@ import type { shards } from '../shards/shards.js';
 import { Owner, type OwnerOptions } from './owner.js';
 
 export interface FollowShardsOptions<C> extends OwnerOptions {
-  /** The way to the group. */
+  /** The connection to the group. */
   readonly connection: Pick<ShardConnection<C>, 'execute'>;
-  /** As the group was sharded with. */
+  /** The codec that the group passed to `sharded`. */
   readonly codec?: ShardCodec<C, any> | undefined;
 }
 
-/** After an answer that did not come, and without news, it looks again in so long, ms. */
+/** Delay before a retry after an error. */
 const againMs = 200;
+/** Poll interval while the configuration does not change. */
 const quietMs = 5_000;
 
-/** Ends with the signal, by which it rejects. */
+/** Forwards configurations until the signal aborts, and then rejects with its reason. */
 export async function followShards<C>(
   controller: ReplicatedLogic<ReturnType<typeof shards>>,
   options: FollowShardsOptions<C>,
@@ -40,7 +41,7 @@ export async function followShards<C>(
         latest.number > known || undefined;
       await owner.watch(controller, quietMs, ({ context }) => isNews(context));
     } catch {
-      // The group may be down, and it is told as soon as it is back.
+      // The group may be down: retry until it is back.
       signal?.throwIfAborted();
       await owner.pause(againMs);
     }

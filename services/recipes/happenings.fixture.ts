@@ -1,4 +1,4 @@
-/** For laws about recipes: what was applied, as events of instances and what became of them. */
+/** Test fixture: builds invariants over the events applied to a recipe's instances. */
 import type { AnyStateMachine } from 'xstate';
 import type { AppliedEntry, StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Applied } from '../../actors/serverActor.js';
@@ -9,27 +9,27 @@ import { unpack } from '../replicated/packing/unpack.js';
 import { replicate } from '../replicated/replicate.js';
 import { beginningMs } from './events.fixture.js';
 
-/** One event, each once, in the order of the log. */
+/** An applied event. Each is reported once, in log order. */
 export interface Happening<Event, Context> {
   readonly key: string;
   readonly event: Event;
-  /** Log time, ms. */
+  /** The log time, in ms. */
   readonly at: number;
-  /** What its instance was after the event before this one; undefined if this is the first. */
+  /** The context after the previous event; undefined for the first event. */
   readonly before: Context | undefined;
-  /** What it is after this one; undefined: the machine refused it. */
+  /** The context after this event; undefined if the machine threw. */
   readonly after: Context | undefined;
 }
 
-/** Checks one happening: undefined, or how the law is broken. */
+/** Checks one event. Returns a description of the violation, or undefined. */
 export type Check<Event, Context> = (one: Happening<Event, Context>) => string | undefined;
 
-/** A law about the instances of one machine. */
+/** Creates an invariant about the instances of one machine. */
 export function lawOf<Event, Context, S extends Record<string, number>>(options: {
   readonly machine: string;
   readonly name: string;
   readonly sentence: string;
-  /** What must have happened, at its beginning: never. Runs name it after the machine. */
+  /** The coverage counters, all zero. Reports prefix their names with the machine's. */
   readonly sometimes: S;
   readonly check: (sometimes: S) => Check<Event, Context>;
 }): Law {
@@ -65,14 +65,14 @@ export function lawOf<Event, Context, S extends Record<string, number>>(options:
   };
 }
 
-/** One event of a log that no fault befalls. */
+/** One event of a fault-free log. */
 export interface Timed {
-  /** How long after the event before it, ms. */
+  /** The time since the previous event, in ms. */
   readonly afterMs: number;
   readonly event: object;
 }
 
-/** Holds a law against a log of one server: undefined, or how it is broken. */
+/** Applies a log on one server, and returns the first violation of `law`, if any. */
 export function brokenOn(
   law: Law,
   name: string,
@@ -112,7 +112,7 @@ function contextOf({ snapshot }: InstanceAnswer): unknown {
   return unpack(snapshot.context, 'context');
 }
 
-/** Undefined: it is a copy of an earlier command, or was never applied. */
+/** Returns undefined if the command was a duplicate or was not applied. */
 function answerOf(
   outcome: Applied['outcome'],
   index: number,

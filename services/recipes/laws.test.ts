@@ -1,4 +1,4 @@
-/** The machines of the recipes against their laws: many short logs, without a cluster. */
+/** Checks each recipe machine against its invariant on many short logs, without a cluster. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
@@ -32,8 +32,8 @@ describe.each<[string, AnyStateMachine, Law, fc.Arbitrary<object>]>([
   ['map', map, mapLaw('map'), mapEvent],
   ['counter', counter, counterLaw('counter'), counterEvent],
   ['shards', shards(10), shardsLaw('shards', 10), shardsEvent],
-])('the machine of %s', (name, machine, law, event) => {
-  it(`keeps the law of ${law.name}`, () => {
+])('the %s machine', (name, machine, law, event) => {
+  it(`satisfies ${law.name}`, () => {
     const timed = fc.record({ afterMs: fc.constantFrom(0, 20, 150, 600), event });
     const log = fc.array(timed, { maxLength: 60, size: 'max' });
     const counts: Record<string, number> = {};

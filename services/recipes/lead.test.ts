@@ -12,14 +12,14 @@ function campaign(program: Program, work: Work, options: AcquireOptions = {}): P
   return lead(program.logic<Semaphore>('office'), work, { ...times, ...options });
 }
 
-/** Works until it is told to end. */
+/** Runs until its signal aborts. */
 const untilTold: Work = ({ signal }) =>
   new Promise((_, reject) => {
     signal.addEventListener('abort', () => reject(signal.reason), { once: true });
   });
 
-describe('who leads', () => {
-  it('does the work alone, and the next one after it has ended', async () => {
+describe('an elected leader', () => {
+  it('works alone, and is succeeded when its work ends', async () => {
     const world = new SimulatedFronts({ office: election });
     const [one, other] = [world.program(), world.program()];
     const tokens: number[] = [];
@@ -40,7 +40,7 @@ describe('who leads', () => {
     expect(most).toBe(1);
   });
 
-  it('is told of the loss, and campaigns again', async () => {
+  it('is notified when it loses its lease, and campaigns again', async () => {
     const down = { at: 1_200, dur: 1_500, fault: { kind: 'crashAll', everyMs: 0 } } as const;
     const world = new SimulatedFronts({ office: election }, { windows: [down] });
     const reasons: string[] = [];
@@ -60,7 +60,7 @@ describe('who leads', () => {
     expect(tokens[1]).toBeGreaterThan(tokens[0]!);
   });
 
-  it('resigns when it is asked to end, and only once its work has ended', async () => {
+  it('resigns on abort, but only after its work has ended', async () => {
     const world = new SimulatedFronts({ office: election });
     const [one, other] = [world.program(), world.program()];
     const asked = new AbortController();
@@ -84,7 +84,7 @@ describe('who leads', () => {
     expect(wasOver).toBe(true);
   });
 
-  it('rejects with what its work throws, and as a candidate with the reason', async () => {
+  it('rejects with the error of its work, or as a candidate with the abort reason', async () => {
     const world = new SimulatedFronts({ office: election });
     const [one, other] = [world.program(), world.program()];
     const fail: Work = () => Promise.reject(new Error('broken'));
@@ -100,7 +100,7 @@ describe('who leads', () => {
     await left;
   });
 
-  it('is known to whoever watches, by name and token', async () => {
+  it('is visible to watchers, with its name and token', async () => {
     const world = new SimulatedFronts({ office: election });
     const [one, other] = [world.program(), world.program()];
     void campaign(one, untilTold, { holder: 'ann' }).catch(() => {});

@@ -1,29 +1,29 @@
 /**
- * Election of a leader: of all who campaign for an office, exactly one does its work; who loses the
- * office is told so by a signal, and whoever follows has a larger token.
+ * Leader election. Of all candidates, one runs its work at a time. A leader that loses its lease is
+ * notified by a signal, and its successor has a higher token.
  *
- * An office is a lock whose waiters are its candidates.
+ * An election is a lock whose waiters are the candidates.
  */
 import type { SnapshotFrom } from 'xstate';
 import { type AcquireOptions, acquire, type Grant, type SemaphoreLogic } from './acquire.js';
 import { type Semaphore, semaphore } from './semaphore.js';
 
-/** One leads at a time. */
+/** The election machine: a semaphore with one permit. */
 export const election = semaphore(1);
 
-/** What a leader has. */
+/** Leader context: what an elected leader's work receives. */
 export interface Office {
-  /** Larger than that of every leader before. */
+  /** A fencing token, higher than that of every earlier leader. */
   readonly token: number;
-  /** Aborts when the office is lost, and when the leader is asked to end. */
+  /** Aborts when leadership is lost or the caller's signal aborts. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Campaigns, and once elected does `work`; when that ends it resigns, and answers with what `work`
- * answered, or rejects with what it threw. Who loses the office has to end its work; then it
- * campaigns again. When the signal in `options` aborts, a candidate leaves with its reason; a
- * leader's own signal aborts, and it resigns once its work has ended.
+ * Campaigns and, once elected, runs `work`. When `work` ends, resigns and returns its result or
+ * rethrows its error. If leadership is lost, `work` must stop, and `lead` campaigns again. If
+ * `options.signal` aborts, a candidate rejects with its reason; a leader's signal aborts, and it
+ * resigns once `work` has ended.
  */
 export async function lead<T>(
   logic: SemaphoreLogic,
@@ -41,7 +41,7 @@ export async function lead<T>(
   }
 }
 
-/** The leader of a snapshot, and its token, if there is one. */
+/** Returns the name and token of the leader in a snapshot, if there is one. */
 export function leaderOf({ context }: SnapshotFrom<Semaphore>) {
   const [leader] = context.holders;
   return leader === undefined ? undefined : { name: leader.holder, token: leader.token };
@@ -62,7 +62,7 @@ async function termOf<T>(
     const value = await work({ token: grant.token, signal });
     return grant.signal.aborted ? { type: 'lost' } : { type: 'done', value };
   } catch (error) {
-    // What ended because of the loss has said nothing new; whatever else went wrong is told.
+    // Swallow only errors that the loss of leadership caused.
     const isOfLoss = grant.signal.aborted && isOf(error, signal.reason);
     return isOfLoss ? { type: 'lost' } : { type: 'failed', error };
   }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { checkedTimes, Lease, LeaseLost } from './lease.js';
 import { ScriptedClock } from './scriptedClock.fixture.js';
 
-/** A lease of 600 ms, of which its owner relies on 480. */
+/** A lease of 600 ms, of which the owner relies on 480. */
 function leaseWith(renew: (clock: ScriptedClock, timeoutMs: number) => Promise<boolean>) {
   const time = new ScriptedClock();
   const sent: number[] = [];
@@ -17,7 +17,7 @@ function leaseWith(renew: (clock: ScriptedClock, timeoutMs: number) => Promise<b
     },
     giveBack: () => {
       given.push(time.nowMs);
-      return Promise.reject(new Error('nobody is there'));
+      return Promise.reject(new Error('unreachable'));
     },
   });
   return { time, lease, sent, given };
@@ -28,20 +28,20 @@ function answered<T>(time: ScriptedClock, ms: number, what: T): Promise<T> {
 }
 
 describe('a lease', () => {
-  it('is renewed every third of it', async () => {
+  it('is renewed every third of its duration', async () => {
     const { time, lease, sent } = leaseWith(async () => true);
     await time.pass(2_000);
     expect(sent).toEqual([200, 400, 600, 800, 1_000, 1_200, 1_400, 1_600, 1_800, 2_000]);
     expect(lease.signal.aborted).toBe(false);
   });
 
-  it('counts from when its renewal was sent, not from when that was answered', async () => {
+  it('runs from when the renewal was sent, not from its response', async () => {
     const { time, lease } = leaseWith((clock) => answered(clock, 150, true));
     await time.pass(350);
     expect(lease.remainingMs()).toBe(200 + 480 - 350);
   });
 
-  it('is over for its owner a margin early, when no renewal is answered', async () => {
+  it('aborts one margin early if no renewal gets a response', async () => {
     const { time, lease } = leaseWith(() => new Promise(() => {}));
     await time.pass(479);
     expect(lease.signal.aborted).toBe(false);
@@ -49,11 +49,11 @@ describe('a lease', () => {
     expect(lease.signal.reason).toBeInstanceOf(LeaseLost);
   });
 
-  it('gives a renewal no more time than is left', async () => {
+  it('limits the timeout of a renewal to the remaining time', async () => {
     const limits: number[] = [];
     const { time } = leaseWith((_, timeoutMs) => {
       limits.push(timeoutMs);
-      return Promise.reject(new Error('no way'));
+      return Promise.reject(new Error('unreachable'));
     });
     await time.pass(2_000);
     expect(limits[0]).toBe(280);
@@ -61,26 +61,26 @@ describe('a lease', () => {
     expect(limits.length).toBeGreaterThan(3);
   });
 
-  it('outlives renewals that fail, if one comes through in time', async () => {
+  it('survives failed renewals if one succeeds in time', async () => {
     let tries = 0;
     const { time, lease } = leaseWith(async () => {
-      if (++tries % 3 !== 0) throw new Error('no way');
+      if (++tries % 3 !== 0) throw new Error('unreachable');
       return true;
     });
     await time.pass(5_000);
     expect(lease.signal.aborted).toBe(false);
   });
 
-  it('is over at once where it was over when it was to be renewed', async () => {
+  it('aborts immediately if a renewal finds it expired', async () => {
     const { time, lease, sent } = leaseWith(async () => false);
     await time.pass(200);
-    expect(lease.signal.reason.message).toContain('it was over when it was to be renewed');
+    expect(lease.signal.reason.message).toContain('it expired before the renewal');
     expect(lease.remainingMs()).toBe(0);
     await time.pass(1_000);
     expect(sent).toEqual([200]);
   });
 
-  it('is given back once, and without a complaint', async () => {
+  it('is released once, and ignores a failed release', async () => {
     const { time, lease, sent, given } = leaseWith(async () => true);
     await time.pass(100);
     await Promise.all([lease.release(), lease.release(), lease[Symbol.asyncDispose]()]);
@@ -90,7 +90,7 @@ describe('a lease', () => {
     expect(sent).toEqual([]);
   });
 
-  it('knows that it is over also where its timers come too late', () => {
+  it('reports no remaining time even if its timers are late', () => {
     const { time, lease } = leaseWith(async () => true);
     let nowMs = 0;
     Object.assign(time.clock, { monotonicMs: () => nowMs });

@@ -1,15 +1,15 @@
 /**
- * A lease as its owner sees it: renewed every third of it, and given up by its owner before anybody
- * else can have it.
+ * The client side of a lease. It is renewed every third of its duration, and the owner gives it up
+ * before anyone else can acquire it.
  *
- * The machine counts a lease from the stamp of its owner's last word, in log time; the owner counts
- * from before it sent that word, by its own steady clock, and stops a margin early. So the owner
- * stops first, as long as clocks differ by less than the margin: those of the servers among each
- * other (the next leader's may be ahead of the last one's), and the speed of the owner's.
+ * The machine measures a lease in log time, from the timestamp of the owner's last command. The
+ * owner measures it on its monotonic clock from before it sent that command, and stops one safety
+ * margin early. The owner therefore stops first, provided that the margin exceeds the clock skew
+ * between servers (a new leader's clock may be ahead) plus the drift of the owner's clock.
  */
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 
-/** Why a lease is over that was not given back. */
+/** The abort reason of a lease that expired without being released. */
 export class LeaseLost extends Error {
   constructor(why: string) {
     super(why);
@@ -18,23 +18,23 @@ export class LeaseLost extends Error {
 }
 
 export interface LeaseTimes {
-  /** For how long one word of the owner is good, ms of log time (10,000). */
+  /** The lease duration, in ms of log time. Default: 10,000. */
   readonly leaseMs?: number | undefined;
-  /** How much earlier than that its owner stops, ms (a fifth of `leaseMs`). */
+  /** How long before the expiry the owner stops, in ms. Default: a fifth of `leaseMs`. */
   readonly marginMs?: number | undefined;
 }
 
 const leaseMsDefault = 10_000;
 
 /**
- * Both times, checked, and how long the owner may rely on one word. Throws a RangeError for times
- * that are none.
+ * Validates the durations, and adds `validForMs`: how long the owner may rely on one renewal.
+ * Throws a RangeError if they are invalid.
  */
 export function checkedTimes({ leaseMs = leaseMsDefault, marginMs = leaseMs / 5 }: LeaseTimes) {
   if (!(Number.isSafeInteger(leaseMs) && leaseMs >= 10)) {
-    throw new RangeError(`leaseMs: ${leaseMs} is no whole number of at least 10`);
+    throw new RangeError(`leaseMs: ${leaseMs} is not an integer of at least 10`);
   }
-  // A renewal has to have a chance.
+  // A larger margin would leave no time for a renewal.
   if (!(marginMs >= 0 && marginMs <= leaseMs / 2)) {
     throw new RangeError(`marginMs: ${marginMs} is not between 0 and half of leaseMs`);
   }
@@ -44,17 +44,17 @@ export function checkedTimes({ leaseMs = leaseMsDefault, marginMs = leaseMs / 5 
 export interface LeaseOptions {
   readonly clock: Clock;
   readonly leaseMs: number;
-  /** How long the owner relies on one word: the lease without the margin. */
+  /** How long the owner relies on one renewal: the lease minus the margin. */
   readonly withinMs: number;
-  /** When the owner sent the word that the lease rests on, by `clock`'s steady time. */
+  /** The monotonic time at which the owner sent the command that started the lease. */
   readonly sentMs: number;
-  /** Says so again; false: the lease is over. It may reject, which says nothing. */
+  /** Renews the lease. Resolves with false if it has expired; a rejection means unknown. */
   readonly renew: (timeoutMs: number) => Promise<boolean>;
-  /** Gives it back. It may reject. */
+  /** Releases the lease. May reject. */
   readonly giveBack: () => Promise<unknown>;
 }
 
-/** One that begins as held. */
+/** A held lease that renews itself until it is released or lost. */
 export class Lease implements AsyncDisposable {
   readonly #options: LeaseOptions;
   readonly #over = new AbortController();
@@ -69,24 +69,21 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Aborts when the lease is over: with a {@link LeaseLost} where it was lost. From then on others
-   * may have what it was for.
+   * Aborts when the lease ends, with a {@link LeaseLost} if it was not released. Others may hold
+   * the resource from then on.
    */
   get signal(): AbortSignal {
     return this.#over.signal;
   }
 
-  /** How long it certainly lasts from now, ms: also where a timer has come too late. */
+  /** The time for which the lease is still guaranteed, in ms. Accurate even if timers run late. */
   remainingMs(): number {
     if (this.signal.aborted) return 0;
     const { clock, withinMs } = this.#options;
     return Math.max(0, this.#sentMs + withinMs - clock.monotonicMs());
   }
 
-  /**
-   * Gives it back. Idempotent, and never rejects: what cannot be given back now is over by itself
-   * at the end of the lease.
-   */
+  /** Releases the lease. Idempotent, and never rejects: if the release fails, the lease expires. */
   release(): Promise<void> {
     this.#ended ??= this.#giveBack();
     return this.#ended;
@@ -96,14 +93,14 @@ export class Lease implements AsyncDisposable {
     return this.release();
   }
 
-  /** It is over, with nothing to be given back. */
+  /** Ends the lease locally, without sending a release. */
   end(reason: Error): void {
     this.#ended ??= Promise.resolve();
     this.#stop(reason);
   }
 
   async #giveBack(): Promise<void> {
-    this.#stop(new Error('the lease was given back'));
+    this.#stop(new Error('the lease was released'));
     await this.#options.giveBack().catch(() => {});
   }
 
@@ -135,10 +132,10 @@ export class Lease implements AsyncDisposable {
     const isHeld = await this.#options.renew(Math.ceil(timeoutMs)).catch(() => undefined);
     if (this.signal.aborted) return;
     if (isHeld === false) {
-      return this.end(new LeaseLost('the lease was lost: it was over when it was to be renewed'));
+      return this.end(new LeaseLost('the lease was lost: it expired before the renewal'));
     }
     if (isHeld === true) this.#sentMs = sentMs;
-    // Whoever got no answer tries again soon.
+    // If the outcome is unknown, retry soon.
     this.#wait(isHeld === true ? leaseMs / 3 - (clock.monotonicMs() - sentMs) : leaseMs / 20);
   }
 }

@@ -13,7 +13,7 @@ const run = async <T>(what: Promise<T>, ms = 600): Promise<T> => {
 describe('a map', () => {
   const mapAt = (program: typeof one) => mapOf<number>(program.logic<typeof map>('map'));
 
-  it('has what was set, for all, until it is deleted', async () => {
+  it('shows a value to all clients until it is deleted', async () => {
     await run(mapAt(one).set('x', 1), 1_000);
     expect(await run(mapAt(other).get('x'))).toBe(1);
     await run(mapAt(other).delete('x'));
@@ -21,7 +21,7 @@ describe('a map', () => {
     expect((await run(mapAt(one).entries())).size).toBe(0);
   });
 
-  it('sets what has the version that is meant, and nothing else', async () => {
+  it('applies setIf only if the version matches', async () => {
     expect(await run(mapAt(one).setIf('y', 1, 0))).toBe(true);
     expect(await run(mapAt(one).setIf('y', 2, 0))).toBe(false);
     const { version } = (await run(mapAt(one).entry('y')))!;
@@ -30,7 +30,7 @@ describe('a map', () => {
     expect(await run(mapAt(one).get('y'))).toBe(2);
   });
 
-  it('updates what two change at once, once for each', async () => {
+  it('applies each of two concurrent updates once', async () => {
     const add = (n = 0) => n + 1;
     const both = [mapAt(one), mapAt(other)].map((at) => at.update('z', add));
     expect(new Set(await run(Promise.all(both)))).toEqual(new Set([1, 2]));
@@ -40,17 +40,17 @@ describe('a map', () => {
 });
 
 describe('a counter', () => {
-  it('answers every addition with a sum of its own', async () => {
+  it('returns a distinct total for each addition', async () => {
     const counters = [one, other].map((at) => counterOf(at.logic<typeof counter>('counter')));
     const sums = await run(Promise.all(counters.flatMap((at) => [at.add(), at.add()])));
     expect(sums.toSorted((a, b) => a - b)).toEqual([1, 2, 3, 4]);
     expect(await run(counters[0]!.value())).toBe(4);
   });
 
-  it('refuses what it cannot count exactly', async () => {
+  it('rejects fractions and overflow', async () => {
     const at = counterOf(one.logic<typeof counter>('counter'));
-    const refused = expect(at.add(0.5)).rejects.toThrow('0.5 is no whole number');
-    const tooMany = expect(at.add(Number.MAX_SAFE_INTEGER)).rejects.toThrow('counted exactly');
+    const refused = expect(at.add(0.5)).rejects.toThrow('0.5 is not an integer');
+    const tooMany = expect(at.add(Number.MAX_SAFE_INTEGER)).rejects.toThrow('safe integer range');
     await world.runUntil(world.nowMs + 600);
     await refused;
     await tooMany;

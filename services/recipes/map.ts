@@ -1,19 +1,22 @@
 /**
- * A map from texts to values, as one instance: whoever changes an entry may say which version of it
- * they have seen, and changes nothing where somebody else was faster.
+ * A replicated map from strings to values, stored in one instance. A write may name the version
+ * that it expects (compare-and-swap), and then fails if the entry has changed.
  */
 import { assign, setup } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
-/** A value, and the number of the change that put it there: later ones have higher numbers. */
+/** A value and the number of the write that stored it. Later writes have higher numbers. */
 export interface MapEntry<V = unknown> {
   readonly value: V;
   readonly version: number;
 }
 
 export type MapEvent =
-  /** `version`: that of the entry that it replaces, 0 for none; without it, whatever is there. */
+  /**
+   * `version` is the expected version of the entry, 0 for none. Without it the write is
+   * unconditional.
+   */
   | {
       readonly type: 'set';
       readonly key: string;
@@ -23,14 +26,14 @@ export type MapEvent =
   | { readonly type: 'delete'; readonly key: string; readonly version?: number | undefined };
 
 export interface MapContext {
-  /** That of the last change. */
+  /** The version of the last write. */
   readonly version: number;
   readonly entries: ReadonlyMap<string, MapEntry>;
 }
 
 const conflict = 'conflict: ';
 
-/** All entries together are at most 1 MiB as JSON. */
+/** The map machine. All entries together may be up to 1 MiB of JSON. */
 export const map = setup({
   types: { context: {} as MapContext, events: {} as MapEvent },
   actions: {
@@ -51,33 +54,36 @@ export const map = setup({
   on: { set: { actions: 'set' }, delete: { actions: 'delete' } },
 });
 
-/** Throws where it is not the version that was meant, alike on every server. */
+/** Throws if the key is invalid or the entry does not have the expected version. */
 function checked({ entries }: MapContext, event: MapEvent): MapEvent {
   const { key, version } = event;
-  if (typeof key !== 'string') throw new TypeError('the key of an entry is a text');
+  if (typeof key !== 'string') throw new TypeError('the key of an entry must be a string');
   const present = entries.get(key)?.version ?? 0;
   if (version === undefined || version === present) return event;
   throw new Error(`${conflict}${key} has version ${present}, not ${version}`);
 }
 
-/** A map as a program has it. All reject with a `RaftError`; reads are linearizable. */
+/** The client of a map. Reads are linearizable. Its methods reject with a `RaftError`. */
 export interface ReplicatedMap<V> {
   get(key: string): Promise<V | undefined>;
   entry(key: string): Promise<MapEntry<V> | undefined>;
-  /** All there are, at one point. */
+  /** Reads all entries atomically. */
   entries(): Promise<ReadonlyMap<string, MapEntry<V>>>;
   set(key: string, value: V): Promise<void>;
   delete(key: string): Promise<void>;
-  /** False: the entry no longer has this version (0: there is one), and nothing was changed. */
+  /**
+   * Sets the value if the entry has this version (0: if there is no entry). Otherwise resolves with
+   * false.
+   */
   setIf(key: string, value: V, version: number): Promise<boolean>;
   /**
-   * Puts in the place of a value what `change` makes of it, and answers with that; calls it again
-   * where somebody else was faster. Undefined takes the entry away.
+   * Replaces a value with the result of `change`, and resolves with that result. Calls `change`
+   * again after a conflicting write. A result of undefined deletes the entry.
    */
   update(key: string, change: (value: V | undefined) => V | undefined): Promise<V | undefined>;
 }
 
-/** The map with this key. */
+/** Creates a client for the map that `logic` addresses. */
 export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
   const entries = async () =>
     (await logic.read()).context.entries as ReadonlyMap<string, MapEntry<V>>;

@@ -1,28 +1,29 @@
-/** The laws of map and counter, over what was applied: they are what a plain one would be. */
+/** The invariants of the map and counter recipes: they behave like their sequential models. */
 import type { Law } from '../../sim/law.js';
 import { type Check, lawOf } from './happenings.fixture.js';
 import type { MapContext, MapEvent } from './map.js';
 
-/** That of the map of this name. */
+/** Returns the invariant for the map machine with this name. */
 export function mapLaw(machine: string): Law {
   return lawOf({
     machine,
     name: 'Versions Protect',
-    sentence: 'An entry that names a version is changed only if that is the one it has.',
-    sometimes: { 'somebody was faster': 0, 'an entry of the version that was meant was set': 0 },
+    sentence: 'A write that names a version is applied only if the entry has that version.',
+    sometimes: { 'a write conflicted': 0, 'a conditional write succeeded': 0 },
     check: (sometimes): Check<MapEvent, MapContext> => {
       return ({ event, before, after }) => {
         const { key, version } = event;
         const present = before?.entries.get(key)?.version ?? 0;
         const isMeant = version === undefined || version === present;
         if (after === undefined) {
-          sometimes['somebody was faster']++;
+          sometimes['a write conflicted']++;
           return isMeant ? `${key} has version ${present}, and was not changed` : undefined;
         }
         if (!isMeant) return `${key} is set, which had version ${present}, not ${version}`;
         const entry = after.entries.get(key);
-        if (event.type === 'delete') return entry === undefined ? undefined : `${key} is there`;
-        if (version !== undefined) sometimes['an entry of the version that was meant was set']++;
+        if (event.type === 'delete')
+          return entry === undefined ? undefined : `${key} was not deleted`;
+        if (version !== undefined) sometimes['a conditional write succeeded']++;
         const isNew = entry !== undefined && entry.version > (before?.version ?? 0);
         return isNew && entry.value === event.value
           ? undefined
@@ -32,16 +33,16 @@ export function mapLaw(machine: string): Law {
   });
 }
 
-/** That of the counter of this name. */
+/** Returns the invariant for the counter machine with this name. */
 export function counterLaw(machine: string): Law {
   return lawOf({
     machine,
     name: 'Every Addition Counts',
     sentence: 'A counter is the sum of what was added to it.',
-    sometimes: { 'something was added': 0 },
+    sometimes: { 'an addition was applied': 0 },
     check: (sometimes): Check<{ readonly by: number }, { readonly value: number }> => {
       return ({ event, before, after }) => {
-        sometimes['something was added']++;
+        sometimes['an addition was applied']++;
         const sum = (before?.value ?? 0) + event.by;
         return after?.value === sum ? undefined : `it is ${after?.value}, not ${sum}`;
       };

@@ -1,7 +1,4 @@
-/**
- * What the fronts of the recipes have in common: a clock and chance of their own, names for claims,
- * and patience with what may be asked again.
- */
+/** What the clients of all recipes share: a clock, a unique claim id, retries and watching. */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import type { CallOptions } from '../../actors/client/promisingClient.js';
 import { RaftError } from '../../actors/raftError.js';
@@ -10,22 +7,22 @@ import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
 export interface OwnerOptions {
-  /** Ends the waiting: what was asked for rejects with its reason. */
+  /** Cancels the operation, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** The machine's. */
+  /** Default: the system clock. */
   readonly clock?: Clock | undefined;
-  /** The machine's. */
+  /** Default: the system's randomness. */
   readonly random?: Random | undefined;
 }
 
-/** Who could not be reached is asked again after so long, ms. */
+/** Delay before a failed command is retried. */
 const againMs = 100;
 
-/** One front at work. */
+/** The helpers for one operation of a recipe's client. */
 export class Owner {
   readonly clock: Clock;
   readonly signal: AbortSignal | undefined;
-  /** Its own, and of nobody else: not of an earlier run of the same program either. */
+  /** A random 128-bit claim id, unique even across restarts of the same program. */
   readonly claim: string;
 
   constructor({ clock = systemClock(), random = systemRandom(), signal }: OwnerOptions) {
@@ -36,11 +33,10 @@ export class Owner {
   }
 
   /**
-   * Sends an event that does nothing more when it comes twice, until it is known to have come.
-   * Answers what it has made of the instance, and when it was sent, by the owner's steady clock.
-   * What was answered later than `withinMs` is asked again: what rests on it may be over. Where it
-   * `isWhole`, a call under way is not given up when the signal aborts: who would not know what it
-   * has could not give it back.
+   * Sends an idempotent event until it is confirmed, and returns the resulting snapshot and the
+   * monotonic time at which it was sent. Retries if the response took longer than `validForMs`,
+   * because the lease may have expired. With `isUninterruptible`, the signal does not abort a call
+   * in flight, so that the caller learns what it must release.
    */
   async insist<M extends AnyStateMachine>(
     logic: ReplicatedLogic<M>,
@@ -64,7 +60,7 @@ export class Owner {
     }
   }
 
-  /** Waits for so long, ms, or until the signal aborts. */
+  /** Sleeps for `ms`, or until the signal aborts. */
   pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
@@ -78,8 +74,8 @@ export class Owner {
   }
 
   /**
-   * Watches an instance until `found` finds something in it, for so long at most, ms. Undefined
-   * says that it did not, or that the signal aborted.
+   * Watches an instance until `select` returns a value. Resolves with undefined after `timeoutMs`
+   * or when the signal aborts.
    */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
@@ -103,7 +99,7 @@ export class Owner {
           const what = found(snapshot as SnapshotFrom<M>);
           if (what !== undefined) end(what);
         },
-        // Who watches nothing any more has its own patience to end it.
+        // If the actor fails, the timeout ends the wait.
         error: () => {},
       });
       actor.start();
@@ -111,7 +107,7 @@ export class Owner {
   }
 }
 
-/** Whether it may have been lost on the way, and another try is worth it. */
+/** Whether a command may not have been applied and a retry could succeed. */
 export function mayAskAgain(error: unknown): boolean {
   return error instanceof RaftError && error.outcome !== 'done' && !final.has(error.code);
 }

@@ -1,41 +1,41 @@
 /**
- * A queue of work as a machine: items go out in the order in which they came in, each to one
- * consumer at a time, until one says that it is done with it.
+ * A work queue with at-least-once delivery. Items are delivered in order, each to one consumer at a
+ * time, until a consumer acknowledges them.
  *
- * Who takes an item has it for as long as its lease lasts. An item whose consumer is silent for
- * longer goes out again, before those that came in after it, under a larger token.
+ * A consumer holds an item under a lease. If the lease expires, the item is redelivered ahead of
+ * later items, with a higher token.
  */
 import { assign, setup } from 'xstate';
 import { type Claim, claimed, isLapsed, renewed, untilFirstLapse } from './claim.js';
 
-/** One that waits to be taken. */
+/** An item that is ready for delivery. */
 export interface QueueItem {
-  /** The place in which it came in, from 1 on. */
+  /** The item's position in push order, from 1. */
   readonly number: number;
   readonly value: unknown;
-  /** How often it was taken before. */
+  /** The number of earlier deliveries. */
   readonly attempts: number;
 }
 
-/** One that was taken. */
+/** An item that a consumer holds. */
 export interface TakenItem extends QueueItem, Claim {
-  /** Larger than that of everything that was taken before. */
+  /** A fencing token, higher than that of every earlier delivery. */
   readonly token: number;
 }
 
 export interface QueueContext {
-  /** That of the last item that came in; 0 before the first. */
+  /** The number of the last item pushed; 0 before the first. */
   readonly lastNumber: number;
-  /** That of the last item that was taken; 0 before the first. */
+  /** The token of the last delivery; 0 before the first. */
   readonly lastToken: number;
-  /** By number. */
+  /** Sorted by number. */
   readonly ready: readonly QueueItem[];
   readonly taken: readonly TakenItem[];
 }
 
 export type QueueEvent =
   | { readonly type: 'push'; readonly value: unknown }
-  /** Whoever has something under this claim keeps that, for as long again. */
+  /** Takes the next item. If the claim already holds one, renews its lease instead. */
   | { readonly type: 'take'; readonly claim: string; readonly leaseMs: number }
   | {
       readonly type: 'renew';
@@ -43,19 +43,19 @@ export type QueueEvent =
       readonly token: number;
       readonly leaseMs: number;
     }
-  /** It is done, and goes; refused if it has gone out again. */
+  /** Removes a finished item. Throws if the item is no longer held under this token. */
   | { readonly type: 'acknowledge'; readonly token: number }
-  /** It goes out again now; nothing happens if it has. */
+  /** Requeues an item. Does nothing if it is no longer held under this token. */
   | { readonly type: 'giveBack'; readonly token: number }
-  /** What was taken under this claim, if anything was, goes out again. */
+  /** Requeues the item held under this claim, if any. */
   | { readonly type: 'leave'; readonly claim: string };
 
 type EventOf<T extends QueueEvent['type']> = Extract<QueueEvent, { type: T }>;
 
-/** How many items there may be; more are refused. All together are at most 1 MiB as JSON. */
+/** The capacity of a queue. All items together may also be at most 1 MiB of JSON. */
 export const itemsMax = 1_000;
 
-/** Items by number, each with one consumer at a time. */
+/** The queue machine: delivers items in order, each to one consumer at a time. */
 export const queue = setup({
   types: { context: {} as QueueContext, events: {} as QueueEvent },
   guards: { nothingIsTaken: ({ context }) => context.taken.length === 0 },
@@ -83,7 +83,7 @@ export const queue = setup({
   initial: 'idle',
   on: {
     push: { actions: 'push' },
-    // What is not there cannot be done: this refuses it.
+    // While the queue is idle no item is held, so this throws.
     acknowledge: { actions: 'acknowledge' },
   },
   states: {
@@ -135,10 +135,10 @@ function kept(context: QueueContext, { token, ...event }: EventOf<'renew'>) {
 function acknowledged(context: QueueContext, { token }: EventOf<'acknowledge'>) {
   const taken = context.taken.filter((item) => item.token !== token);
   if (taken.length < context.taken.length) return { taken };
-  throw new Error(`nothing is taken under token ${token}: it has gone out again, or is done`);
+  throw new Error(`no item is held under token ${token}: it was requeued or acknowledged`);
 }
 
-/** Those that nobody is at any more wait again, in their places. */
+/** Requeues the held items that match, in their original order. */
 function returned(context: QueueContext, isFree: (item: TakenItem) => boolean) {
   const free = context.taken
     .filter(isFree)

@@ -1,28 +1,28 @@
-/** The law of a queue, over what was applied. */
+/** The invariant of the queue recipe, checked over the applied events. */
 import type { Law } from '../../sim/law.js';
 import { type Check, lawOf } from './happenings.fixture.js';
 import type { QueueContext, QueueEvent } from './queue.js';
 
-/** That of the machine of this name. */
+/** Returns the invariant for the queue machine with this name. */
 export function queueLaw(machine: string): Law {
   return lawOf({
     machine,
     name: 'Nothing Is Lost',
     sentence:
-      'What was pushed is there until it is acknowledged, once, by whoever has it; an item has' +
-      ' one consumer at a time, and goes out in its turn under a larger token.',
+      'A pushed item stays until its consumer acknowledges it, once; an item has one ' +
+      'consumer at a time, and is delivered in order under a higher token.',
     sometimes: {
       'an item was acknowledged': 0,
-      'an item whose consumer was silent went out again': 0,
-      'an acknowledgement that came too late was refused': 0,
+      'an item was requeued': 0,
+      'a late acknowledgement was rejected': 0,
     },
     check: (sometimes): Check<QueueEvent, QueueContext> => {
-      /** By queue, the numbers that were acknowledged. */
+      /** The acknowledged item numbers, by queue key. */
       const acknowledged = new Map<string, Set<number>>();
       return ({ key, event, at, before = nothing, after }) => {
         if (after === undefined) {
           if (event.type === 'acknowledge') {
-            sometimes['an acknowledgement that came too late was refused']++;
+            sometimes['a late acknowledgement was rejected']++;
           }
           return undefined;
         }
@@ -30,13 +30,13 @@ export function queueLaw(machine: string): Law {
         acknowledged.set(key, done);
         if (event.type === 'acknowledge') {
           const item = before.taken.find(({ token }) => token === event.token);
-          if (item === undefined || item.untilMs <= at) return `token ${event.token} was no more`;
+          if (item === undefined || item.untilMs <= at) return `token ${event.token} had expired`;
           if (done.has(item.number)) return `item ${item.number} was acknowledged twice`;
           done.add(item.number);
           sometimes['an item was acknowledged']++;
         }
         if (after.ready.some(({ attempts }) => attempts > 0)) {
-          sometimes['an item whose consumer was silent went out again']++;
+          sometimes['an item was requeued']++;
         }
         return missing(after, done) ?? wrongTurn(before, after, at);
       };
@@ -48,7 +48,7 @@ const nothing: QueueContext = { lastNumber: 0, lastToken: 0, ready: [], taken: [
 
 function missing({ lastNumber, ready, taken }: QueueContext, done: ReadonlySet<number>) {
   const isInOrder = ready.every(({ number }, place) => number > (ready[place - 1]?.number ?? 0));
-  if (!isInOrder) return 'items do not wait in the order in which they came';
+  if (!isInOrder) return 'the ready items are out of order';
   const there = [...ready, ...taken].map(({ number }) => number).concat([...done]);
   for (let number = 1; number <= lastNumber; number++) {
     const times = there.filter((one) => one === number).length;
@@ -70,5 +70,5 @@ function wrongTurn(before: QueueContext, after: QueueContext, at: number) {
       one.untilMs > at &&
       after.taken.some((now) => now.number === one.number && now.token !== one.token),
   );
-  return taken === undefined ? undefined : `item ${taken.number} was taken from who had it`;
+  return taken === undefined ? undefined : `item ${taken.number} was taken from its consumer`;
 }

@@ -16,7 +16,7 @@ describe('a queue', () => {
     return what;
   };
 
-  it('hands items out in the order in which they came', async () => {
+  it('delivers items in push order', async () => {
     await world.runUntil(600);
     const at = queueAt(producer, 'a');
     expect(await run(Promise.all([at.push('x'), at.push('y')]))).toEqual([1, 2]);
@@ -28,7 +28,7 @@ describe('a queue', () => {
     expect(await run(queueAt(one, 'a').size())).toEqual({ ready: 0, taken: 0 });
   });
 
-  it('lets a consumer wait for what comes', async () => {
+  it('lets a consumer wait for an item', async () => {
     const taking = queueAt(one, 'b').take(options(one));
     await world.runUntil(world.nowMs + 2_000);
     await run(queueAt(producer, 'b').push('late'));
@@ -36,7 +36,7 @@ describe('a queue', () => {
     expect(value).toBe('late');
   });
 
-  it('keeps an item with who is at it, and hands it out again when that one dies', async () => {
+  it('leaves an item with a live consumer, and redelivers it when that consumer stalls', async () => {
     await run(queueAt(producer, 'c').push('job'));
     const item = await run(queueAt(one, 'c').take(options(one)));
     const again = queueAt(other, 'c').take(options(other));
@@ -53,7 +53,7 @@ describe('a queue', () => {
     await run(second.acknowledge());
   });
 
-  it('takes an item back at once, and leaves who no longer wants to wait', async () => {
+  it('requeues a released item immediately, and lets a waiting consumer abort', async () => {
     await run(queueAt(producer, 'd').push('job'));
     const item = await run(queueAt(one, 'd').take(options(one)));
     await run(item.release());
@@ -66,12 +66,12 @@ describe('a queue', () => {
     await left;
   });
 
-  it('takes back at once what was on its way to who no longer wants it', async () => {
+  it('requeues an item immediately if take is aborted while in flight', async () => {
     await run(queueAt(one, 'e').push('job'), 1_000);
     const told = new AbortController();
     const long = { clock: one.clock, leaseMs: 60_000, signal: told.signal };
     const left = expect(queueAt(one, 'e').take(long)).rejects.toThrow('enough');
-    // It is in the log by then, and the answer is not back.
+    // By then the command is in the log, but its response has not arrived.
     await world.runUntil(world.nowMs + 3);
     told.abort(new Error('enough'));
     await left;
@@ -79,7 +79,7 @@ describe('a queue', () => {
     expect(value).toBe('job');
   });
 
-  it('loses nothing, and lets nothing be done twice, whoever dies or stands still', async () => {
+  it('gets each item acknowledged exactly once despite crashes and pauses', async () => {
     const cut: FaultWindow = { at: 1_500, dur: 500, fault: { kind: 'crash', server: 'leader' } };
     const trouble = new SimulatedFronts({ queue }, { windows: [cut] });
     const at = queueOf<number>(trouble.program().logic<Queue>('queue'));

@@ -1,4 +1,4 @@
-/** The front of a queue: puts items in, and takes them out one by one, each under a lease. */
+/** The client of a queue: pushes items, and takes them one at a time under a lease. */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { checkedTimes, Lease, type LeaseOptions, type LeaseTimes } from './lease.js';
 import { Owner, type OwnerOptions } from './owner.js';
@@ -6,14 +6,14 @@ import type { Queue, TakenItem } from './queue.js';
 
 export interface TakeOptions extends OwnerOptions, LeaseTimes {}
 
-/** An item that this consumer has, for as long as its signal has not aborted. */
+/** An item that this consumer holds until its signal aborts. */
 export class Taken<V> extends Lease {
   readonly value: V;
-  /** The place in which it came in, from 1 on. */
+  /** The item's position in push order, from 1. */
   readonly number: number;
-  /** Larger than that of everything that was taken before. */
+  /** A fencing token, higher than that of every earlier delivery. */
   readonly token: number;
-  /** How often it was taken before, by whoever did not finish it. */
+  /** The number of earlier deliveries that were not acknowledged. */
   readonly attempts: number;
   readonly #acknowledge: () => Promise<unknown>;
 
@@ -27,29 +27,29 @@ export class Taken<V> extends Lease {
   }
 
   /**
-   * It is done, and nobody gets it any more. Rejects with a `RaftError` where it has gone out again
-   * (RAFT_APPLY_THREW), or where that could not be learned: it may go out again then.
+   * Marks the item as done, which removes it. Rejects with a `RaftError` if it was already requeued
+   * (RAFT_APPLY_THREW), or if the outcome is unknown; it may then be redelivered.
    */
   async acknowledge(): Promise<void> {
-    this.end(new Error('it is done'));
+    this.end(new Error('the item was acknowledged'));
     await this.#acknowledge();
   }
 }
 
-/** A queue as a program has it. All reject with a `RaftError`. */
+/** The client of a queue. Its methods reject with a `RaftError`. */
 export interface ReplicatedQueue<V> {
-  /** Answers with the item's number. */
+  /** Appends an item and resolves with its number. */
   push(value: V): Promise<number>;
   /**
-   * Waits for an item, and takes it. Its `release` lets it go out again at once; so does nothing,
-   * after the lease. Rejects with the signal's reason.
+   * Waits for an item and takes it. The item is requeued on `release` or when its lease expires.
+   * Rejects with the signal's reason if that aborts.
    */
   take(options?: TakeOptions): Promise<Taken<V>>;
-  /** How many wait, and how many are taken. */
+  /** The numbers of ready and held items. */
   size(): Promise<{ readonly ready: number; readonly taken: number }>;
 }
 
-/** The queue with this key. */
+/** Creates a client for the queue that `logic` addresses. */
 export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   return {
     async push(value) {
@@ -64,7 +64,7 @@ export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   };
 }
 
-/** Whoever hears of nothing looks by itself so often, ms. */
+/** Poll interval of a waiting consumer, in case its watch reports nothing. */
 const lookMs = 10_000;
 
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {
@@ -85,7 +85,7 @@ async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Pro
       });
     }
   } catch (error) {
-    // It may have been taken all the same.
+    // The `take` may have been applied despite the error.
     void logic.execute({ type: 'leave', claim }).catch(() => {});
     throw error;
   }

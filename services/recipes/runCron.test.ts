@@ -10,7 +10,7 @@ function start(program: Program, work: Work, options: Partial<RunCronOptions> = 
   return runCron(program.logic<Cron>('cron'), work, { ...usual, ...options });
 }
 
-/** Two servers with the same job; each run is written down by who runs it. */
+/** Starts two runners of the same job, and records every run. */
 function twoAt(
   world: SimulatedFronts,
   work: (program: Program, run: Run) => Promise<void> | void,
@@ -40,12 +40,12 @@ describe('a job', () => {
     await world.runUntil(4_200);
     const ticks = runs.map(({ tick }) => tick);
     const all = [500, 1_000, 1_500, 2_000, 2_500, 3_000, 3_500, 4_000];
-    // The job begins with the first word of a cluster that has a leader.
+    // The job is created by the first command after a leader is elected.
     expect(ticks).toEqual(all.slice(-ticks.length));
     expect(ticks.length).toBeGreaterThan(5);
   });
 
-  it('goes on when a server dies, and leaves the tick of a dead one alone', async () => {
+  it('continues when a runner dies, and does not repeat its tick', async () => {
     const world = new SimulatedFronts({ cron });
     const { programs, runs } = twoAt(world, (program, { tickMs }) => {
       if (tickMs === beginningMs + 2_000) program.die();
@@ -55,11 +55,11 @@ describe('a job', () => {
     expect(at2000).toHaveLength(1);
     const later = runs.filter(({ tick }) => tick > 2_000);
     expect(later.every(({ by }) => by !== at2000[0]!.by && programs.includes(by))).toBe(true);
-    // What came due while the dead one had the job is one run.
+    // Ticks that came due while the dead runner held the lease are covered by one run.
     expect(later.map(({ tick }) => tick)).toEqual([2_500, 3_000, 3_500, 4_000, 4_500, 5_000]);
   });
 
-  it('runs the tick of a dead one again where that is wanted, under a new token', async () => {
+  it('repeats the tick of a dead runner under a new token with atLeastOnce', async () => {
     const world = new SimulatedFronts({ cron });
     let hasDied = false;
     const kill = (program: Program, { tickMs }: Run) => {
@@ -75,7 +75,7 @@ describe('a job', () => {
     expect(again!.token).toBe(first!.token + 1);
   });
 
-  it('runs a tick again where the work has thrown, and that is wanted', async () => {
+  it('repeats a tick whose work threw with atLeastOnce', async () => {
     const world = new SimulatedFronts({ cron });
     const [one, other] = [world.program(), world.program()];
     let failedMs = 0;
@@ -92,7 +92,7 @@ describe('a job', () => {
     expect(runs[0]).toMatchObject({ token: 2, tickMs: failedMs });
   });
 
-  it('leaves a tick to others that was on its way to who is told to end', async () => {
+  it('declines a tick whose claim was in flight when the runner was aborted', async () => {
     const world = new SimulatedFronts({ cron });
     const [one, other] = [world.program(), world.program()];
     const ticks: (number | string)[] = [];
@@ -101,7 +101,7 @@ describe('a job', () => {
     const work = (by: string) => (run: Run) => void ticks.push(run.tickMs - beginningMs, by);
     const long = { schedule, leaseMs: 60_000 };
     const ended = start(one, work('one'), { ...long, signal: told.signal });
-    // It has asked for the tick, and has no answer yet.
+    // The claim has been sent, and its response has not arrived.
     await world.runUntil(2_003);
     told.abort(new Error('enough'));
     await world.runUntil(2_100);
@@ -111,7 +111,7 @@ describe('a job', () => {
     expect(ticks).toEqual([2_000, 'other']);
   });
 
-  it('makes up for missed ticks with one run, or with none', async () => {
+  it('covers missed ticks with one run, or skips them', async () => {
     const ticksOf = async (missed: 'once' | 'skip') => {
       const down = { at: 1_700, dur: 1_500, fault: { kind: 'crashAll', everyMs: 0 } } as const;
       const world = new SimulatedFronts({ cron }, { windows: [down] });
@@ -122,7 +122,7 @@ describe('a job', () => {
     const once = await ticksOf('once');
     expect(once[0]).toBe(2_000);
     expect(once.slice(-2)).toEqual([5_000, 5_500]);
-    // One may have been asked for before the cluster was up again, and does not stand for the rest.
+    // A claim sent during the outage covers only the ticks that were due then.
     expect(once.filter((tick) => tick < 3_500).length).toBeLessThanOrEqual(2);
     const skip = await ticksOf('skip');
     expect(skip[0]).toBeGreaterThan(2_500);
@@ -154,7 +154,7 @@ describe('a job', () => {
     expect(Math.min(...seen)).toBeGreaterThanOrEqual(0);
   });
 
-  it('ends when it is told to, once its run has ended; and with what its work throws', async () => {
+  it('resolves on abort, and rejects if its work throws', async () => {
     const world = new SimulatedFronts({ cron });
     const [one, other] = [world.program(), world.program()];
     const told = new AbortController();
@@ -168,7 +168,7 @@ describe('a job', () => {
     await failed;
   });
 
-  it('has ticks that follow from the period alone', () => {
+  it('has ticks that depend only on the period and offset', () => {
     expect(every(1_000).next(2_000)).toBe(3_000);
     expect(every(1_000).next(2_999)).toBe(3_000);
     expect(every(1_000, 250).next(3_000)).toBe(3_250);

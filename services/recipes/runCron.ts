@@ -1,6 +1,6 @@
 /**
- * The front of cron: waits for ticks, claims them, and runs the work of those that it was given.
- * Every server that is to stand in for the others calls it with the same schedule.
+ * The client of the cron recipe: waits for ticks, claims them, and runs the job for those it wins.
+ * For failover, every server calls it with the same schedule.
  */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
@@ -8,63 +8,67 @@ import type { Cron, CronContext, CronRun } from './cron.js';
 import { checkedTimes, Lease, type LeaseTimes } from './lease.js';
 import { Owner, type OwnerOptions } from './owner.js';
 
-/** A job, by its key. */
+/** The actor logic of one job. */
 export type CronLogic = ReplicatedLogic<Cron>;
 
 export interface Schedule {
-  /** The first tick after `ms`; both are ms since 1970. It depends on nothing else. */
+  /**
+   * Returns the first tick after `ms`, both in ms since the Unix epoch. Must be a pure function.
+   */
   next(ms: number): number;
 }
 
 export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   readonly schedule: Schedule;
-  /** A name for people who look (*anonymous*). */
+  /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
   /**
-   * What becomes of ticks that nobody ran in time: one run for all that had come when it was asked
-   * for, or none (*once*).
+   * What to do with missed ticks: run once for all that are due (*once*, the default), or skip
+   * them.
    */
   readonly missed?: 'once' | 'skip' | undefined;
-  /** With *skip*, so late a tick is still claimed, ms (5,000). */
+  /** With *skip*: how late a tick may still be claimed, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
   /**
-   * Whether a tick whose runner died, threw or lost its lease is run once more (*atMostOnce*: it is
-   * not).
+   * Whether a tick is run again if its runner died, threw or lost its lease. Default: *atMostOnce*,
+   * which does not.
    */
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
 
-/** What is to be done now. */
+/** The argument of a job's function. */
 export interface Run {
-  /** The tick. It may stand for later ones too, that have come since. */
+  /** The tick. The run also covers later ticks that were already due. */
   readonly tickMs: number;
-  /** Larger than that of every run before; a tick that is run again has a new one. */
+  /** A fencing token, higher than that of every earlier run, even of the same tick. */
   readonly token: number;
-  /** Aborts when the lease of this run is lost, and when the runner is asked to end. */
+  /** Aborts when the run's lease is lost or the caller's signal aborts. */
   readonly signal: AbortSignal;
 }
 
-/** What a job does when it runs; what it answers is awaited. */
+/** A job's function. Its result is awaited. */
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
-/** A tick that has come here, and not yet by log time, is tried again after so long, ms. */
+/** Delay before claiming again a tick that is due locally but not yet by log time. */
 const refusedMs = 100;
-/** Nobody sleeps longer without a look at the clock: it may have been set. */
+/** The longest sleep between checks of the wall clock, which may jump. */
 const sleepMsMax = 60_000;
 
-/** A tick every so many ms, counted from 1970 and `offsetMs`. */
+/** A schedule with a tick every `periodMs`, counted from the Unix epoch plus `offsetMs`. */
 export function every(periodMs: number, offsetMs = 0): Schedule {
   if (!(Number.isSafeInteger(periodMs) && periodMs >= 1 && Number.isSafeInteger(offsetMs))) {
-    throw new RangeError(`every: ${periodMs} and ${offsetMs} are no whole numbers of ms`);
+    throw new RangeError(
+      `every: ${periodMs} and ${offsetMs} must be integers, the period at least 1`,
+    );
   }
   return { next: (ms) => (Math.floor((ms - offsetMs) / periodMs) + 1) * periodMs + offsetMs };
 }
 
 /**
- * Runs `work` for the ticks that it gets, one after the other, until the signal aborts. Resolves
- * then, once the last run has ended; rejects with what `work` throws, or with a `RaftError` where
- * the connection was stopped. Work that throws ends it: work that is to go on catches its errors.
+ * Runs `work` for each tick that this runner wins, one at a time. Resolves once the signal has
+ * aborted and the last run has ended. Rejects if `work` throws, so catch errors that should not
+ * stop the runner, and with a `RaftError` if the connection stops.
  */
 export async function runCron(
   logic: CronLogic,
@@ -104,7 +108,7 @@ class Runner {
     }
   }
 
-  /** Does what there is to do, and answers with how the job stands then. */
+  /** Waits for or runs the next tick, and returns the job's new context. */
   async #next(context: CronContext): Promise<CronContext> {
     if (context.run !== undefined) return this.#whenOver(context.run);
     const { clock } = this.#owner;
@@ -121,7 +125,7 @@ class Runner {
     return schedule.next(missed === 'skip' ? Math.max(lastMs, fromMs) : lastMs);
   }
 
-  /** What has changed since, or the same after so long. */
+  /** Returns the new context once the job changes, or the old one after the timeout. */
   async #news(context: CronContext, forMs: number): Promise<CronContext> {
     const { lastToken, owedMs } = context;
     const found = await this.#owner.watch(this.#logic, forMs, ({ context: seen }) =>
@@ -138,7 +142,7 @@ class Runner {
       const isOver = seen.lastToken > token || (seen.lastToken === token && seen.run === undefined);
       return isOver ? seen : undefined;
     });
-    // Whoever hears of nothing asks.
+    // The watch timed out, so read the state through the log.
     return found ?? this.#look();
   }
 
@@ -147,7 +151,9 @@ class Runner {
     return snapshot.context;
   }
 
-  /** A tick that is owed has been claimed in time once. */
+  /**
+   * The deadline for claiming a tick. A tick that is owed was once claimed in time, so it has none.
+   */
   #latestOf(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
@@ -156,7 +162,7 @@ class Runner {
   async #claim(known: CronContext, tickMs: number): Promise<CronContext> {
     const { runner = 'anonymous', delivery } = this.#options;
     const { leaseMs, withinMs } = this.#times;
-    // A claim of its own for each run: an earlier one that comes late must not be taken for it.
+    // A new claim id per run, so that a delayed earlier claim is not mistaken for this one.
     const claim = `${this.#owner.claim}.${++this.#claims}`;
     const atMs = Math.floor(this.#owner.clock.wallMs());
     const mayRepeat = delivery === 'atLeastOnce';
@@ -171,7 +177,7 @@ class Runner {
     return context;
   }
 
-  /** Who was asked to end meanwhile leaves the tick to others. */
+  /** Runs the claimed tick, or declines it if the signal aborted meanwhile. */
   async #begin(context: CronContext, sentMs: number): Promise<CronContext> {
     const run = context.run!;
     if (this.#owner.signal?.aborted !== true) return this.#execute(run, sentMs);
@@ -213,7 +219,7 @@ class Runner {
   }
 }
 
-/** Who runs the job of a snapshot, and since which tick, if anybody does. */
+/** Returns the runner, token and tick of the current run in a snapshot, if there is one. */
 export function runnerOf({ context: { run } }: SnapshotFrom<Cron>) {
   if (run === undefined) return undefined;
   return { name: run.runner, token: run.token, tickMs: run.tickMs };

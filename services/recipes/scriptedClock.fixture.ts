@@ -1,10 +1,10 @@
-/** For tests: a clock that moves when it is told to. */
+/** Test fixture: a manually advanced clock. */
 import type { Clock } from '../../actors/time/clock.js';
 import { rightClock } from '../../sim/time/rightClock.js';
 import { VirtualClock } from '../../sim/time/virtualClock.js';
 import { settled } from './simulatedFronts.fixture.js';
 
-/** Time passes in `pass`; what was promised meanwhile is done after each thing that happens. */
+/** Time advances only in `advance`, which lets promises settle after each timer. */
 export class ScriptedClock {
   readonly #virtual = new VirtualClock();
   readonly clock: Clock = rightClock(this.#virtual);

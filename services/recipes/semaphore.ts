@@ -1,35 +1,34 @@
 /**
- * The semaphore as a machine: so many may hold it at once, the others wait their turn. A lock is a
- * semaphore of one.
+ * The semaphore machine: up to `permits` clients hold it, and the others wait in FIFO order. A lock
+ * is a semaphore with one permit.
  *
- * Every grant has a token, and each token is larger than all before it, for ever: a resource that
- * remembers the largest one it has seen, and refuses smaller ones, is safe from whoever believes
- * for too long that it holds.
+ * Each grant has a fencing token, higher than all earlier ones. A resource that rejects tokens
+ * lower than the highest it has seen is safe from a holder that missed the expiry of its lease.
  */
 import { assign, setup } from 'xstate';
 import { type Claim, checkedName, claimed, isLapsed, renewed, untilFirstLapse } from './claim.js';
 
-/** One that waits. */
+/** A client in the queue. */
 export interface Waiter extends Claim {
-  /** A name that people read. */
+  /** The client's display name. */
   readonly holder: string;
 }
 
-/** One that holds. */
+/** A client that holds a permit. */
 export interface Holder extends Waiter {
   readonly token: number;
 }
 
 export interface SemaphoreContext {
-  /** That of the last grant; 0 before the first. */
+  /** The token of the last grant; 0 before the first. */
   readonly lastToken: number;
   readonly holders: readonly Holder[];
-  /** First come, first served. There are none while a permit is free. */
+  /** In FIFO order. Empty while a permit is free. */
   readonly waiters: readonly Waiter[];
 }
 
 export type SemaphoreEvent =
-  /** Asks, or says again that it waits or holds. Who may not wait is not put in the queue. */
+  /** Requests a permit, or renews an existing claim. Queues the claim only if `mayWait` is set. */
   | {
       readonly type: 'acquire';
       readonly claim: string;
@@ -37,7 +36,7 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
       readonly mayWait: boolean;
     }
-  /** Says again that it holds; a grant that is over stays over. */
+  /** Renews a grant. An expired grant stays expired. */
   | {
       readonly type: 'renew';
       readonly claim: string;
@@ -45,18 +44,18 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
     }
   /**
-   * Gives back what it was granted under this token, if it still has that; without a token it gives
-   * up whatever it has or waits for.
+   * Releases the grant with this token, if the claim still holds it. Without a token, releases any
+   * grant of the claim. Also removes the claim from the queue.
    */
   | { readonly type: 'release'; readonly claim: string; readonly token?: number };
 
-/** How many may wait; more are refused. */
+/** The capacity of the queue of waiters. */
 export const waitersMax = 100;
 
-/** So many may hold at once: 1 to 1,000. */
+/** Creates a semaphore machine with 1 to 1,000 permits. */
 export function semaphore(permits: number) {
   if (!(Number.isSafeInteger(permits) && permits >= 1 && permits <= 1_000)) {
-    throw new RangeError(`permits: ${permits} is no whole number from 1 to 1000`);
+    throw new RangeError(`permits: ${permits} is not an integer from 1 to 1000`);
   }
   return setup({
     types: { context: {} as SemaphoreContext, events: {} as SemaphoreEvent },
@@ -95,7 +94,7 @@ export function semaphore(permits: number) {
   });
 }
 
-/** One holds at a time. */
+/** The lock machine: a semaphore with one permit. */
 export const lock = semaphore(1);
 
 export type Semaphore = ReturnType<typeof semaphore>;
@@ -117,7 +116,7 @@ function admitted(
   const isFree = holders.length < permits;
   if (!isFree && !mayWait) return context;
   if (waiters.length >= waitersMax) {
-    throw new Error(`${waitersMax} wait already: try again later, or use more locks`);
+    throw new Error(`${waitersMax} clients are waiting: try again later, or use more locks`);
   }
   return { ...context, waiters: [...waiters, waiter] };
 }
@@ -152,7 +151,7 @@ function stillThere(context: SemaphoreContext): SemaphoreContext {
   };
 }
 
-/** What is free goes to those who have waited longest. */
+/** Grants the free permits to the longest-waiting clients. */
 function served(context: SemaphoreContext, permits: number): SemaphoreContext {
   const free = Math.max(0, permits - context.holders.length);
   const granted = context.waiters

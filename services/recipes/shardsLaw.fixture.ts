@@ -1,4 +1,4 @@
-/** The law of the shard controller, over what was applied: one owner each, evenly, few moves. */
+/** The invariant of the shard controller: every shard has one owner, and groups are balanced. */
 
 import type { Law } from '../../sim/law.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
@@ -6,7 +6,7 @@ import { ownerOf, shardsOfEach } from '../shards/shardRanges.js';
 import type { ShardsContext } from '../shards/shards.js';
 import { type Check, lawOf } from './happenings.fixture.js';
 
-/** That of the controller of this name, with so many shards. */
+/** Returns the invariant for the controller with this name and number of shards. */
 export function shardsLaw(machine: string, count: number): Law {
   return lawOf({
     machine,

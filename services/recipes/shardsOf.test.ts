@@ -1,6 +1,5 @@
 /**
- * The shard controller in the world of the simulator: what the tests of MIT's lab 4A ask of one,
- * and what it refuses.
+ * Tests the shard controller in the simulator: the cases of MIT 6.824 lab 4A, and invalid requests.
  */
 import { describe, expect, it } from 'vitest';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
@@ -11,7 +10,7 @@ import { SimulatedFronts } from './simulatedFronts.fixture.js';
 
 const machine = shards(10);
 
-/** A cluster of its own for each test, with programs that use one controller. */
+/** Starts a new cluster with clients of one controller. */
 function world(programs = 1) {
   const fronts = new SimulatedFronts({ shards: machine });
   const controllers = Array.from({ length: programs }, () =>
@@ -34,7 +33,7 @@ function expectDivided({ groups: present, ranges }: ShardConfiguration, ...names
   expect(ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0)).toBe(10);
 }
 
-/** Who has kept all that it had, of those that are named. */
+/** Checks that the named groups gained no shards. */
 function expectKept(before: ShardConfiguration, after: ShardConfiguration, ...names: string[]) {
   for (let shard = 0; shard < 10; shard++) {
     const owner = ownerOf(after.ranges, shard)!;
@@ -43,7 +42,7 @@ function expectKept(before: ShardConfiguration, after: ShardConfiguration, ...na
 }
 
 describe('the shard controller', () => {
-  it('divides all shards evenly among the groups that have joined, and remembers how', async () => {
+  it('balances all shards among the groups, and retains earlier configurations', async () => {
     const { controller, run } = world();
     const empty = await run(controller.query(), 2_000);
     expect(empty).toEqual({ number: 0, groups: {}, ranges: [] });
@@ -62,7 +61,7 @@ describe('the shard controller', () => {
     expect(await run(controller.query(9))).toBeUndefined();
   });
 
-  it('moves the fewest shards, for several groups at a time as well', async () => {
+  it('moves as few shards as possible, even when several groups join or leave at once', async () => {
     const { controller, run } = world();
     const two = await run(controller.join(groups('a', 'b')), 2_000);
     const five = await run(controller.join(groups('c', 'd', 'e')));
@@ -75,7 +74,7 @@ describe('the shard controller', () => {
     }
   });
 
-  it('moves shards by name, until groups come or go', async () => {
+  it('moves shards on request, until the next join or leave', async () => {
     const { controller, run } = world();
     await run(controller.join(groups('a', 'b')), 2_000);
     const { number } = await run(controller.move('b', 0, 4));
@@ -86,7 +85,7 @@ describe('the shard controller', () => {
     expectDivided(await run(controller.join(groups('c'))), 'a', 'b', 'c');
   });
 
-  it('ends with the groups that stay, whoever comes and goes at the same time', async () => {
+  it('ends with the right groups after concurrent joins and leaves', async () => {
     const { controllers, run } = world(5);
     const visits = controllers.map(async (controller, i) => {
       await controller.join(groups(`visitor${i}`));
@@ -99,7 +98,7 @@ describe('the shard controller', () => {
     expectDivided({ number, ...rest }, 'g0', 'g1', 'g2', 'g3', 'g4');
   });
 
-  it('refuses what names nobody, and leaves all as it was', async () => {
+  it('rejects invalid requests, and keeps its configuration', async () => {
     const { controller, run } = world();
     const refused = async (what: Promise<unknown>, why: string) => {
       const refusal = expect(what).rejects.toThrow(why);

@@ -1,28 +1,28 @@
 /**
- * The shard controller for programs: which group of servers is to have which shards, in a cluster
- * of one's own. It only plans.
+ * The client of the shard controller, which assigns shards to groups. The controller only makes the
+ * plan; it moves no data.
  */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
 import type { ShardConfiguration, ShardGroups } from '../shards/shardConfiguration.js';
 import type { shards } from '../shards/shards.js';
 
-/** The shard controller as a program has it. All reject with a `RaftError`. */
+/** The client of the shard controller. Its methods reject with a `RaftError`. */
 export interface ShardController {
-  /** Groups join, by name and with their servers; answers with the configuration that it makes. */
+  /** Adds groups, given by name with their servers. Resolves with the new configuration. */
   join(groups: ShardGroups): Promise<ShardConfiguration>;
   leave(...groups: readonly string[]): Promise<ShardConfiguration>;
-  /** Gives a shard, or those up to `last`, to a group. */
+  /** Assigns the shards from `first` to `last` (default: only `first`) to a group. */
   move(group: string, first: number, last?: number): Promise<ShardConfiguration>;
   /**
-   * The latest configuration, or the one with this number; undefined where that is too old to be
-   * known, or is to come.
+   * Returns the latest configuration, or the one with this number. Resolves with undefined if that
+   * one is no longer retained or does not exist yet.
    */
   query(): Promise<ShardConfiguration>;
   query(number: number): Promise<ShardConfiguration | undefined>;
 }
 
-/** The controller with this key. */
+/** Creates a client for the controller that `logic` addresses. */
 export function shardsOf(logic: ReplicatedLogic<ReturnType<typeof shards>>): ShardController {
   const change = async (event: ShardsEvent) => (await logic.execute(event)).snapshot.context.latest;
   async function query(): Promise<ShardConfiguration>;

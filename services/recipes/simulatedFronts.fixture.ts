@@ -1,6 +1,6 @@
 /**
- * For tests: programs that use recipes, in the world of the simulator. Each has a clock and a
- * client of its own; it can stand still, and go on as if nothing had been, or die.
+ * Test fixture: client programs that use recipes against a simulated cluster. Each has its own
+ * clock and client, and can be paused, resumed or killed.
  */
 import type { AnyStateMachine } from 'xstate';
 import { PromisingClient } from '../../actors/client/promisingClient.js';
@@ -16,7 +16,7 @@ import { HostedMachine } from '../replicated/hostedMachine.js';
 import { replicate } from '../replicated/replicate.js';
 import { type ReplicatedLogic, replicatedLogic } from '../replicated/replicatedLogic.js';
 
-/** One cluster, and the programs around it. */
+/** A simulated cluster and its client programs. */
 export class SimulatedFronts {
   readonly #simulation: Simulation<any, any>;
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
@@ -35,12 +35,12 @@ export class SimulatedFronts {
     });
   }
 
-  /** Virtual ms since the beginning, of a clock that is right. */
+  /** The true virtual time since the start, in ms. */
   get nowMs(): number {
     return this.#simulation.nowMs;
   }
 
-  /** For what happens to programs. */
+  /** The simulator's clock, for scheduling faults of programs. */
   get clock() {
     return this.#simulation.surroundings.clock;
   }
@@ -62,7 +62,7 @@ export class SimulatedFronts {
     return program;
   }
 
-  /** Runs until this time, and calls `look` after each step in which programs took part. */
+  /** Runs until time `ms`, and calls `afterStep` after each step that involved a program. */
   async runUntil(ms: number, look: () => void = () => {}): Promise<void> {
     const { clock } = this.#simulation.surroundings;
     for (let at = clock.nextMs; at !== undefined && at <= ms; at = clock.nextMs) {
@@ -76,22 +76,22 @@ export class SimulatedFronts {
   }
 }
 
-/** All that was promised is known, and what comes of it has been done. */
+/** Resolves once all pending promise callbacks have run. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });
 }
 
-/** One program: what it hears and its timers come when it runs. */
+/** A simulated client process. Its responses and timers are delivered only while it runs. */
 export class Program {
-  /** Its clock may be set, and may drift. */
+  /** The program's clock, which may jump and drift. */
   readonly time: LocalTime;
   readonly clock: Clock;
   readonly client: PromisingClient<any, any, any, any>;
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #woken: () => void;
-  #state: 'runs' | 'stands' | 'dead' = 'runs';
+  #state: 'running' | 'paused' | 'dead' = 'running';
   #waiting: (() => void)[] = [];
 
   constructor(
@@ -129,7 +129,7 @@ export class Program {
     });
   }
 
-  /** The instance of a machine, as this program has it. */
+  /** Returns this program's actor logic for an instance. */
   logic<M extends AnyStateMachine>(name: string, key = 'k'): ReplicatedLogic<M> {
     const machine = this.#machines[name]!;
     const hosted = new HostedMachine({ name, machine, input: () => ({ key }), traps: true });
@@ -138,27 +138,27 @@ export class Program {
     return replicatedLogic({ connection, hosted, machine, key, clock, release });
   }
 
-  /** It stands still, until it goes on. */
+  /** Pauses the program, like SIGSTOP. */
   stand(): void {
-    if (this.#state === 'runs') this.#state = 'stands';
+    if (this.#state === 'running') this.#state = 'paused';
   }
 
   goOn(): void {
-    if (this.#state !== 'stands') return;
-    this.#state = 'runs';
+    if (this.#state !== 'paused') return;
+    this.#state = 'running';
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const run of waiting) this.#hear(run);
   }
 
-  /** It is gone, and nobody is told. */
+  /** Kills the program without notifying the servers. */
   die(): void {
     this.#state = 'dead';
   }
 
   #hear(run: () => void): void {
     if (this.#state === 'dead') return;
-    if (this.#state === 'stands') {
+    if (this.#state === 'paused') {
       this.#waiting.push(run);
       return;
     }

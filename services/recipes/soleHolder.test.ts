@@ -1,4 +1,4 @@
-/** Programs that want the same lock, and what befalls them: at most one believes that it holds. */
+/** Tests mutual exclusion: under faults, at most one program believes that it holds the lock. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FaultWindow } from '../../sim/faults/fault.js';
@@ -8,7 +8,7 @@ import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
 
 const times = { leaseMs: 600, marginMs: 150 };
 
-/** What may befall programs, and servers. */
+/** Faults of programs. */
 const trouble = fc.record({
   at: fc.integer({ min: 500, max: 4_000 }),
   forMs: fc.constantFrom(100, 400, 1_200),
@@ -29,11 +29,11 @@ const window: fc.Arbitrary<FaultWindow> = fc.record({
   ),
 });
 
-/** Three programs that want the same lock, again and again; and a resource that checks tokens. */
+/** Programs that repeatedly acquire one lock, and a resource that checks their fencing tokens. */
 class Contest {
   readonly holding = new Map<Program, Grant>();
   readonly tokens: number[] = [];
-  /** The largest token that the resource has seen, and those that it has refused. */
+  /** The highest token that the resource has seen, and the tokens that it rejected. */
   largest = 0;
   readonly refused: number[] = [];
   handovers = 0;
@@ -55,7 +55,7 @@ class Contest {
         grant.signal.addEventListener('abort', () => resolve(), { once: true });
         program.clock.schedule(900, resolve);
       });
-      // Whoever stood still writes late, believing to hold.
+      // A program that was paused writes late, believing that it still holds the lock.
       this.write(grant.token);
       this.holding.delete(program);
       await grant.release();
@@ -67,14 +67,14 @@ class Contest {
     this.largest = Math.max(this.largest, token);
   }
 
-  /** Those that would say, if asked, that they hold. */
+  /** The number of programs that believe they hold the lock. */
   get believers(): number {
     return [...this.holding.values()].filter((grant) => grant.remainingMs() > 0).length;
   }
 }
 
-describe('whoever holds a lock', () => {
-  it('holds it alone, whatever happens to programs and servers', async () => {
+describe('the holder of a lock', () => {
+  it('is the only holder, despite faults of programs and servers', async () => {
     let [handovers, lost] = [0, 0];
     const drawn = fc.tuple(
       fc.array(trouble, { maxLength: 5 }),
@@ -109,7 +109,7 @@ describe('whoever holds a lock', () => {
     expect(lost).toBeGreaterThan(0);
   });
 
-  it('does not where clocks of servers run far too fast, and its token is refused', async () => {
+  it('is not the only holder if server clocks run far too fast, but is fenced off', async () => {
     const fault = (server: number) => ({ kind: 'drift', server, percent: 200 }) as const;
     const windows = [0, 1, 2].map((server) => ({ at: 1_290, dur: 9_000, fault: fault(server) }));
     const world = new SimulatedFronts({ lock }, { windows });

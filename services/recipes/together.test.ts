@@ -1,4 +1,4 @@
-/** All recipes as a program has them: on a cluster in this process, by the machine's clock. */
+/** Tests all recipes together, on an in-process cluster in real time. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createActor, waitFor } from 'xstate';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 describe('on one cluster', () => {
-  it('a lock is handed over, a semaphore is shared, and whoever watches sees it', async () => {
+  it('a lock is handed over, a semaphore is shared, and a watcher sees the holder', async () => {
     const printer = machines.actor(cluster, 'lock', 'printer');
     const ann = await acquire(printer, { holder: 'ann' });
     const watching = createActor(printer).start();
@@ -59,7 +59,7 @@ describe('on one cluster', () => {
     expect(new Set(ticks).size).toBe(3);
   });
 
-  it('a queue, a map and a counter keep what they are given', async () => {
+  it('a queue, a map and a counter store their values', async () => {
     const jobs = queueOf<string>(machines.actor(cluster, 'queue', 'jobs'));
     const taking = jobs.take();
     await jobs.push('fold');
