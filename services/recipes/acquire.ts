@@ -4,8 +4,8 @@
  */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
-import { checkedTimes, Lease, type LeaseOptions, type LeaseTimes } from './lease.js';
-import { Owner, type OwnerOptions } from './owner.js';
+import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
+import { type OwnerOptions, RecipeClient } from './owner.js';
 import type { Holder, Semaphore } from './semaphore.js';
 
 /** The actor logic of one lock or semaphore. */
@@ -40,7 +40,7 @@ export async function tryAcquire(
   logic: SemaphoreLogic,
   options: AcquireOptions = {},
 ): Promise<Grant | undefined> {
-  return new Acquisition(logic, options).once();
+  return new Acquisition(logic, options).tryOnce();
 }
 
 /** Returns the current holders in a snapshot, with their tokens. */
@@ -49,7 +49,7 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 }
 
 /** The state of a claim that is waiting in the queue. */
-interface Standing {
+interface QueuedClaim {
   readonly sentMs: number;
   /** The last token issued when the claim was queued. Its grant will have a higher one. */
   readonly lastToken: number;
@@ -57,61 +57,63 @@ interface Standing {
 
 class Acquisition {
   readonly #logic: SemaphoreLogic;
-  readonly #owner: Owner;
+  readonly #client: RecipeClient;
   readonly #holder: string;
-  readonly #times: ReturnType<typeof checkedTimes>;
+  readonly #times: ReturnType<typeof validateLeaseTimes>;
 
   constructor(logic: SemaphoreLogic, options: AcquireOptions) {
     this.#logic = logic;
-    this.#owner = new Owner(options);
+    this.#client = new RecipeClient(options);
     this.#holder = options.holder ?? 'anonymous';
-    this.#times = checkedTimes(options);
+    this.#times = validateLeaseTimes(options);
   }
 
-  async once(): Promise<Grant | undefined> {
-    const asked = await this.#orLeave(() => this.#ask(false));
-    return asked instanceof Grant ? asked : undefined;
+  async tryOnce(): Promise<Grant | undefined> {
+    const result = await this.#releaseOnError(() => this.#sendAcquire(false));
+    return result instanceof Grant ? result : undefined;
   }
 
   untilGranted(): Promise<Grant> {
-    return this.#orLeave(async () => {
+    return this.#releaseOnError(async () => {
       for (;;) {
-        const asked = await this.#ask(true);
-        const grant = asked instanceof Grant ? asked : await this.#turn(asked);
+        const result = await this.#sendAcquire(true);
+        const grant = result instanceof Grant ? result : await this.#waitForGrant(result);
         if (grant !== undefined) return grant;
       }
     });
   }
 
-  async #ask(mayWait: boolean): Promise<Grant | Standing> {
-    const { claim } = this.#owner;
-    const { leaseMs, withinMs } = this.#times;
+  async #sendAcquire(mayWait: boolean): Promise<Grant | QueuedClaim> {
+    const { claim } = this.#client;
+    const { leaseMs, validForMs } = this.#times;
     const event = { type: 'acquire', claim, holder: this.#holder, leaseMs, mayWait } as const;
-    const { snapshot, sentMs } = await this.#owner.insist(this.#logic, event, { withinMs });
+    const { snapshot, sentMs } = await this.#client.executeWithRetry(this.#logic, event, {
+      validForMs,
+    });
     const { holders, lastToken } = snapshot.context;
-    const held = holders.find((one) => one.claim === claim);
-    return held === undefined ? { sentMs, lastToken } : this.#granted(held.token, sentMs);
+    const held = holders.find((holder) => holder.claim === claim);
+    return held === undefined ? { sentMs, lastToken } : this.#createGrant(held.token, sentMs);
   }
 
   /** Waits for the grant. Resolves with undefined when the claim must be renewed. */
-  async #turn({ sentMs, lastToken }: Standing): Promise<Grant | undefined> {
-    const { clock, claim } = this.#owner;
-    const { leaseMs, withinMs } = this.#times;
-    const forMs = sentMs + leaseMs / 3 - clock.monotonicMs();
+  async #waitForGrant({ sentMs, lastToken }: QueuedClaim): Promise<Grant | undefined> {
+    const { clock, claim } = this.#client;
+    const { leaseMs, validForMs } = this.#times;
+    const timeoutMs = sentMs + leaseMs / 3 - clock.monotonicMs();
     // Compare tokens, because a lagging server may still show an expired grant of this claim.
-    const token = await this.#owner.watch(
+    const token = await this.#client.watch(
       this.#logic,
-      forMs,
+      timeoutMs,
       ({ context }) =>
-        context.holders.find((one) => one.claim === claim && one.token > lastToken)?.token,
+        context.holders.find((holder) => holder.claim === claim && holder.token > lastToken)?.token,
     );
-    this.#owner.signal?.throwIfAborted();
-    const isGood = clock.monotonicMs() - sentMs < withinMs;
-    return token !== undefined && isGood ? this.#granted(token, sentMs) : undefined;
+    this.#client.signal?.throwIfAborted();
+    const isLeaseValid = clock.monotonicMs() - sentMs < validForMs;
+    return token !== undefined && isLeaseValid ? this.#createGrant(token, sentMs) : undefined;
   }
 
-  #granted(token: number, sentMs: number): Grant {
-    const { clock, claim } = this.#owner;
+  #createGrant(token: number, sentMs: number): Grant {
+    const { clock, claim } = this.#client;
     const { leaseMs } = this.#times;
     const logic = this.#logic;
     return new Grant(token, {
@@ -121,18 +123,20 @@ class Acquisition {
       renew: async (timeoutMs) => {
         const event = { type: 'renew', claim, token, leaseMs } as const;
         const { snapshot } = await logic.execute(event, { timeoutMs });
-        return snapshot.context.holders.some((one) => one.claim === claim && one.token === token);
+        return snapshot.context.holders.some(
+          (holder) => holder.claim === claim && holder.token === token,
+        );
       },
       giveBack: () => logic.execute({ type: 'release', claim, token }),
     });
   }
 
   /** On failure, releases the claim, which may have been applied, so that others need not wait. */
-  async #orLeave<T>(attempt: () => Promise<T>): Promise<T> {
+  async #releaseOnError<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await attempt();
     } catch (error) {
-      const { claim } = this.#owner;
+      const { claim } = this.#client;
       void this.#logic.execute({ type: 'release', claim }).catch(() => {});
       throw error;
     }

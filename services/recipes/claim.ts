@@ -25,38 +25,38 @@ export const claimLimits = {
 } as const;
 
 /** Creates a claim whose lease starts at the current log time. Throws for invalid arguments. */
-export function claimed({ claim, leaseMs }: { claim: string; leaseMs: number }): Claim {
+export function createClaim({ claim, leaseMs }: { claim: string; leaseMs: number }): Claim {
   const { leaseMsMax, claimLengthMax } = claimLimits;
   if (!(Number.isSafeInteger(leaseMs) && leaseMs >= 1 && leaseMs <= leaseMsMax)) {
     throw new RangeError(`leaseMs: ${leaseMs} is not an integer from 1 to ${leaseMsMax}`);
   }
-  return { claim: checkedText('claim', claim, claimLengthMax), untilMs: now() + leaseMs };
+  return { claim: validateString('claim', claim, claimLengthMax), untilMs: now() + leaseMs };
 }
 
 /** Extends a claim's lease to that of `renewal`. A renewal never shortens a lease. */
-export function renewed<T extends Claim>(one: T, by: Claim): T {
-  return { ...one, untilMs: Math.max(one.untilMs, by.untilMs) };
+export function extendClaim<T extends Claim>(current: T, renewal: Claim): T {
+  return { ...current, untilMs: Math.max(current.untilMs, renewal.untilMs) };
 }
 
 /** Returns `name`, or throws if it is not a valid display name. */
-export function checkedName(what: string, name: string): string {
-  return checkedText(what, name, claimLimits.nameLengthMax);
+export function validateName(field: string, name: string): string {
+  return validateString(field, name, claimLimits.nameLengthMax);
 }
 
-function checkedText(what: string, text: unknown, lengthMax: number): string {
+function validateString(field: string, text: unknown, lengthMax: number): string {
   if (typeof text === 'string' && text.length > 0 && text.length <= lengthMax) return text;
-  throw new RangeError(`${what}: expected a string of 1 to ${lengthMax} characters`);
+  throw new RangeError(`${field}: expected a string of 1 to ${lengthMax} characters`);
 }
 
 /** Whether the lease has expired by log time. */
-export function isLapsed({ untilMs }: Claim): boolean {
+export function isExpired({ untilMs }: Claim): boolean {
   return untilMs <= now();
 }
 
 /**
  * Returns the time until the first lease expires, in ms, or `leaseMsMax` if there are no claims.
  */
-export function untilFirstLapse(claims: readonly Claim[]): number {
-  const left = claims.map(({ untilMs }) => untilMs - now());
-  return Math.max(0, Math.min(claimLimits.leaseMsMax, ...left));
+export function msUntilFirstExpiry(claims: readonly Claim[]): number {
+  const remainingMs = claims.map(({ untilMs }) => untilMs - now());
+  return Math.max(0, Math.min(claimLimits.leaseMsMax, ...remainingMs));
 }

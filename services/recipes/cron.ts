@@ -8,7 +8,7 @@
  */
 import { assign, setup } from 'xstate';
 import { now } from '../replicated/validation/stepContext.js';
-import { type Claim, checkedName, claimed, renewed, untilFirstLapse } from './claim.js';
+import { type Claim, createClaim, extendClaim, msUntilFirstExpiry, validateName } from './claim.js';
 
 /** The current run of a job. */
 export interface CronRun extends Claim {
@@ -73,11 +73,11 @@ export const cron = setup({
       return run?.claim === claim && run.token === token;
     },
   },
-  delays: { lapse: ({ context: { run } }) => untilFirstLapse(run === undefined ? [] : [run]) },
+  delays: { lapse: ({ context: { run } }) => msUntilFirstExpiry(run === undefined ? [] : [run]) },
   actions: {
-    begin: assign(({ context, event }) => begun(context, event as EventOf<'claim'>)),
+    begin: assign(({ context, event }) => startRun(context, event as EventOf<'claim'>)),
     renew: assign(({ context: { run }, event }) => ({
-      run: renewed(run!, claimed(event as EventOf<'renew'>)),
+      run: extendClaim(run!, createClaim(event as EventOf<'renew'>)),
     })),
     finish: assign({ run: undefined }),
     decline: assign(({ context: { run } }) => ({ run: undefined, owedMs: run!.tickMs })),
@@ -115,7 +115,7 @@ function isDue({ lastMs, owedMs }: CronContext, event: EventOf<'claim'>): boolea
   return tickMs <= now() && now() <= latestMs && (tickMs > lastMs || tickMs === owedMs);
 }
 
-function begun(context: CronContext, event: EventOf<'claim'>): Partial<CronContext> {
+function startRun(context: CronContext, event: EventOf<'claim'>): Partial<CronContext> {
   const { runner, tickMs, atMs, mayRepeat } = event;
   if (!(Number.isSafeInteger(tickMs) && Number.isSafeInteger(atMs) && tickMs <= atMs)) {
     throw new RangeError(`tickMs, atMs: expected integer times in order, got ${tickMs}, ${atMs}`);
@@ -127,8 +127,8 @@ function begun(context: CronContext, event: EventOf<'claim'>): Partial<CronConte
     lastToken: token,
     owedMs: undefined,
     run: {
-      ...claimed(event),
-      runner: checkedName('runner', runner),
+      ...createClaim(event),
+      runner: validateName('runner', runner),
       tickMs,
       token,
       mayRepeat,

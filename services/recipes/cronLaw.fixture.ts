@@ -1,7 +1,7 @@
 /** The invariant of the cron recipe, checked over the applied events. */
 import type { Law } from '../../sim/law.js';
 import type { CronContext, CronEvent, CronRun } from './cron.js';
-import { type Happening, lawOf } from './happenings.fixture.js';
+import { type AppliedEvent, recipeLaw } from './happenings.fixture.js';
 
 const sometimes = {
   'a tick was claimed': 0,
@@ -14,7 +14,7 @@ const sometimes = {
 
 /** Returns the invariant for the cron machine with this name. */
 export function cronLaw(machine: string): Law {
-  return lawOf({
+  return recipeLaw({
     machine,
     name: 'Ticks Once',
     sentence:
@@ -22,54 +22,59 @@ export function cronLaw(machine: string): Law {
       'declined it or let an at-least-once lease expire; runs of a job never overlap.',
     sometimes,
     check: (counts) => {
-      const jobs = new Map<string, Job>();
-      return (one: Happening<CronEvent, CronContext>) => {
-        const job = jobs.get(one.key) ?? new Job(counts);
-        jobs.set(one.key, job);
-        return one.after === undefined ? undefined : job.saw(one, one.after.run);
+      const jobs = new Map<string, JobChecker>();
+      return (applied: AppliedEvent<CronEvent, CronContext>) => {
+        const job = jobs.get(applied.key) ?? new JobChecker(counts);
+        jobs.set(applied.key, job);
+        return applied.after === undefined ? undefined : job.check(applied, applied.after.run);
       };
     },
   });
 }
 
 /** Checks the history of one job. */
-class Job {
+class JobChecker {
   readonly #counts: typeof sometimes;
   #claimedMs = -Infinity;
   /** Ticks that may be claimed again. */
-  readonly #again = new Set<number>();
+  readonly #reclaimable = new Set<number>();
   #last: CronRun | undefined;
 
   constructor(counts: typeof sometimes) {
     this.#counts = counts;
   }
 
-  saw(one: Happening<CronEvent, CronContext>, run: CronRun | undefined): string | undefined {
+  check(
+    applied: AppliedEvent<CronEvent, CronContext>,
+    run: CronRun | undefined,
+  ): string | undefined {
     const last = this.#last;
-    if (last !== undefined && run?.token !== last.token) this.#ended(last, one);
+    if (last !== undefined && run?.token !== last.token) this.#onRunEnded(last, applied);
     this.#last = run;
-    if (run !== undefined && run.token !== last?.token) return this.#began(run, last, one);
-    if (one.event.type === 'claim' && run === undefined) this.#refused(one.event.tickMs, one.at);
+    if (run !== undefined && run.token !== last?.token)
+      return this.#checkRunStart(run, last, applied);
+    if (applied.event.type === 'claim' && run === undefined)
+      this.#countRejection(applied.event.tickMs, applied.at);
     return undefined;
   }
 
-  #ended(last: CronRun, { event, at }: Happening<CronEvent, CronContext>): void {
-    const isLapsed = last.untilMs <= at;
-    if (isLapsed) this.#counts['the lease of a run expired']++;
+  #onRunEnded(last: CronRun, { event, at }: AppliedEvent<CronEvent, CronContext>): void {
+    const isExpired = last.untilMs <= at;
+    if (isExpired) this.#counts['the lease of a run expired']++;
     else if (event.type === 'done') this.#counts['a run was done']++;
-    if (isLapsed ? last.mayRepeat : event.type === 'decline') this.#again.add(last.tickMs);
+    if (isExpired ? last.mayRepeat : event.type === 'decline') this.#reclaimable.add(last.tickMs);
   }
 
-  #refused(tickMs: number, at: number): void {
+  #countRejection(tickMs: number, at: number): void {
     const isTooEarly = tickMs > at;
     if (isTooEarly) this.#counts['an early claim was rejected']++;
     else this.#counts['an already claimed tick was rejected']++;
   }
 
-  #began(
+  #checkRunStart(
     { tickMs, token }: CronRun,
     last: CronRun | undefined,
-    { event, at, before }: Happening<CronEvent, CronContext>,
+    { event, at, before }: AppliedEvent<CronEvent, CronContext>,
   ): string | undefined {
     this.#counts['a tick was claimed']++;
     if (event.type !== 'claim') return `run ${token} started without a claim`;
@@ -77,8 +82,8 @@ class Job {
     if (tickMs > at) return `tick ${tickMs} was claimed at ${at}`;
     if ((event.latestMs ?? at) < at) return `tick ${tickMs} was claimed at ${at}, too late`;
     if (token <= (before?.lastToken ?? 0)) return `token ${token} is not a new one`;
-    const isAgain = this.#again.delete(tickMs);
-    if (isAgain) this.#counts['a tick was claimed again']++;
+    const isReclaim = this.#reclaimable.delete(tickMs);
+    if (isReclaim) this.#counts['a tick was claimed again']++;
     else if (tickMs <= this.#claimedMs) return `tick ${tickMs} was claimed before`;
     this.#claimedMs = Math.max(this.#claimedMs, tickMs);
     return undefined;

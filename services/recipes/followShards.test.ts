@@ -11,41 +11,42 @@ import { shardsOf } from './shardsOf.js';
 
 it('moves shards to the groups that the controller assigns', async () => {
   const machines = replicate({ shards: shards(counterShards) });
-  const planning = await createCluster({ servers: 1, stateMachine: machines });
-  const logic = machines.actor(planning, 'shards', 'plan');
+  const controllerCluster = await createCluster({ servers: 1, stateMachine: machines });
+  const logic = machines.actor(controllerCluster, 'shards', 'plan');
   const controller = shardsOf(logic);
   const groups = new Map<string, Cluster<any, any, any, any>>();
   const neighbours = {
     execute: (group: string, command: unknown) => groups.get(group)!.execute(command),
   };
-  const over = new AbortController();
+  const abortController = new AbortController();
   const following: Promise<unknown>[] = [];
   for (const group of ['west', 'east']) {
-    const make = () => sharded(shardedCounters(), { group, isFirst: group === 'west', neighbours });
-    const connection = await createCluster({ servers: 1, stateMachine: make });
+    const createStateMachine = () =>
+      sharded(shardedCounters(), { group, isFirst: group === 'west', neighbours });
+    const connection = await createCluster({ servers: 1, stateMachine: createStateMachine });
     groups.set(group, connection);
-    const options = { connection, signal: over.signal };
+    const options = { connection, signal: abortController.signal };
     following.push(followShards(logic, options).catch((reason: Error) => reason.message));
   }
   const [west, east] = [groups.get('west')!, groups.get('east')!];
   const owned = async (group: typeof west) =>
     (await shardsAt(group)).owned.reduce((sum, { first, last }) => sum + last - first + 1, 0);
-  const until = async (group: typeof west, count: number) => {
+  const waitForShardCount = async (group: typeof west, count: number) => {
     while ((await owned(group)) !== count);
   };
 
   for (let shard = 0; shard < counterShards; shard++) await west.execute({ shard, by: shard });
   await controller.join({ west: [] });
   await controller.join({ east: [] });
-  await until(east, counterShards / 2);
-  await until(west, counterShards / 2);
+  await waitForShardCount(east, counterShards / 2);
+  await waitForShardCount(west, counterShards / 2);
   await controller.leave('west');
-  await until(east, counterShards);
-  await until(west, 0);
+  await waitForShardCount(east, counterShards);
+  await waitForShardCount(west, 0);
   for (let shard = 0; shard < counterShards; shard++) {
     expect(await east.query({ shard })).toBe(shard);
   }
-  over.abort(new Error('enough'));
+  abortController.abort(new Error('enough'));
   expect(await Promise.all(following)).toEqual(['enough', 'enough']);
-  for (const cluster of [planning, west, east]) await cluster.stop();
+  for (const cluster of [controllerCluster, west, east]) await cluster.stop();
 });

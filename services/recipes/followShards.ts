@@ -7,7 +7,7 @@ import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { ShardConnection } from '../shards/moveShards.js';
 import { jsonShardCodec, type ShardCodec } from '../shards/shardCodec.js';
 import type { shards } from '../shards/shards.js';
-import { Owner, type OwnerOptions } from './owner.js';
+import { type OwnerOptions, RecipeClient } from './owner.js';
 
 export interface FollowShardsOptions<C> extends OwnerOptions {
   /** The connection to the group. */
@@ -17,9 +17,9 @@ export interface FollowShardsOptions<C> extends OwnerOptions {
 }
 
 /** Delay before a retry after an error. */
-const againMs = 200;
+const retryDelayMs = 200;
 /** Poll interval while the configuration does not change. */
-const quietMs = 5_000;
+const pollIntervalMs = 5_000;
 
 /** Forwards configurations until the signal aborts, and then rejects with its reason. */
 export async function followShards<C>(
@@ -27,23 +27,23 @@ export async function followShards<C>(
   options: FollowShardsOptions<C>,
 ): Promise<never> {
   const { connection, codec = jsonShardCodec as ShardCodec<C, unknown> } = options;
-  const owner = new Owner(options);
-  const { signal } = owner;
-  for (let known = 0; ; ) {
+  const client = new RecipeClient(options);
+  const { signal } = client;
+  for (let forwardedNumber = 0; ; ) {
     signal?.throwIfAborted();
     try {
       const { latest: configuration } = (await controller.read({ signal })).context;
-      if (configuration.number > known) {
+      if (configuration.number > forwardedNumber) {
         await connection.execute(codec.order({ order: 'follow', configuration }));
-        known = configuration.number;
+        forwardedNumber = configuration.number;
       }
-      const isNews = ({ latest }: { readonly latest: { readonly number: number } }) =>
-        latest.number > known || undefined;
-      await owner.watch(controller, quietMs, ({ context }) => isNews(context));
+      const isNewer = ({ latest }: { readonly latest: { readonly number: number } }) =>
+        latest.number > forwardedNumber || undefined;
+      await client.watch(controller, pollIntervalMs, ({ context }) => isNewer(context));
     } catch {
       // The group may be down: retry until it is back.
       signal?.throwIfAborted();
-      await owner.pause(againMs);
+      await client.sleep(retryDelayMs);
     }
   }
 }

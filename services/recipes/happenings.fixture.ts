@@ -10,7 +10,7 @@ import { replicate } from '../replicated/replicate.js';
 import { beginningMs } from './events.fixture.js';
 
 /** An applied event. Each is reported once, in log order. */
-export interface Happening<Event, Context> {
+export interface AppliedEvent<Event, Context> {
   readonly key: string;
   readonly event: Event;
   /** The log time, in ms. */
@@ -22,20 +22,22 @@ export interface Happening<Event, Context> {
 }
 
 /** Checks one event. Returns a description of the violation, or undefined. */
-export type Check<Event, Context> = (one: Happening<Event, Context>) => string | undefined;
+export type EventCheck<Event, Context> = (
+  applied: AppliedEvent<Event, Context>,
+) => string | undefined;
 
 /** Creates an invariant about the instances of one machine. */
-export function lawOf<Event, Context, S extends Record<string, number>>(options: {
+export function recipeLaw<Event, Context, S extends Record<string, number>>(options: {
   readonly machine: string;
   readonly name: string;
   readonly sentence: string;
   /** The coverage counters, all zero. Reports prefix their names with the machine's. */
   readonly sometimes: S;
-  readonly check: (sometimes: S) => Check<Event, Context>;
+  readonly check: (sometimes: S) => EventCheck<Event, Context>;
 }): Law {
-  const { machine: which, name, sentence } = options;
+  const { machine: machineName, name, sentence } = options;
   return {
-    name: `${name} (${which})`,
+    name: `${name} (${machineName})`,
     sentence,
     watch: (): Watch => {
       const sometimes = { ...options.sometimes };
@@ -45,20 +47,22 @@ export function lawOf<Event, Context, S extends Record<string, number>>(options:
       const applied = (_: ServerId, { entry, outcome }: Applied): string | undefined => {
         if (entry.kind !== 'command' || entry.index <= lastIndex) return undefined;
         lastIndex = entry.index;
-        const { machine, key, event } = decoded(entry.bytes) as InstanceCommand;
-        const answer = answerOf(outcome, entry.index);
-        if (machine !== which || answer === undefined) return undefined;
+        const { machine, key, event } = decodeJson(entry.bytes) as InstanceCommand;
+        const result = resultOf(outcome, entry.index);
+        if (machine !== machineName || result === undefined) return undefined;
         const before = contexts.get(key);
-        const after = answer === 'threw' ? undefined : (contextOf(answer) as Context);
+        const after = result === 'threw' ? undefined : (contextOf(result) as Context);
         if (after !== undefined) contexts.set(key, after);
-        const wrong = check({ key, event: event as Event, at: entry.stampMs, before, after });
-        return wrong === undefined ? undefined : `${machine}/${key}: ${wrong}`;
+        const violation = check({ key, event: event as Event, at: entry.stampMs, before, after });
+        return violation === undefined ? undefined : `${machine}/${key}: ${violation}`;
       };
       return {
         applied,
         get sometimes() {
           const counts = Object.entries<number>(sometimes);
-          return Object.fromEntries(counts.map(([what, count]) => [`${which}: ${what}`, count]));
+          return Object.fromEntries(
+            counts.map(([name, count]) => [`${machineName}: ${name}`, count]),
+          );
         },
       };
     },
@@ -66,18 +70,18 @@ export function lawOf<Event, Context, S extends Record<string, number>>(options:
 }
 
 /** One event of a fault-free log. */
-export interface Timed {
+export interface TimedEvent {
   /** The time since the previous event, in ms. */
   readonly afterMs: number;
   readonly event: object;
 }
 
 /** Applies a log on one server, and returns the first violation of `law`, if any. */
-export function brokenOn(
+export function checkLog(
   law: Law,
   name: string,
   machine: AnyStateMachine,
-  log: readonly Timed[],
+  log: readonly TimedEvent[],
 ): { readonly broken: string | undefined; readonly sometimes: Watch['sometimes'] } {
   const machines = replicate({ [name]: machine }, { traps: true });
   const server = machines('s1');
@@ -99,12 +103,12 @@ export function brokenOn(
 function outcomeOf(
   server: StateMachine<any, InstanceAnswer, any, any>,
   command: object,
-  at: AppliedEntry,
+  entry: AppliedEntry,
 ): Applied['outcome'] {
   try {
-    return { type: 'done', index: at.index, value: server.apply(command, at) };
+    return { type: 'done', index: entry.index, value: server.apply(command, entry) };
   } catch (error) {
-    return { type: 'threw', index: at.index, error };
+    return { type: 'threw', index: entry.index, error };
   }
 }
 
@@ -113,16 +117,16 @@ function contextOf({ snapshot }: InstanceAnswer): unknown {
 }
 
 /** Returns undefined if the command was a duplicate or was not applied. */
-function answerOf(
+function resultOf(
   outcome: Applied['outcome'],
   index: number,
 ): InstanceAnswer | 'threw' | undefined {
   if (outcome.type === 'threw') return 'threw';
   if (outcome.type === 'done') return outcome.value as InstanceAnswer;
   if (outcome.type !== 'answered' || outcome.answer.index !== index) return undefined;
-  return outcome.answer.threw ? 'threw' : (decoded(outcome.answer.bytes) as InstanceAnswer);
+  return outcome.answer.threw ? 'threw' : (decodeJson(outcome.answer.bytes) as InstanceAnswer);
 }
 
-function decoded(bytes: Uint8Array): unknown {
+function decodeJson(bytes: Uint8Array): unknown {
   return JSON.parse(new TextDecoder().decode(bytes));
 }

@@ -15,7 +15,7 @@ import {
   semaphoreEvent,
   shardsEvent,
 } from './events.fixture.js';
-import { brokenOn } from './happenings.fixture.js';
+import { checkLog } from './happenings.fixture.js';
 import { map } from './map.js';
 import { counterLaw, mapLaw } from './mapLaw.fixture.js';
 import { queue } from './queue.js';
@@ -39,9 +39,9 @@ describe.each<[string, AnyStateMachine, Law, fc.Arbitrary<object>]>([
     const counts: Record<string, number> = {};
     fc.assert(
       fc.property(log, (events) => {
-        const { broken, sometimes } = brokenOn(law, name, machine, events);
-        for (const [what, count] of Object.entries(sometimes)) {
-          counts[what] = (counts[what] ?? 0) + count;
+        const { broken, sometimes } = checkLog(law, name, machine, events);
+        for (const [counter, count] of Object.entries(sometimes)) {
+          counts[counter] = (counts[counter] ?? 0) + count;
         }
         expect(broken).toBeUndefined();
       }),

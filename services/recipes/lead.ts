@@ -27,13 +27,13 @@ export interface Office {
  */
 export async function lead<T>(
   logic: SemaphoreLogic,
-  work: (office: Office) => Promise<T> | T,
+  work: (leaderContext: Office) => Promise<T> | T,
   options: AcquireOptions = {},
 ): Promise<T> {
   for (;;) {
     const grant = await acquire(logic, options);
-    const isTold = options.signal?.aborted === true;
-    const outcome = isTold ? undefined : await termOf(grant, work, options.signal);
+    const isAborted = options.signal?.aborted === true;
+    const outcome = isAborted ? undefined : await runTerm(grant, work, options.signal);
     await grant.release();
     if (outcome === undefined) throw options.signal!.reason;
     if (outcome.type === 'done') return outcome.value;
@@ -47,28 +47,29 @@ export function leaderOf({ context }: SnapshotFrom<Semaphore>) {
   return leader === undefined ? undefined : { name: leader.holder, token: leader.token };
 }
 
-type Outcome<T> =
+type TermOutcome<T> =
   | { readonly type: 'done'; readonly value: T }
   | { readonly type: 'failed'; readonly error: unknown }
   | { readonly type: 'lost' };
 
-async function termOf<T>(
+async function runTerm<T>(
   grant: Grant,
-  work: (office: Office) => Promise<T> | T,
-  asked: AbortSignal | undefined,
-): Promise<Outcome<T>> {
-  const signal = asked === undefined ? grant.signal : AbortSignal.any([grant.signal, asked]);
+  work: (leaderContext: Office) => Promise<T> | T,
+  callerSignal: AbortSignal | undefined,
+): Promise<TermOutcome<T>> {
+  const signal =
+    callerSignal === undefined ? grant.signal : AbortSignal.any([grant.signal, callerSignal]);
   try {
     const value = await work({ token: grant.token, signal });
     return grant.signal.aborted ? { type: 'lost' } : { type: 'done', value };
   } catch (error) {
     // Swallow only errors that the loss of leadership caused.
-    const isOfLoss = grant.signal.aborted && isOf(error, signal.reason);
-    return isOfLoss ? { type: 'lost' } : { type: 'failed', error };
+    const isCausedByLoss = grant.signal.aborted && isAbortError(error, signal.reason);
+    return isCausedByLoss ? { type: 'lost' } : { type: 'failed', error };
   }
 }
 
-function isOf(error: unknown, reason: unknown): boolean {
+function isAbortError(error: unknown, reason: unknown): boolean {
   const { name, cause } = (error ?? {}) as { readonly name?: unknown; readonly cause?: unknown };
   return error === reason || cause === reason || name === 'AbortError';
 }

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { checkedTimes, Lease, LeaseLost } from './lease.js';
+import { Lease, LeaseLost, validateLeaseTimes } from './lease.js';
 import { ScriptedClock } from './scriptedClock.fixture.js';
 
 /** A lease of 600 ms, of which the owner relies on 480. */
 function leaseWith(renew: (clock: ScriptedClock, timeoutMs: number) => Promise<boolean>) {
   const time = new ScriptedClock();
   const sent: number[] = [];
-  const given: number[] = [];
+  const releases: number[] = [];
   const lease = new Lease({
-    ...checkedTimes({ leaseMs: 600 }),
+    ...validateLeaseTimes({ leaseMs: 600 }),
     clock: time.clock,
     sentMs: 0,
     renew: (timeoutMs) => {
@@ -16,36 +16,36 @@ function leaseWith(renew: (clock: ScriptedClock, timeoutMs: number) => Promise<b
       return renew(time, timeoutMs);
     },
     giveBack: () => {
-      given.push(time.nowMs);
+      releases.push(time.nowMs);
       return Promise.reject(new Error('unreachable'));
     },
   });
-  return { time, lease, sent, given };
+  return { time, lease, sent, releases };
 }
 
-function answered<T>(time: ScriptedClock, ms: number, what: T): Promise<T> {
-  return new Promise((resolve) => time.clock.schedule(ms, () => resolve(what)));
+function resolveAfter<T>(time: ScriptedClock, ms: number, value: T): Promise<T> {
+  return new Promise((resolve) => time.clock.schedule(ms, () => resolve(value)));
 }
 
 describe('a lease', () => {
   it('is renewed every third of its duration', async () => {
     const { time, lease, sent } = leaseWith(async () => true);
-    await time.pass(2_000);
+    await time.advance(2_000);
     expect(sent).toEqual([200, 400, 600, 800, 1_000, 1_200, 1_400, 1_600, 1_800, 2_000]);
     expect(lease.signal.aborted).toBe(false);
   });
 
   it('runs from when the renewal was sent, not from its response', async () => {
-    const { time, lease } = leaseWith((clock) => answered(clock, 150, true));
-    await time.pass(350);
+    const { time, lease } = leaseWith((clock) => resolveAfter(clock, 150, true));
+    await time.advance(350);
     expect(lease.remainingMs()).toBe(200 + 480 - 350);
   });
 
   it('aborts one margin early if no renewal gets a response', async () => {
     const { time, lease } = leaseWith(() => new Promise(() => {}));
-    await time.pass(479);
+    await time.advance(479);
     expect(lease.signal.aborted).toBe(false);
-    await time.pass(1);
+    await time.advance(1);
     expect(lease.signal.reason).toBeInstanceOf(LeaseLost);
   });
 
@@ -55,9 +55,9 @@ describe('a lease', () => {
       limits.push(timeoutMs);
       return Promise.reject(new Error('unreachable'));
     });
-    await time.pass(2_000);
+    await time.advance(2_000);
     expect(limits[0]).toBe(280);
-    expect(limits.every((limit, place) => limit <= 280 - 30 * place)).toBe(true);
+    expect(limits.every((limit, index) => limit <= 280 - 30 * index)).toBe(true);
     expect(limits.length).toBeGreaterThan(3);
   });
 
@@ -67,26 +67,26 @@ describe('a lease', () => {
       if (++tries % 3 !== 0) throw new Error('unreachable');
       return true;
     });
-    await time.pass(5_000);
+    await time.advance(5_000);
     expect(lease.signal.aborted).toBe(false);
   });
 
   it('aborts immediately if a renewal finds it expired', async () => {
     const { time, lease, sent } = leaseWith(async () => false);
-    await time.pass(200);
+    await time.advance(200);
     expect(lease.signal.reason.message).toContain('it expired before the renewal');
     expect(lease.remainingMs()).toBe(0);
-    await time.pass(1_000);
+    await time.advance(1_000);
     expect(sent).toEqual([200]);
   });
 
   it('is released once, and ignores a failed release', async () => {
-    const { time, lease, sent, given } = leaseWith(async () => true);
-    await time.pass(100);
+    const { time, lease, sent, given: releases } = leaseWith(async () => true);
+    await time.advance(100);
     await Promise.all([lease.release(), lease.release(), lease[Symbol.asyncDispose]()]);
-    expect(given).toEqual([100]);
+    expect(releases).toEqual([100]);
     expect(lease.signal.reason).not.toBeInstanceOf(LeaseLost);
-    await time.pass(2_000);
+    await time.advance(2_000);
     expect(sent).toEqual([]);
   });
 

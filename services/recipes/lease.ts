@@ -11,8 +11,8 @@ import type { Cancel, Clock } from '../../actors/time/clock.js';
 
 /** The abort reason of a lease that expired without being released. */
 export class LeaseLost extends Error {
-  constructor(why: string) {
-    super(why);
+  constructor(message: string) {
+    super(message);
     this.name = 'LeaseLost';
   }
 }
@@ -30,7 +30,10 @@ const leaseMsDefault = 10_000;
  * Validates the durations, and adds `validForMs`: how long the owner may rely on one renewal.
  * Throws a RangeError if they are invalid.
  */
-export function checkedTimes({ leaseMs = leaseMsDefault, marginMs = leaseMs / 5 }: LeaseTimes) {
+export function validateLeaseTimes({
+  leaseMs = leaseMsDefault,
+  marginMs = leaseMs / 5,
+}: LeaseTimes) {
   if (!(Number.isSafeInteger(leaseMs) && leaseMs >= 10)) {
     throw new RangeError(`leaseMs: ${leaseMs} is not an integer of at least 10`);
   }
@@ -38,14 +41,14 @@ export function checkedTimes({ leaseMs = leaseMsDefault, marginMs = leaseMs / 5 
   if (!(marginMs >= 0 && marginMs <= leaseMs / 2)) {
     throw new RangeError(`marginMs: ${marginMs} is not between 0 and half of leaseMs`);
   }
-  return { leaseMs, marginMs, withinMs: leaseMs - marginMs };
+  return { leaseMs, marginMs, validForMs: leaseMs - marginMs };
 }
 
 export interface LeaseOptions {
   readonly clock: Clock;
   readonly leaseMs: number;
   /** How long the owner relies on one renewal: the lease minus the margin. */
-  readonly withinMs: number;
+  readonly validForMs: number;
   /** The monotonic time at which the owner sent the command that started the lease. */
   readonly sentMs: number;
   /** Renews the lease. Resolves with false if it has expired; a rejection means unknown. */
@@ -57,15 +60,15 @@ export interface LeaseOptions {
 /** A held lease that renews itself until it is released or lost. */
 export class Lease implements AsyncDisposable {
   readonly #options: LeaseOptions;
-  readonly #over = new AbortController();
+  readonly #abortController = new AbortController();
   #sentMs: number;
-  #cancels: readonly Cancel[] = [];
+  #cancelTimers: readonly Cancel[] = [];
   #ended: Promise<void> | undefined;
 
   constructor(options: LeaseOptions) {
     this.#options = options;
     this.#sentMs = options.sentMs;
-    this.#wait(options.leaseMs / 3 - (options.clock.monotonicMs() - options.sentMs));
+    this.#scheduleTimers(options.leaseMs / 3 - (options.clock.monotonicMs() - options.sentMs));
   }
 
   /**
@@ -73,19 +76,19 @@ export class Lease implements AsyncDisposable {
    * the resource from then on.
    */
   get signal(): AbortSignal {
-    return this.#over.signal;
+    return this.#abortController.signal;
   }
 
   /** The time for which the lease is still guaranteed, in ms. Accurate even if timers run late. */
   remainingMs(): number {
     if (this.signal.aborted) return 0;
-    const { clock, withinMs } = this.#options;
-    return Math.max(0, this.#sentMs + withinMs - clock.monotonicMs());
+    const { clock, validForMs } = this.#options;
+    return Math.max(0, this.#sentMs + validForMs - clock.monotonicMs());
   }
 
   /** Releases the lease. Idempotent, and never rejects: if the release fails, the lease expires. */
   release(): Promise<void> {
-    this.#ended ??= this.#giveBack();
+    this.#ended ??= this.#release();
     return this.#ended;
   }
 
@@ -99,35 +102,35 @@ export class Lease implements AsyncDisposable {
     this.#stop(reason);
   }
 
-  async #giveBack(): Promise<void> {
+  async #release(): Promise<void> {
     this.#stop(new Error('the lease was released'));
     await this.#options.giveBack().catch(() => {});
   }
 
   #stop(reason: Error): void {
-    for (const cancel of this.#cancels) cancel();
-    this.#cancels = [];
-    this.#over.abort(reason);
+    for (const cancel of this.#cancelTimers) cancel();
+    this.#cancelTimers = [];
+    this.#abortController.abort(reason);
   }
 
-  #wait(renewInMs: number): void {
+  #scheduleTimers(renewInMs: number): void {
     const { clock } = this.#options;
-    for (const cancel of this.#cancels) cancel();
-    this.#cancels = [
+    for (const cancel of this.#cancelTimers) cancel();
+    this.#cancelTimers = [
       clock.schedule(Math.max(0, renewInMs), () => void this.#renew()),
-      clock.schedule(this.remainingMs(), () => this.#tooLate()),
+      clock.schedule(this.remainingMs(), () => this.#expire()),
     ];
   }
 
-  #tooLate(): void {
-    const word = `no renewal was confirmed within ${this.#options.withinMs} ms`;
-    this.end(new LeaseLost(`the lease was lost: ${word}; others may hold it now`));
+  #expire(): void {
+    const reason = `no renewal was confirmed within ${this.#options.validForMs} ms`;
+    this.end(new LeaseLost(`the lease was lost: ${reason}; others may hold it now`));
   }
 
   async #renew(): Promise<void> {
     const { clock, leaseMs } = this.#options;
     const timeoutMs = this.remainingMs();
-    if (timeoutMs <= 0) return this.#tooLate();
+    if (timeoutMs <= 0) return this.#expire();
     const sentMs = clock.monotonicMs();
     const isHeld = await this.#options.renew(Math.ceil(timeoutMs)).catch(() => undefined);
     if (this.signal.aborted) return;
@@ -136,6 +139,8 @@ export class Lease implements AsyncDisposable {
     }
     if (isHeld === true) this.#sentMs = sentMs;
     // If the outcome is unknown, retry soon.
-    this.#wait(isHeld === true ? leaseMs / 3 - (clock.monotonicMs() - sentMs) : leaseMs / 20);
+    this.#scheduleTimers(
+      isHeld === true ? leaseMs / 3 - (clock.monotonicMs() - sentMs) : leaseMs / 20,
+    );
   }
 }

@@ -31,20 +31,20 @@ export interface MapContext {
   readonly entries: ReadonlyMap<string, MapEntry>;
 }
 
-const conflict = 'conflict: ';
+const conflictPrefix = 'conflict: ';
 
 /** The map machine. All entries together may be up to 1 MiB of JSON. */
 export const map = setup({
   types: { context: {} as MapContext, events: {} as MapEvent },
   actions: {
     set: assign(({ context, event }) => {
-      const { key, value } = checked(context, event) as Extract<MapEvent, { type: 'set' }>;
+      const { key, value } = checkVersion(context, event) as Extract<MapEvent, { type: 'set' }>;
       const version = context.version + 1;
       return { version, entries: new Map(context.entries).set(key, { value, version }) };
     }),
     delete: assign(({ context, event }) => {
       const entries = new Map(context.entries);
-      if (!entries.delete(checked(context, event).key)) return context;
+      if (!entries.delete(checkVersion(context, event).key)) return context;
       return { version: context.version + 1, entries };
     }),
   },
@@ -55,12 +55,12 @@ export const map = setup({
 });
 
 /** Throws if the key is invalid or the entry does not have the expected version. */
-function checked({ entries }: MapContext, event: MapEvent): MapEvent {
+function checkVersion({ entries }: MapContext, event: MapEvent): MapEvent {
   const { key, version } = event;
   if (typeof key !== 'string') throw new TypeError('the key of an entry must be a string');
-  const present = entries.get(key)?.version ?? 0;
-  if (version === undefined || version === present) return event;
-  throw new Error(`${conflict}${key} has version ${present}, not ${version}`);
+  const currentVersion = entries.get(key)?.version ?? 0;
+  if (version === undefined || version === currentVersion) return event;
+  throw new Error(`${conflictPrefix}${key} has version ${currentVersion}, not ${version}`);
 }
 
 /** The client of a map. Reads are linearizable. Its methods reject with a `RaftError`. */
@@ -95,7 +95,8 @@ export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
     get: async (key) => (await entry(key))?.value,
     set: (key, value) => send({ type: 'set', key, value }),
     delete: (key) => send({ type: 'delete', key }),
-    setIf: (key, value, version) => wasFirst(send({ type: 'set', key, value, version })),
+    setIf: (key, value, version) =>
+      succeedsWithoutConflict(send({ type: 'set', key, value, version })),
     async update(key, change) {
       for (;;) {
         const { value: before, version = 0 } = (await entry(key)) ?? {};
@@ -104,19 +105,19 @@ export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
           value === undefined
             ? { type: 'delete', key, version }
             : { type: 'set', key, value, version };
-        if (await wasFirst(send(event))) return value;
+        if (await succeedsWithoutConflict(send(event))) return value;
       }
     },
   };
 }
 
-async function wasFirst(sent: Promise<void>): Promise<boolean> {
+async function succeedsWithoutConflict(write: Promise<void>): Promise<boolean> {
   try {
-    await sent;
+    await write;
     return true;
   } catch (error) {
     const isConflict = error instanceof RaftError && error.code === 'RAFT_APPLY_THREW';
-    if (isConflict && error.message.startsWith(conflict)) return false;
+    if (isConflict && error.message.startsWith(conflictPrefix)) return false;
     throw error;
   }
 }

@@ -16,10 +16,10 @@ export interface OwnerOptions {
 }
 
 /** Delay before a failed command is retried. */
-const againMs = 100;
+const retryDelayMs = 100;
 
 /** The helpers for one operation of a recipe's client. */
-export class Owner {
+export class RecipeClient {
   readonly clock: Clock;
   readonly signal: AbortSignal | undefined;
   /** A random 128-bit claim id, unique even across restarts of the same program. */
@@ -38,30 +38,30 @@ export class Owner {
    * because the lease may have expired. With `isUninterruptible`, the signal does not abort a call
    * in flight, so that the caller learns what it must release.
    */
-  async insist<M extends AnyStateMachine>(
+  async executeWithRetry<M extends AnyStateMachine>(
     logic: ReplicatedLogic<M>,
     event: Parameters<ReplicatedLogic<M>['execute']>[0],
-    options: { readonly withinMs?: number; readonly isWhole?: boolean } = {},
+    options: { readonly validForMs?: number; readonly isUninterruptible?: boolean } = {},
   ): Promise<{ readonly snapshot: SnapshotFrom<M>; readonly sentMs: number }> {
-    const { withinMs = Infinity, isWhole = false } = options;
+    const { validForMs = Infinity, isUninterruptible = false } = options;
     for (;;) {
       this.signal?.throwIfAborted();
       const sentMs = this.clock.monotonicMs();
-      const call: CallOptions = isWhole ? {} : { signal: this.signal };
+      const callOptions: CallOptions = isUninterruptible ? {} : { signal: this.signal };
       try {
-        const { snapshot } = await logic.execute(event, call);
-        if (this.clock.monotonicMs() - sentMs < withinMs) return { snapshot, sentMs };
+        const { snapshot } = await logic.execute(event, callOptions);
+        if (this.clock.monotonicMs() - sentMs < validForMs) return { snapshot, sentMs };
         continue;
       } catch (error) {
         this.signal?.throwIfAborted();
-        if (!mayAskAgain(error)) throw error;
+        if (!isRetryable(error)) throw error;
       }
-      await this.pause(againMs);
+      await this.sleep(retryDelayMs);
     }
   }
 
   /** Sleeps for `ms`, or until the signal aborts. */
-  pause(ms: number): Promise<void> {
+  sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
         cancel();
@@ -79,25 +79,25 @@ export class Owner {
    */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
-    forMs: number,
-    found: (snapshot: SnapshotFrom<M>) => T | undefined,
+    timeoutMs: number,
+    select: (snapshot: SnapshotFrom<M>) => T | undefined,
   ): Promise<T | undefined> {
     if (this.signal?.aborted === true) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const actor = createActor(logic);
-      const end = (what: T | undefined) => {
+      const end = (value: T | undefined) => {
         cancel();
         this.signal?.removeEventListener('abort', abort);
         actor.stop();
-        resolve(what);
+        resolve(value);
       };
       const abort = () => end(undefined);
-      const cancel = this.clock.schedule(forMs, abort);
+      const cancel = this.clock.schedule(timeoutMs, abort);
       this.signal?.addEventListener('abort', abort, { once: true });
       actor.subscribe({
         next: (snapshot) => {
-          const what = found(snapshot as SnapshotFrom<M>);
-          if (what !== undefined) end(what);
+          const value = select(snapshot as SnapshotFrom<M>);
+          if (value !== undefined) end(value);
         },
         // If the actor fails, the timeout ends the wait.
         error: () => {},
@@ -108,8 +108,15 @@ export class Owner {
 }
 
 /** Whether a command may not have been applied and a retry could succeed. */
-export function mayAskAgain(error: unknown): boolean {
-  return error instanceof RaftError && error.outcome !== 'done' && !final.has(error.code);
+export function isRetryable(error: unknown): boolean {
+  return (
+    error instanceof RaftError && error.outcome !== 'done' && !permanentErrorCodes.has(error.code)
+  );
 }
 
-const final = new Set(['RAFT_STOPPED', 'RAFT_TOO_LARGE', 'RAFT_WRONG_CLUSTER', 'RAFT_VERSION']);
+const permanentErrorCodes = new Set([
+  'RAFT_STOPPED',
+  'RAFT_TOO_LARGE',
+  'RAFT_WRONG_CLUSTER',
+  'RAFT_VERSION',
+]);

@@ -6,7 +6,7 @@
  * later items, with a higher token.
  */
 import { assign, setup } from 'xstate';
-import { type Claim, claimed, isLapsed, renewed, untilFirstLapse } from './claim.js';
+import { type Claim, createClaim, extendClaim, isExpired, msUntilFirstExpiry } from './claim.js';
 
 /** An item that is ready for delivery. */
 export interface QueueItem {
@@ -59,23 +59,23 @@ export const itemsMax = 1_000;
 export const queue = setup({
   types: { context: {} as QueueContext, events: {} as QueueEvent },
   guards: { nothingIsTaken: ({ context }) => context.taken.length === 0 },
-  delays: { firstLapse: ({ context }) => untilFirstLapse(context.taken) },
+  delays: { firstLapse: ({ context }) => msUntilFirstExpiry(context.taken) },
   actions: {
-    push: assign(({ context, event }) => pushed(context, event as EventOf<'push'>)),
-    take: assign(({ context, event }) => took(context, event as EventOf<'take'>)),
-    renew: assign(({ context, event }) => kept(context, event as EventOf<'renew'>)),
+    push: assign(({ context, event }) => pushItem(context, event as EventOf<'push'>)),
+    take: assign(({ context, event }) => takeItem(context, event as EventOf<'take'>)),
+    renew: assign(({ context, event }) => renewItem(context, event as EventOf<'renew'>)),
     acknowledge: assign(({ context, event }) =>
-      acknowledged(context, event as EventOf<'acknowledge'>),
+      acknowledgeItem(context, event as EventOf<'acknowledge'>),
     ),
     giveBack: assign(({ context, event }) => {
       const { token } = event as EventOf<'giveBack'>;
-      return returned(context, (item) => item.token === token);
+      return requeueItems(context, (item) => item.token === token);
     }),
     leave: assign(({ context, event }) => {
       const { claim } = event as EventOf<'leave'>;
-      return returned(context, (item) => item.claim === claim);
+      return requeueItems(context, (item) => item.claim === claim);
     }),
-    returnLapsed: assign(({ context }) => returned(context, isLapsed)),
+    returnLapsed: assign(({ context }) => requeueItems(context, isExpired)),
   },
 }).createMachine({
   id: 'queue',
@@ -104,7 +104,7 @@ export const queue = setup({
 
 export type Queue = typeof queue;
 
-function pushed(context: QueueContext, { value }: EventOf<'push'>): Partial<QueueContext> {
+function pushItem(context: QueueContext, { value }: EventOf<'push'>): Partial<QueueContext> {
   const { lastNumber, ready, taken } = context;
   if (ready.length + taken.length >= itemsMax) {
     throw new Error(`the queue has ${itemsMax} items already: try again later, or use more queues`);
@@ -113,12 +113,12 @@ function pushed(context: QueueContext, { value }: EventOf<'push'>): Partial<Queu
   return { lastNumber: number, ready: [...ready, { number, value, attempts: 0 }] };
 }
 
-function took(context: QueueContext, event: EventOf<'take'>): Partial<QueueContext> {
+function takeItem(context: QueueContext, event: EventOf<'take'>): Partial<QueueContext> {
   const { ready, taken, lastToken } = context;
-  const claim = claimed(event);
-  const isIts = (item: TakenItem) => item.claim === claim.claim;
-  if (taken.some(isIts)) {
-    return { taken: taken.map((item) => (isIts(item) ? renewed(item, claim) : item)) };
+  const claim = createClaim(event);
+  const hasClaim = (item: TakenItem) => item.claim === claim.claim;
+  if (taken.some(hasClaim)) {
+    return { taken: taken.map((item) => (hasClaim(item) ? extendClaim(item, claim) : item)) };
   }
   const [first, ...rest] = ready;
   if (first === undefined) return context;
@@ -126,25 +126,27 @@ function took(context: QueueContext, event: EventOf<'take'>): Partial<QueueConte
   return { lastToken: token, ready: rest, taken: [...taken, { ...first, ...claim, token }] };
 }
 
-function kept(context: QueueContext, { token, ...event }: EventOf<'renew'>) {
-  const claim = claimed(event);
-  const isIt = (item: TakenItem) => item.claim === claim.claim && item.token === token;
-  return { taken: context.taken.map((item) => (isIt(item) ? renewed(item, claim) : item)) };
+function renewItem(context: QueueContext, { token, ...event }: EventOf<'renew'>) {
+  const claim = createClaim(event);
+  const isRenewed = (item: TakenItem) => item.claim === claim.claim && item.token === token;
+  return {
+    taken: context.taken.map((item) => (isRenewed(item) ? extendClaim(item, claim) : item)),
+  };
 }
 
-function acknowledged(context: QueueContext, { token }: EventOf<'acknowledge'>) {
+function acknowledgeItem(context: QueueContext, { token }: EventOf<'acknowledge'>) {
   const taken = context.taken.filter((item) => item.token !== token);
   if (taken.length < context.taken.length) return { taken };
   throw new Error(`no item is held under token ${token}: it was requeued or acknowledged`);
 }
 
 /** Requeues the held items that match, in their original order. */
-function returned(context: QueueContext, isFree: (item: TakenItem) => boolean) {
-  const free = context.taken
-    .filter(isFree)
+function requeueItems(context: QueueContext, shouldRequeue: (item: TakenItem) => boolean) {
+  const requeued = context.taken
+    .filter(shouldRequeue)
     .map(({ number, value, attempts }) => ({ number, value, attempts: attempts + 1 }));
   return {
-    taken: context.taken.filter((item) => !isFree(item)),
-    ready: [...context.ready, ...free].toSorted((one, other) => one.number - other.number),
+    taken: context.taken.filter((item) => !shouldRequeue(item)),
+    ready: [...context.ready, ...requeued].toSorted((a, b) => a.number - b.number),
   };
 }

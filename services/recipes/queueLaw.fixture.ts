@@ -1,11 +1,11 @@
 /** The invariant of the queue recipe, checked over the applied events. */
 import type { Law } from '../../sim/law.js';
-import { type Check, lawOf } from './happenings.fixture.js';
+import { type EventCheck, recipeLaw } from './happenings.fixture.js';
 import type { QueueContext, QueueEvent } from './queue.js';
 
 /** Returns the invariant for the queue machine with this name. */
 export function queueLaw(machine: string): Law {
-  return lawOf({
+  return recipeLaw({
     machine,
     name: 'Nothing Is Lost',
     sentence:
@@ -16,10 +16,10 @@ export function queueLaw(machine: string): Law {
       'an item was requeued': 0,
       'a late acknowledgement was rejected': 0,
     },
-    check: (sometimes): Check<QueueEvent, QueueContext> => {
+    check: (sometimes): EventCheck<QueueEvent, QueueContext> => {
       /** The acknowledged item numbers, by queue key. */
       const acknowledged = new Map<string, Set<number>>();
-      return ({ key, event, at, before = nothing, after }) => {
+      return ({ key, event, at, before = emptyQueue, after }) => {
         if (after === undefined) {
           if (event.type === 'acknowledge') {
             sometimes['a late acknowledgement was rejected']++;
@@ -38,37 +38,37 @@ export function queueLaw(machine: string): Law {
         if (after.ready.some(({ attempts }) => attempts > 0)) {
           sometimes['an item was requeued']++;
         }
-        return missing(after, done) ?? wrongTurn(before, after, at);
+        return checkNoLoss(after, done) ?? checkDeliveries(before, after, at);
       };
     },
   });
 }
 
-const nothing: QueueContext = { lastNumber: 0, lastToken: 0, ready: [], taken: [] };
+const emptyQueue: QueueContext = { lastNumber: 0, lastToken: 0, ready: [], taken: [] };
 
-function missing({ lastNumber, ready, taken }: QueueContext, done: ReadonlySet<number>) {
-  const isInOrder = ready.every(({ number }, place) => number > (ready[place - 1]?.number ?? 0));
+function checkNoLoss({ lastNumber, ready, taken }: QueueContext, done: ReadonlySet<number>) {
+  const isInOrder = ready.every(({ number }, index) => number > (ready[index - 1]?.number ?? 0));
   if (!isInOrder) return 'the ready items are out of order';
-  const there = [...ready, ...taken].map(({ number }) => number).concat([...done]);
+  const numbers = [...ready, ...taken].map(({ number }) => number).concat([...done]);
   for (let number = 1; number <= lastNumber; number++) {
-    const times = there.filter((one) => one === number).length;
+    const times = numbers.filter((item) => item === number).length;
     if (times !== 1) return `item ${number} is there ${times} times`;
   }
   return undefined;
 }
 
-function wrongTurn(before: QueueContext, after: QueueContext, at: number) {
+function checkDeliveries(before: QueueContext, after: QueueContext, at: number) {
   for (const { number, token, untilMs } of after.taken) {
     if (untilMs <= at) return `item ${number} is held longer than its lease`;
-    if (before.taken.some((one) => one.token === token)) continue;
+    if (before.taken.some((item) => item.token === token)) continue;
     if (token <= before.lastToken) return `item ${number} has the old token ${token}`;
-    const passed = after.ready.find((one) => one.number < number && one.attempts === 0);
+    const passed = after.ready.find((item) => item.number < number && item.attempts === 0);
     if (passed !== undefined) return `item ${passed.number} was passed over`;
   }
   const taken = before.taken.find(
-    (one) =>
-      one.untilMs > at &&
-      after.taken.some((now) => now.number === one.number && now.token !== one.token),
+    (item) =>
+      item.untilMs > at &&
+      after.taken.some((current) => current.number === item.number && current.token !== item.token),
   );
   return taken === undefined ? undefined : `item ${taken.number} was taken from its consumer`;
 }

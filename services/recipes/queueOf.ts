@@ -1,7 +1,7 @@
 /** The client of a queue: pushes items, and takes them one at a time under a lease. */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
-import { checkedTimes, Lease, type LeaseOptions, type LeaseTimes } from './lease.js';
-import { Owner, type OwnerOptions } from './owner.js';
+import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
+import { type OwnerOptions, RecipeClient } from './owner.js';
 import type { Queue, TakenItem } from './queue.js';
 
 export interface TakeOptions extends OwnerOptions, LeaseTimes {}
@@ -65,23 +65,24 @@ export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
 }
 
 /** Poll interval of a waiting consumer, in case its watch reports nothing. */
-const lookMs = 10_000;
+const pollIntervalMs = 10_000;
 
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {
-  const owner = new Owner(options);
-  const times = checkedTimes(options);
-  const { claim } = owner;
-  const { leaseMs, withinMs } = times;
+  const client = new RecipeClient(options);
+  const times = validateLeaseTimes(options);
+  const { claim } = client;
+  const { leaseMs, validForMs } = times;
   try {
     for (;;) {
       const event = { type: 'take', claim, leaseMs } as const;
-      const { snapshot, sentMs } = await owner.insist(logic, event, { withinMs });
-      const item = snapshot.context.taken.find((one) => one.claim === claim);
-      if (item !== undefined) return takenOf(logic, item, { ...times, clock: owner.clock, sentMs });
+      const { snapshot, sentMs } = await client.executeWithRetry(logic, event, { validForMs });
+      const item = snapshot.context.taken.find((held) => held.claim === claim);
+      if (item !== undefined)
+        return createTaken(logic, item, { ...times, clock: client.clock, sentMs });
       const { lastNumber, lastToken } = snapshot.context;
-      await owner.watch(logic, lookMs, ({ context }) => {
-        const isNews = context.lastNumber > lastNumber || context.lastToken >= lastToken;
-        return isNews && context.ready.length > 0 ? true : undefined;
+      await client.watch(logic, pollIntervalMs, ({ context }) => {
+        const isCurrent = context.lastNumber > lastNumber || context.lastToken >= lastToken;
+        return isCurrent && context.ready.length > 0 ? true : undefined;
       });
     }
   } catch (error) {
@@ -91,17 +92,17 @@ async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Pro
   }
 }
 
-function takenOf<V>(
+function createTaken<V>(
   logic: ReplicatedLogic<Queue>,
   item: TakenItem,
-  options: Pick<LeaseOptions, 'clock' | 'leaseMs' | 'withinMs' | 'sentMs'>,
+  options: Pick<LeaseOptions, 'clock' | 'leaseMs' | 'validForMs' | 'sentMs'>,
 ): Taken<V> {
   const { claim, token } = item;
   const { leaseMs } = options;
   const renew = async (timeoutMs: number) => {
     const event = { type: 'renew', claim, token, leaseMs } as const;
     const { snapshot } = await logic.execute(event, { timeoutMs });
-    return snapshot.context.taken.some((one) => one.token === token);
+    return snapshot.context.taken.some((held) => held.token === token);
   };
   const giveBack = () => logic.execute({ type: 'giveBack', token });
   return new Taken(item, { ...options, renew, giveBack }, () =>

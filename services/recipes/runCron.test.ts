@@ -6,17 +6,17 @@ import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
 
 function start(program: Program, work: Work, options: Partial<RunCronOptions> = {}) {
   const { clock } = program;
-  const usual = { schedule: every(500), clock, leaseMs: 600 };
-  return runCron(program.logic<Cron>('cron'), work, { ...usual, ...options });
+  const defaults = { schedule: every(500), clock, leaseMs: 600 };
+  return runCron(program.logic<Cron>('cron'), work, { ...defaults, ...options });
 }
 
 /** Starts two runners of the same job, and records every run. */
-function twoAt(
-  world: SimulatedFronts,
+function startTwoRunners(
+  cluster: SimulatedFronts,
   work: (program: Program, run: Run) => Promise<void> | void,
   options: Partial<RunCronOptions> = {},
 ) {
-  const programs = [world.program(), world.program()] as const;
+  const programs = [cluster.program(), cluster.program()] as const;
   const runs: { readonly by: Program; readonly tick: number; readonly token: number }[] = [];
   const done = programs.map((program) =>
     start(
@@ -31,13 +31,13 @@ function twoAt(
   return { programs, runs, done };
 }
 
-const nothing = () => {};
+const noop = () => {};
 
 describe('a job', () => {
   it('runs at each tick, on one server', async () => {
-    const world = new SimulatedFronts({ cron });
-    const { runs } = twoAt(world, nothing);
-    await world.runUntil(4_200);
+    const cluster = new SimulatedFronts({ cron });
+    const { runs } = startTwoRunners(cluster, noop);
+    await cluster.runUntil(4_200);
     const ticks = runs.map(({ tick }) => tick);
     const all = [500, 1_000, 1_500, 2_000, 2_500, 3_000, 3_500, 4_000];
     // The job is created by the first command after a leader is elected.
@@ -46,11 +46,11 @@ describe('a job', () => {
   });
 
   it('continues when a runner dies, and does not repeat its tick', async () => {
-    const world = new SimulatedFronts({ cron });
-    const { programs, runs } = twoAt(world, (program, { tickMs }) => {
+    const cluster = new SimulatedFronts({ cron });
+    const { programs, runs } = startTwoRunners(cluster, (program, { tickMs }) => {
       if (tickMs === beginningMs + 2_000) program.die();
     });
-    await world.runUntil(5_200);
+    await cluster.runUntil(5_200);
     const at2000 = runs.filter(({ tick }) => tick === 2_000);
     expect(at2000).toHaveLength(1);
     const later = runs.filter(({ tick }) => tick > 2_000);
@@ -60,15 +60,15 @@ describe('a job', () => {
   });
 
   it('repeats the tick of a dead runner under a new token with atLeastOnce', async () => {
-    const world = new SimulatedFronts({ cron });
+    const cluster = new SimulatedFronts({ cron });
     let hasDied = false;
     const kill = (program: Program, { tickMs }: Run) => {
       if (hasDied || tickMs !== beginningMs + 2_000) return;
       hasDied = true;
       program.die();
     };
-    const { runs } = twoAt(world, kill, { delivery: 'atLeastOnce' });
-    await world.runUntil(4_200);
+    const { runs } = startTwoRunners(cluster, kill, { delivery: 'atLeastOnce' });
+    await cluster.runUntil(4_200);
     const [first, again, ...more] = runs.filter(({ tick }) => tick === 2_000);
     expect(more).toEqual([]);
     expect(again!.by).not.toBe(first!.by);
@@ -76,47 +76,47 @@ describe('a job', () => {
   });
 
   it('repeats a tick whose work threw with atLeastOnce', async () => {
-    const world = new SimulatedFronts({ cron });
-    const [one, other] = [world.program(), world.program()];
+    const cluster = new SimulatedFronts({ cron });
+    const [one, other] = [cluster.program(), cluster.program()];
     let failedMs = 0;
     const fail = ({ tickMs }: Run) => {
       failedMs = tickMs;
       return Promise.reject(new Error('broken'));
     };
     const failed = expect(start(one, fail, { delivery: 'atLeastOnce' })).rejects.toThrow('broken');
-    await world.runUntil(600);
+    await cluster.runUntil(600);
     const runs: Run[] = [];
     void start(other, (run) => void runs.push(run), { delivery: 'atLeastOnce' });
-    await world.runUntil(3_000);
+    await cluster.runUntil(3_000);
     await failed;
     expect(runs[0]).toMatchObject({ token: 2, tickMs: failedMs });
   });
 
   it('declines a tick whose claim was in flight when the runner was aborted', async () => {
-    const world = new SimulatedFronts({ cron });
-    const [one, other] = [world.program(), world.program()];
+    const cluster = new SimulatedFronts({ cron });
+    const [one, other] = [cluster.program(), cluster.program()];
     const ticks: (number | string)[] = [];
-    const told = new AbortController();
+    const abortController = new AbortController();
     const schedule = every(2_000);
     const work = (by: string) => (run: Run) => void ticks.push(run.tickMs - beginningMs, by);
     const long = { schedule, leaseMs: 60_000 };
-    const ended = start(one, work('one'), { ...long, signal: told.signal });
+    const ended = start(one, work('one'), { ...long, signal: abortController.signal });
     // The claim has been sent, and its response has not arrived.
-    await world.runUntil(2_003);
-    told.abort(new Error('enough'));
-    await world.runUntil(2_100);
+    await cluster.runUntil(2_003);
+    abortController.abort(new Error('enough'));
+    await cluster.runUntil(2_100);
     await ended;
     void start(other, work('other'), long);
-    await world.runUntil(3_500);
+    await cluster.runUntil(3_500);
     expect(ticks).toEqual([2_000, 'other']);
   });
 
   it('covers missed ticks with one run, or skips them', async () => {
     const ticksOf = async (missed: 'once' | 'skip') => {
-      const down = { at: 1_700, dur: 1_500, fault: { kind: 'crashAll', everyMs: 0 } } as const;
-      const world = new SimulatedFronts({ cron }, { windows: [down] });
-      const { runs } = twoAt(world, nothing, { missed, graceMs: 100, leaseMs: 300 });
-      await world.runUntil(5_700);
+      const outage = { at: 1_700, dur: 1_500, fault: { kind: 'crashAll', everyMs: 0 } } as const;
+      const cluster = new SimulatedFronts({ cron }, { windows: [outage] });
+      const { runs } = startTwoRunners(cluster, noop, { missed, graceMs: 100, leaseMs: 300 });
+      await cluster.runUntil(5_700);
       return runs.map(({ tick }) => tick).filter((tick) => tick > 1_500);
     };
     const once = await ticksOf('once');
@@ -130,41 +130,41 @@ describe('a job', () => {
   });
 
   it('never overlaps with itself, however long a run takes', async () => {
-    const world = new SimulatedFronts({ cron });
-    let [atWork, most] = [0, 0];
-    const { runs } = twoAt(world, async (program) => {
-      most = Math.max(most, ++atWork);
+    const cluster = new SimulatedFronts({ cron });
+    let [running, runningMax] = [0, 0];
+    const { runs } = startTwoRunners(cluster, async (program) => {
+      runningMax = Math.max(runningMax, ++running);
       await new Promise<void>((resolve) => program.clock.schedule(1_200, resolve));
-      atWork--;
+      running--;
     });
-    await world.runUntil(8_000);
-    expect(most).toBe(1);
+    await cluster.runUntil(8_000);
+    expect(runningMax).toBe(1);
     expect(runs.length).toBeGreaterThan(3);
   });
 
   it('waits for log time where a server’s own clock is ahead', async () => {
-    const world = new SimulatedFronts({ cron });
-    const { programs, runs } = twoAt(world, nothing);
-    programs[0].time.jump(400, nothing);
-    const seen: number[] = [];
-    await world.runUntil(4_200, () => {
-      if (runs.length > seen.length) seen.push(world.nowMs - runs.at(-1)!.tick);
+    const cluster = new SimulatedFronts({ cron });
+    const { programs, runs } = startTwoRunners(cluster, noop);
+    programs[0].time.jump(400, noop);
+    const delaysMs: number[] = [];
+    await cluster.runUntil(4_200, () => {
+      if (runs.length > delaysMs.length) delaysMs.push(cluster.nowMs - runs.at(-1)!.tick);
     });
     expect(runs.length).toBeGreaterThan(5);
-    expect(Math.min(...seen)).toBeGreaterThanOrEqual(0);
+    expect(Math.min(...delaysMs)).toBeGreaterThanOrEqual(0);
   });
 
   it('resolves on abort, and rejects if its work throws', async () => {
-    const world = new SimulatedFronts({ cron });
-    const [one, other] = [world.program(), world.program()];
-    const told = new AbortController();
-    const calm = start(one, nothing, { signal: told.signal });
-    await world.runUntil(1_200);
-    told.abort(new Error('enough'));
-    await calm;
+    const cluster = new SimulatedFronts({ cron });
+    const [one, other] = [cluster.program(), cluster.program()];
+    const abortController = new AbortController();
+    const aborted = start(one, noop, { signal: abortController.signal });
+    await cluster.runUntil(1_200);
+    abortController.abort(new Error('enough'));
+    await aborted;
     const fail = () => Promise.reject(new Error('broken'));
     const failed = expect(start(other, fail)).rejects.toThrow('broken');
-    await world.runUntil(3_000);
+    await cluster.runUntil(3_000);
     await failed;
   });
 

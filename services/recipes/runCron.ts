@@ -5,8 +5,8 @@
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
-import { checkedTimes, Lease, type LeaseTimes } from './lease.js';
-import { Owner, type OwnerOptions } from './owner.js';
+import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
+import { type OwnerOptions, RecipeClient } from './owner.js';
 
 /** The actor logic of one job. */
 export type CronLogic = ReplicatedLogic<Cron>;
@@ -51,7 +51,7 @@ export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
 /** Delay before claiming again a tick that is due locally but not yet by log time. */
-const refusedMs = 100;
+const claimRetryDelayMs = 100;
 /** The longest sleep between checks of the wall clock, which may jump. */
 const sleepMsMax = 60_000;
 
@@ -75,7 +75,7 @@ export async function runCron(
   work: Work,
   options: RunCronOptions,
 ): Promise<void> {
-  const runner = new Runner(logic, work, options);
+  const runner = new CronRunner(logic, work, options);
   try {
     await runner.run();
   } catch (error) {
@@ -84,112 +84,119 @@ export async function runCron(
   }
 }
 
-class Runner {
+class CronRunner {
   readonly #logic: CronLogic;
   readonly #work: Work;
   readonly #options: RunCronOptions;
-  readonly #owner: Owner;
-  readonly #times: ReturnType<typeof checkedTimes>;
-  #claims = 0;
+  readonly #client: RecipeClient;
+  readonly #times: ReturnType<typeof validateLeaseTimes>;
+  #claimCount = 0;
 
   constructor(logic: CronLogic, work: Work, options: RunCronOptions) {
     this.#logic = logic;
     this.#work = work;
     this.#options = options;
-    this.#owner = new Owner(options);
-    this.#times = checkedTimes(options);
+    this.#client = new RecipeClient(options);
+    this.#times = validateLeaseTimes(options);
   }
 
   async run(): Promise<void> {
-    const { snapshot } = await this.#owner.insist(this.#logic, { type: 'look' });
+    const { snapshot } = await this.#client.executeWithRetry(this.#logic, { type: 'look' });
     let { context } = snapshot;
-    while (this.#owner.signal?.aborted !== true) {
-      context = await this.#next(context);
+    while (this.#client.signal?.aborted !== true) {
+      context = await this.#step(context);
     }
   }
 
   /** Waits for or runs the next tick, and returns the job's new context. */
-  async #next(context: CronContext): Promise<CronContext> {
-    if (context.run !== undefined) return this.#whenOver(context.run);
-    const { clock } = this.#owner;
-    const tickMs = this.#tickOf(context);
+  async #step(context: CronContext): Promise<CronContext> {
+    if (context.run !== undefined) return this.#waitForRunEnd(context.run);
+    const { clock } = this.#client;
+    const tickMs = this.#nextTick(context);
     const waitMs = tickMs - clock.wallMs();
-    if (waitMs > 0) return this.#news(context, Math.min(waitMs, sleepMsMax));
+    if (waitMs > 0) return this.#waitForChange(context, Math.min(waitMs, sleepMsMax));
     return this.#claim(context, tickMs);
   }
 
-  #tickOf({ lastMs, owedMs }: CronContext): number {
+  #nextTick({ lastMs, owedMs }: CronContext): number {
     const { schedule, missed = 'once', graceMs = graceMsDefault } = this.#options;
     if (owedMs !== undefined) return owedMs;
-    const fromMs = this.#owner.clock.wallMs() - graceMs - 1;
+    const fromMs = this.#client.clock.wallMs() - graceMs - 1;
     return schedule.next(missed === 'skip' ? Math.max(lastMs, fromMs) : lastMs);
   }
 
   /** Returns the new context once the job changes, or the old one after the timeout. */
-  async #news(context: CronContext, forMs: number): Promise<CronContext> {
+  async #waitForChange(context: CronContext, timeoutMs: number): Promise<CronContext> {
     const { lastToken, owedMs } = context;
-    const found = await this.#owner.watch(this.#logic, forMs, ({ context: seen }) =>
-      seen.lastToken > lastToken || (seen.lastToken === lastToken && seen.owedMs !== owedMs)
-        ? seen
+    const changed = await this.#client.watch(this.#logic, timeoutMs, ({ context: current }) =>
+      current.lastToken > lastToken ||
+      (current.lastToken === lastToken && current.owedMs !== owedMs)
+        ? current
         : undefined,
     );
-    return found ?? context;
+    return changed ?? context;
   }
 
-  async #whenOver({ token }: CronRun): Promise<CronContext> {
+  async #waitForRunEnd({ token }: CronRun): Promise<CronContext> {
     const { leaseMs } = this.#times;
-    const found = await this.#owner.watch(this.#logic, leaseMs, ({ context: seen }) => {
-      const isOver = seen.lastToken > token || (seen.lastToken === token && seen.run === undefined);
-      return isOver ? seen : undefined;
+    const changed = await this.#client.watch(this.#logic, leaseMs, ({ context: current }) => {
+      const isOver =
+        current.lastToken > token || (current.lastToken === token && current.run === undefined);
+      return isOver ? current : undefined;
     });
     // The watch timed out, so read the state through the log.
-    return found ?? this.#look();
+    return changed ?? this.#refresh();
   }
 
-  async #look(): Promise<CronContext> {
-    const { snapshot } = await this.#owner.insist(this.#logic, { type: 'look' });
+  async #refresh(): Promise<CronContext> {
+    const { snapshot } = await this.#client.executeWithRetry(this.#logic, { type: 'look' });
     return snapshot.context;
   }
 
   /**
    * The deadline for claiming a tick. A tick that is owed was once claimed in time, so it has none.
    */
-  #latestOf(tickMs: number, { owedMs }: CronContext): number | undefined {
+  #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
   }
 
-  async #claim(known: CronContext, tickMs: number): Promise<CronContext> {
+  async #claim(previous: CronContext, tickMs: number): Promise<CronContext> {
     const { runner = 'anonymous', delivery } = this.#options;
-    const { leaseMs, withinMs } = this.#times;
+    const { leaseMs, validForMs } = this.#times;
     // A new claim id per run, so that a delayed earlier claim is not mistaken for this one.
-    const claim = `${this.#owner.claim}.${++this.#claims}`;
-    const atMs = Math.floor(this.#owner.clock.wallMs());
+    const claim = `${this.#client.claim}.${++this.#claimCount}`;
+    const atMs = Math.floor(this.#client.clock.wallMs());
     const mayRepeat = delivery === 'atLeastOnce';
-    const ticks = { tickMs, atMs, latestMs: this.#latestOf(tickMs, known) };
+    const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous) };
     const event = { type: 'claim', claim, runner, ...ticks, leaseMs, mayRepeat } as const;
-    const whole = { withinMs, isWhole: true };
-    const { snapshot, sentMs } = await this.#owner.insist(this.#logic, event, whole);
+    const retryOptions = { validForMs, isWhole: true };
+    const { snapshot, sentMs } = await this.#client.executeWithRetry(
+      this.#logic,
+      event,
+      retryOptions,
+    );
     const { context } = snapshot;
-    if (context.run?.claim === claim) return this.#begin(context, sentMs);
-    const isRefused = context.run === undefined && context.lastToken === known.lastToken;
-    if (isRefused) await this.#owner.pause(refusedMs);
+    if (context.run?.claim === claim) return this.#runOrDecline(context, sentMs);
+    const isRefused = context.run === undefined && context.lastToken === previous.lastToken;
+    if (isRefused) await this.#client.sleep(claimRetryDelayMs);
     return context;
   }
 
   /** Runs the claimed tick, or declines it if the signal aborted meanwhile. */
-  async #begin(context: CronContext, sentMs: number): Promise<CronContext> {
+  async #runOrDecline(context: CronContext, sentMs: number): Promise<CronContext> {
     const run = context.run!;
-    if (this.#owner.signal?.aborted !== true) return this.#execute(run, sentMs);
+    if (this.#client.signal?.aborted !== true) return this.#execute(run, sentMs);
     const { claim, token } = run;
     await this.#logic.execute({ type: 'decline', claim, token }).catch(() => {});
     return context;
   }
 
   async #execute(run: CronRun, sentMs: number): Promise<CronContext> {
-    const lease = this.#lease(run, sentMs);
-    const { signal: asked } = this.#owner;
-    const signal = asked === undefined ? lease.signal : AbortSignal.any([lease.signal, asked]);
+    const lease = this.#createLease(run, sentMs);
+    const { signal: callerSignal } = this.#client;
+    const signal =
+      callerSignal === undefined ? lease.signal : AbortSignal.any([lease.signal, callerSignal]);
     try {
       await this.#work({ tickMs: run.tickMs, token: run.token, signal });
     } catch (error) {
@@ -198,15 +205,15 @@ class Runner {
       throw error;
     }
     await lease.release();
-    return this.#look();
+    return this.#refresh();
   }
 
-  #lease({ claim, token }: CronRun, sentMs: number): Lease {
+  #createLease({ claim, token }: CronRun, sentMs: number): Lease {
     const logic = this.#logic;
     const { leaseMs } = this.#times;
     return new Lease({
       ...this.#times,
-      clock: this.#owner.clock,
+      clock: this.#client.clock,
       sentMs,
       renew: async (timeoutMs) => {
         const event = { type: 'renew', claim, token, leaseMs } as const;

@@ -2,7 +2,7 @@
 import type { Clock } from '../../actors/time/clock.js';
 import { rightClock } from '../../sim/time/rightClock.js';
 import { VirtualClock } from '../../sim/time/virtualClock.js';
-import { settled } from './simulatedFronts.fixture.js';
+import { flushPromises } from './simulatedFronts.fixture.js';
 
 /** Time advances only in `advance`, which lets promises settle after each timer. */
 export class ScriptedClock {
@@ -13,12 +13,12 @@ export class ScriptedClock {
     return this.#virtual.nowMs;
   }
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     const untilMs = this.nowMs + ms;
-    await settled();
+    await flushPromises();
     for (let at = this.#virtual.nextMs; at !== undefined && at <= untilMs; ) {
       this.#virtual.step();
-      await settled();
+      await flushPromises();
       at = this.#virtual.nextMs;
     }
     this.#virtual.runUntil(untilMs);

@@ -6,7 +6,14 @@
  * lower than the highest it has seen is safe from a holder that missed the expiry of its lease.
  */
 import { assign, setup } from 'xstate';
-import { type Claim, checkedName, claimed, isLapsed, renewed, untilFirstLapse } from './claim.js';
+import {
+  type Claim,
+  createClaim,
+  extendClaim,
+  isExpired,
+  msUntilFirstExpiry,
+  validateName,
+} from './claim.js';
 
 /** A client in the queue. */
 export interface Waiter extends Claim {
@@ -61,17 +68,17 @@ export function semaphore(permits: number) {
     types: { context: {} as SemaphoreContext, events: {} as SemaphoreEvent },
     guards: { nobodyHolds: ({ context }) => context.holders.length === 0 },
     delays: {
-      firstLapse: ({ context }) => untilFirstLapse([...context.holders, ...context.waiters]),
+      firstLapse: ({ context }) => msUntilFirstExpiry([...context.holders, ...context.waiters]),
     },
     actions: {
       admit: assign(({ context, event }) =>
-        served(admitted(context, event as EventOf<'acquire'>, permits), permits),
+        grantFreePermits(enqueueClaim(context, event as EventOf<'acquire'>, permits), permits),
       ),
-      renew: assign(({ context, event }) => kept(context, event as EventOf<'renew'>)),
+      renew: assign(({ context, event }) => renewGrant(context, event as EventOf<'renew'>)),
       release: assign(({ context, event }) =>
-        served(released(context, event as EventOf<'release'>), permits),
+        grantFreePermits(releaseClaim(context, event as EventOf<'release'>), permits),
       ),
-      dropLapsed: assign(({ context }) => served(stillThere(context), permits)),
+      dropLapsed: assign(({ context }) => grantFreePermits(dropExpired(context), permits)),
     },
   }).createMachine({
     id: permits === 1 ? 'lock' : 'semaphore',
@@ -101,17 +108,17 @@ export type Semaphore = ReturnType<typeof semaphore>;
 
 type EventOf<T extends SemaphoreEvent['type']> = Extract<SemaphoreEvent, { type: T }>;
 
-function admitted(
+function enqueueClaim(
   context: SemaphoreContext,
   { holder, mayWait, ...event }: EventOf<'acquire'>,
   permits: number,
 ): SemaphoreContext {
   const { holders, waiters } = context;
-  const waiter: Waiter = { ...claimed(event), holder: checkedName('holder', holder) };
+  const waiter: Waiter = { ...createClaim(event), holder: validateName('holder', holder) };
   if ([...holders, ...waiters].some(({ claim }) => claim === waiter.claim)) {
-    const extended = <T extends Waiter>(one: T): T =>
-      one.claim === waiter.claim ? renewed(one, waiter) : one;
-    return { ...context, holders: holders.map(extended), waiters: waiters.map(extended) };
+    const extend = <T extends Waiter>(client: T): T =>
+      client.claim === waiter.claim ? extendClaim(client, waiter) : client;
+    return { ...context, holders: holders.map(extend), waiters: waiters.map(extend) };
   }
   const isFree = holders.length < permits;
   if (!isFree && !mayWait) return context;
@@ -121,42 +128,46 @@ function admitted(
   return { ...context, waiters: [...waiters, waiter] };
 }
 
-function kept(
+function renewGrant(
   context: SemaphoreContext,
   { token, ...event }: EventOf<'renew'>,
 ): Partial<SemaphoreContext> {
-  const claim = claimed(event);
-  const isIt = (one: Holder) => one.claim === claim.claim && one.token === token;
-  return { holders: context.holders.map((one) => (isIt(one) ? renewed(one, claim) : one)) };
+  const claim = createClaim(event);
+  const isRenewed = (client: Holder) => client.claim === claim.claim && client.token === token;
+  return {
+    holders: context.holders.map((client) =>
+      isRenewed(client) ? extendClaim(client, claim) : client,
+    ),
+  };
 }
 
-function released(
+function releaseClaim(
   context: SemaphoreContext,
   { claim, token }: EventOf<'release'>,
 ): SemaphoreContext {
   return {
     ...context,
     holders: context.holders.filter(
-      (one) => one.claim !== claim || (token !== undefined && one.token !== token),
+      (client) => client.claim !== claim || (token !== undefined && client.token !== token),
     ),
-    waiters: context.waiters.filter((one) => one.claim !== claim),
+    waiters: context.waiters.filter((client) => client.claim !== claim),
   };
 }
 
-function stillThere(context: SemaphoreContext): SemaphoreContext {
+function dropExpired(context: SemaphoreContext): SemaphoreContext {
   return {
     ...context,
-    holders: context.holders.filter((one) => !isLapsed(one)),
-    waiters: context.waiters.filter((one) => !isLapsed(one)),
+    holders: context.holders.filter((client) => !isExpired(client)),
+    waiters: context.waiters.filter((client) => !isExpired(client)),
   };
 }
 
 /** Grants the free permits to the longest-waiting clients. */
-function served(context: SemaphoreContext, permits: number): SemaphoreContext {
+function grantFreePermits(context: SemaphoreContext, permits: number): SemaphoreContext {
   const free = Math.max(0, permits - context.holders.length);
   const granted = context.waiters
     .slice(0, free)
-    .map((one, place) => ({ ...one, token: context.lastToken + 1 + place }));
+    .map((client, index) => ({ ...client, token: context.lastToken + 1 + index }));
   return {
     lastToken: context.lastToken + granted.length,
     holders: [...context.holders, ...granted],

@@ -4,24 +4,25 @@ import type { Law } from '../../sim/law.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
 import { ownerOf, shardsOfEach } from '../shards/shardRanges.js';
 import type { ShardsContext } from '../shards/shards.js';
-import { type Check, lawOf } from './happenings.fixture.js';
+import { type EventCheck, recipeLaw } from './happenings.fixture.js';
 
 /** Returns the invariant for the controller with this name and number of shards. */
 export function shardsLaw(machine: string, count: number): Law {
-  return lawOf({
+  return recipeLaw({
     machine,
     name: 'Even Shards',
     sentence: 'Every shard has one owner, no group has two more than another, and few ever move.',
     sometimes: { 'a group joined others': 0, 'a group left others': 0, 'a shard was moved': 0 },
-    check: (sometimes): Check<ShardsEvent, ShardsContext> => {
+    check: (sometimes): EventCheck<ShardsEvent, ShardsContext> => {
       return ({ event, before, after }) => {
         if (after === undefined) return undefined;
         const { groups, ranges, number } = after.latest;
         const names = Object.keys(groups);
-        const was = before?.latest;
-        if (number !== (was?.number ?? 0) + 1) return `number ${number} follows ${was?.number}`;
+        const previous = before?.latest;
+        if (number !== (previous?.number ?? 0) + 1)
+          return `number ${number} follows ${previous?.number}`;
         const counts = names.map((name) => shardsOfEach(ranges).get(name) ?? 0);
-        const owned = counts.reduce((sum, has) => sum + has, 0);
+        const owned = counts.reduce((sum, shardCount) => sum + shardCount, 0);
         if (owned !== (names.length === 0 ? 0 : count)) return `${owned} shards have an owner`;
         if (event.type === 'move') {
           sometimes['a shard was moved']++;
@@ -31,8 +32,8 @@ export function shardsLaw(machine: string, count: number): Law {
         if (Math.max(0, ...counts) > Math.min(...counts) + 1) {
           return `${names.join()} have ${counts.join()}`;
         }
-        const isAmongOthers = names.length > 0 && (was?.ranges.length ?? 0) > 0;
-        if (!isAmongOthers) return undefined;
+        const isRebalance = names.length > 0 && (previous?.ranges.length ?? 0) > 0;
+        if (!isRebalance) return undefined;
         sometimes[event.type === 'join' ? 'a group joined others' : 'a group left others']++;
         return undefined;
       };

@@ -21,7 +21,7 @@ export class SimulatedFronts {
   readonly #simulation: Simulation<any, any>;
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #programs: Program[] = [];
-  #isNews = false;
+  #hasProgramRun = false;
 
   constructor(
     machines: Readonly<Record<string, AnyStateMachine>>,
@@ -56,28 +56,28 @@ export class SimulatedFronts {
       moved: () => {},
     });
     const program = new Program(this.#simulation, port, this.#machines, () => {
-      this.#isNews = true;
+      this.#hasProgramRun = true;
     });
     this.#programs.push(program);
     return program;
   }
 
   /** Runs until time `ms`, and calls `afterStep` after each step that involved a program. */
-  async runUntil(ms: number, look: () => void = () => {}): Promise<void> {
+  async runUntil(ms: number, afterStep: () => void = () => {}): Promise<void> {
     const { clock } = this.#simulation.surroundings;
     for (let at = clock.nextMs; at !== undefined && at <= ms; at = clock.nextMs) {
       if (!this.#simulation.step()) return;
-      if (!this.#isNews) continue;
-      this.#isNews = false;
-      await settled();
-      look();
+      if (!this.#hasProgramRun) continue;
+      this.#hasProgramRun = false;
+      await flushPromises();
+      afterStep();
     }
     this.#simulation.runUntil(ms);
   }
 }
 
 /** Resolves once all pending promise callbacks have run. */
-export function settled(): Promise<void> {
+export function flushPromises(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });
@@ -90,7 +90,7 @@ export class Program {
   readonly clock: Clock;
   readonly client: PromisingClient<any, any, any, any>;
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
-  readonly #woken: () => void;
+  readonly #onRun: () => void;
   #state: 'running' | 'paused' | 'dead' = 'running';
   #waiting: (() => void)[] = [];
 
@@ -98,17 +98,17 @@ export class Program {
     simulation: Simulation<any, any>,
     port: RequestPort,
     machines: Readonly<Record<string, AnyStateMachine>>,
-    woken: () => void,
+    onRun: () => void,
   ) {
     const { clock } = simulation.surroundings;
     const time = new LocalTime(clock);
     this.time = time;
     this.#machines = machines;
-    this.#woken = woken;
+    this.#onRun = onRun;
     const schedule = (ms: number, run: () => void) => {
-      const happening = clock.schedule(time.virtual(ms), () => this.#hear(run));
+      const timer = clock.schedule(time.virtual(ms), () => this.#deliver(run));
       return () => {
-        happening.run = undefined;
+        timer.run = undefined;
       };
     };
     this.clock = {
@@ -119,9 +119,9 @@ export class Program {
     };
     this.client = new PromisingClient({
       port: {
-        request: (what, done) => {
+        request: (request, done) => {
           if (this.#state === 'dead') return;
-          port.request(what, (answer) => this.#hear(() => done(answer)));
+          port.request(request, (response) => this.#deliver(() => done(response)));
         },
       },
       clock: this.clock,
@@ -148,7 +148,7 @@ export class Program {
     this.#state = 'running';
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const run of waiting) this.#hear(run);
+    for (const run of waiting) this.#deliver(run);
   }
 
   /** Kills the program without notifying the servers. */
@@ -156,13 +156,13 @@ export class Program {
     this.#state = 'dead';
   }
 
-  #hear(run: () => void): void {
+  #deliver(run: () => void): void {
     if (this.#state === 'dead') return;
     if (this.#state === 'paused') {
       this.#waiting.push(run);
       return;
     }
-    this.#woken();
+    this.#onRun();
     run();
   }
 }

@@ -9,13 +9,13 @@ import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
 const times = { leaseMs: 600, marginMs: 150 };
 
 /** Faults of programs. */
-const trouble = fc.record({
+const programFault = fc.record({
   at: fc.integer({ min: 500, max: 4_000 }),
   forMs: fc.constantFrom(100, 400, 1_200),
   who: fc.nat(2),
   what: fc.constantFrom('stand' as const, 'die' as const, 'release' as const),
 });
-const window: fc.Arbitrary<FaultWindow> = fc.record({
+const serverFault: fc.Arbitrary<FaultWindow> = fc.record({
   at: fc.integer({ min: 500, max: 4_000 }),
   dur: fc.constantFrom(200, 800),
   fault: fc.constantFrom<FaultWindow['fault']>(
@@ -34,19 +34,19 @@ class Contest {
   readonly holding = new Map<Program, Grant>();
   readonly tokens: number[] = [];
   /** The highest token that the resource has seen, and the tokens that it rejected. */
-  largest = 0;
-  readonly refused: number[] = [];
+  highestToken = 0;
+  readonly rejectedTokens: number[] = [];
   handovers = 0;
-  readonly #world: SimulatedFronts;
+  readonly #cluster: SimulatedFronts;
 
-  constructor(world: SimulatedFronts) {
-    this.#world = world;
+  constructor(cluster: SimulatedFronts) {
+    this.#cluster = cluster;
   }
 
   async enter(program: Program): Promise<void> {
-    while (this.#world.nowMs < 5_000) {
-      const own = program.logic<Semaphore>('lock');
-      const grant = await acquire(own, { clock: program.clock, ...times });
+    while (this.#cluster.nowMs < 5_000) {
+      const logic = program.logic<Semaphore>('lock');
+      const grant = await acquire(logic, { clock: program.clock, ...times });
       this.tokens.push(grant.token);
       this.holding.set(program, grant);
       this.handovers++;
@@ -63,8 +63,8 @@ class Contest {
   }
 
   write(token: number): void {
-    if (token < this.largest) this.refused.push(token);
-    this.largest = Math.max(this.largest, token);
+    if (token < this.highestToken) this.rejectedTokens.push(token);
+    this.highestToken = Math.max(this.highestToken, token);
   }
 
   /** The number of programs that believe they hold the lock. */
@@ -75,21 +75,21 @@ class Contest {
 
 describe('the holder of a lock', () => {
   it('is the only holder, despite faults of programs and servers', async () => {
-    let [handovers, lost] = [0, 0];
-    const drawn = fc.tuple(
-      fc.array(trouble, { maxLength: 5 }),
-      fc.array(window, { maxLength: 4 }),
+    let [handovers, faultCount] = [0, 0];
+    const scenario = fc.tuple(
+      fc.array(programFault, { maxLength: 5 }),
+      fc.array(serverFault, { maxLength: 4 }),
       fc.nat(99),
     );
     await fc.assert(
-      fc.asyncProperty(drawn, async ([troubles, windows, seed]) => {
-        const world = new SimulatedFronts({ lock }, { windows, seed });
-        const contest = new Contest(world);
-        const programs = [world.program(), world.program(), world.program()];
+      fc.asyncProperty(scenario, async ([programFaults, windows, seed]) => {
+        const cluster = new SimulatedFronts({ lock }, { windows, seed });
+        const contest = new Contest(cluster);
+        const programs = [cluster.program(), cluster.program(), cluster.program()];
         for (const program of programs) void contest.enter(program).catch(() => {});
-        for (const { at, forMs, who, what } of troubles) {
+        for (const { at, forMs, who, what } of programFaults) {
           const program = programs[who]!;
-          const { clock } = world;
+          const { clock } = cluster;
           clock.schedule(at, () => {
             if (what === 'die') return program.die();
             if (what === 'release') return void contest.holding.get(program)?.release();
@@ -97,38 +97,38 @@ describe('the holder of a lock', () => {
             clock.schedule(forMs, () => program.goOn());
           });
         }
-        await world.runUntil(5_000, () => expect(contest.believers).toBeLessThan(2));
+        await cluster.runUntil(5_000, () => expect(contest.believers).toBeLessThan(2));
         const { tokens } = contest;
         expect(new Set(tokens).size).toBe(tokens.length);
         handovers += contest.handovers;
-        lost += troubles.length;
+        faultCount += programFaults.length;
       }),
       { seed: 1, numRuns: 6 },
     );
     expect(handovers).toBeGreaterThan(15);
-    expect(lost).toBeGreaterThan(0);
+    expect(faultCount).toBeGreaterThan(0);
   });
 
   it('is not the only holder if server clocks run far too fast, but is fenced off', async () => {
     const fault = (server: number) => ({ kind: 'drift', server, percent: 200 }) as const;
     const windows = [0, 1, 2].map((server) => ({ at: 1_290, dur: 9_000, fault: fault(server) }));
-    const world = new SimulatedFronts({ lock }, { windows });
-    const contest = new Contest(world);
-    const [one, other] = [world.program(), world.program()];
+    const cluster = new SimulatedFronts({ lock }, { windows });
+    const contest = new Contest(cluster);
+    const [one, other] = [cluster.program(), cluster.program()];
     void contest.enter(one).catch(() => {});
-    await world.runUntil(1_280);
+    await cluster.runUntil(1_280);
     const held = contest.holding.get(one)!;
     one.stand();
-    await world.runUntil(1_300);
+    await cluster.runUntil(1_300);
     void contest.enter(other).catch(() => {});
-    let most = 0;
-    await world.runUntil(1_700, () => {
-      most = Math.max(most, contest.believers);
+    let believersMax = 0;
+    await cluster.runUntil(1_700, () => {
+      believersMax = Math.max(believersMax, contest.believers);
     });
-    expect(most).toBe(2);
+    expect(believersMax).toBe(2);
     one.goOn();
-    await world.runUntil(3_000);
-    expect(contest.largest).toBeGreaterThan(held.token);
-    expect(contest.refused).toContain(held.token);
+    await cluster.runUntil(3_000);
+    expect(contest.highestToken).toBeGreaterThan(held.token);
+    expect(contest.rejectedTokens).toContain(held.token);
   });
 });

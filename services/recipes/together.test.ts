@@ -40,17 +40,17 @@ describe('on one cluster', () => {
   });
 
   it('a leader works, and a job runs at its ticks', async () => {
-    const office = machines.actor(cluster, 'election', 'office');
+    const leaderElection = machines.actor(cluster, 'election', 'office');
     const job = machines.actor(cluster, 'cron', 'job');
     const ticks: number[] = [];
-    const told = new AbortController();
-    const token = await lead(office, async (term) => {
+    const abortController = new AbortController();
+    const token = await lead(leaderElection, async (term) => {
       const run = async ({ tickMs }: { readonly tickMs: number }) => {
         ticks.push(tickMs);
         expect(runnerOf(await job.read())?.tickMs).toBe(tickMs);
-        if (ticks.length === 3) told.abort(new Error('enough'));
+        if (ticks.length === 3) abortController.abort(new Error('enough'));
       };
-      const signal = AbortSignal.any([term.signal, told.signal]);
+      const signal = AbortSignal.any([term.signal, abortController.signal]);
       await runCron(job, run, { schedule: every(50), signal });
       return term.token;
     });
