@@ -1,14 +1,14 @@
 /**
- * What actions are called on a diagram: those with a name by it, and what XState makes itself by
- * what it does, as in `raise timeout after 100 ms`.
+ * The display names of actions. A named action shows its name; a built-in XState action is spelled
+ * out, as in `raise timeout after 100 ms`.
  */
 import { type Made, ownActions, ownEvent } from '../machines/xstateInternals.js';
 import { accidentalNames, computed, textOf } from './textOf.js';
 
-/** What stands for a guard, action or actor that was written in place and has no name. */
+/** The placeholder for an anonymous inline guard, action or actor. */
 export const unnamed = '(unnamed)';
 
-/** What each of XState's own actions does, in words. */
+/** Formats each built-in XState action as a list of words. */
 const spelledOut: Readonly<Record<string, (made: Made) => readonly string[]>> = {
   [ownActions.assign]: ({ assignment }) => [assignName(assignment)],
   [ownActions.raise]: (made) => ['raise', eventOf(made), ...later(made)],
@@ -26,7 +26,9 @@ const spelledOut: Readonly<Record<string, (made: Made) => readonly string[]>> = 
   [ownActions.enqueueActions]: () => ['enqueueActions'],
 };
 
-/** Name of an action; undefined for what XState itself adds to arm and disarm a delay. */
+/**
+ * Returns the display name of an action, or undefined for XState's internal actions for `after`.
+ */
 export function actionName(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
   if (isOfDelay(action as Made)) return undefined;
@@ -34,7 +36,7 @@ export function actionName(action: unknown): string | undefined {
   return spell === undefined ? partName(action) : spell(action as Made).join(' ');
 }
 
-/** Name of a guard or action, with its parameters. */
+/** Returns the name of a guard or action, with its parameters. */
 export function partName(part: unknown): string {
   if (typeof part === 'string') return part;
   if (typeof part === 'function') return accidentalNames.has(part.name) ? unnamed : part.name;
@@ -46,49 +48,49 @@ export function partName(part: unknown): string {
   return `${name}(${entriesText(params)})`;
 }
 
-/** An event that a machine sends itself. */
+/** An event that a machine raises. */
 export interface Raised {
   readonly event: string;
-  /** In words, as {@link delayText} has it. */
+  /** The delay, as {@link delayText} formats it. */
   readonly delay: string | undefined;
   readonly id: string | undefined;
 }
 
-/** Of `raise`: the event, what it carries, the delay, and the id. */
+/** Matches the display name of `raise`: the event, its payload, the delay and the id. */
 const raiseName = /^raise (\S+)(?: \{.*\})?(?: after (.+?))?(?: as (\S+))?$/su;
 
-/** What is to be raised, given the name of the action; undefined for any other. */
+/** Parses the display name of a `raise` action. Returns undefined for any other action. */
 export function raisedBy(name: string): Raised | undefined {
   const [, event, delay, id] = raiseName.exec(name) ?? [];
   if (event === undefined || event === computed) return undefined;
   return { event, delay, id };
 }
 
-/** The id of what is to be taken back, given the name of the action. */
+/** Returns the timer id in the display name of a `cancel` action. */
 export function cancelledBy(name: string): string | undefined {
   const [, id] = /^cancel (\S+)$/u.exec(name) ?? [];
   return id === computed ? undefined : id;
 }
 
-/** A delay in words: of so many ms, or by its name. */
+/** Formats a delay in ms or by its name. */
 export function delayText(delay: unknown): string {
   if (typeof delay === 'number') return `${delay} ms`;
   return typeof delay === 'string' ? delay : computed;
 }
 
-/** What an actor is given, if it is given anything. */
+/** Formats the input of an actor, if it has one. */
 export function inputWords(input: unknown): readonly string[] {
   return input === undefined ? [] : ['with', textOf(input)];
 }
 
-/** An event, and what it carries: `hurry {by: 3}`. */
+/** Formats an event with its payload: `hurry {by: 3}`. */
 function eventOf({ event }: Made): string {
   const { type, ...carried } = (event ?? {}) as Made;
   if (typeof type !== 'string') return computed;
   return Object.keys(carried).length === 0 ? type : `${type} {${entriesText(carried)}}`;
 }
 
-/** Which parts of the context are set, as far as the source names them. */
+/** Formats `assign` with the context keys that it sets, if they are known statically. */
 function assignName(assignment: unknown): string {
   const names = typeof assignment === 'object' ? Object.keys(assignment ?? {}) : [];
   return names.length === 0 ? 'assign' : `assign(${names.join(', ')})`;
@@ -105,7 +107,7 @@ function later({ delay, id }: Made): readonly string[] {
   return delay === undefined ? as : ['after', delayText(delay), ...as];
 }
 
-/** Whom an action is about. */
+/** Formats the target of an action. */
 function subject(value: unknown): string {
   if (value === '#_parent') return 'parent';
   return typeof value === 'string' ? value : computed;

@@ -22,7 +22,7 @@ import { roleMachine, server } from '../machines/server.js';
 import { TransitionCounter } from '../properties/search/transitionCounter.js';
 import { type ChartState, chartOf, statesOf } from './chart.js';
 
-/** A state as its source has it. */
+/** The parts of a state's config that the tests read. */
 interface Config {
   readonly entry?: unknown;
   readonly exit?: unknown;
@@ -51,13 +51,13 @@ const machines: readonly AnyStateMachine[] = [
 ];
 
 describe('the chart of a machine', () => {
-  it.each(machines)('has every line of the source, in its order ($config.initial)', (machine) => {
+  it.each(machines)('has every transition of the source, in order ($config.initial)', (machine) => {
     expect(asSource(chartOf(machine))).toEqual(
       fromSource(machine.root.key, machine.config as Config),
     );
   });
 
-  it('has every guard and rule that the server has a name for, but `perform`', () => {
+  it('has every named guard and action of the server, except `perform`', () => {
     const lines = statesOf(chartOf(server)).flatMap((state) => [
       ...state.entry,
       ...state.exit,
@@ -71,14 +71,14 @@ describe('the chart of a machine', () => {
     expect([...new Set(guards)].sort()).toEqual(Object.keys(named).sort());
   });
 
-  it('never shows the plumbing', () => {
+  it('hides XState internals', () => {
     for (const machine of machines) {
       expect(JSON.stringify(chartOf(machine))).not.toMatch(/xstate\.|perform/);
     }
   });
 });
 
-describe('a line of a chart', () => {
+describe('a transition of a chart', () => {
   const lineOf = (config: object, event: string) => {
     const states = { a: config, b: {} };
     const machine = createMachine({ id: 'm', initial: 'a', states } as never);
@@ -92,7 +92,7 @@ describe('a line of a chart', () => {
     expect(lineOf({ on: { go: { target: 'a', actions: 'act' } } }, 'go').isInternal).toBe(true);
   });
 
-  it('is not internal if its state is entered anew, or begins again inside', () => {
+  it('is not internal if its state or its children are re-entered', () => {
     expect(lineOf({ on: { go: { target: 'a', reenter: true } } }, 'go').isInternal).toBe(false);
     const compound = { initial: 'c', states: { c: {} }, on: { go: { target: 'a' } } };
     expect(lineOf(compound, 'go').isInternal).toBe(false);
@@ -103,7 +103,7 @@ describe('a line of a chart', () => {
     expect(lineOf({ after: { 'my.delay': 'b' } }, 'after my.delay').targets).toEqual(['m.b']);
   });
 
-  it('names the end of a child, and what went wrong with an actor', () => {
+  it('names done and error events', () => {
     expect(lineOf({ initial: 'c', states: { c: {} }, onDone: 'b' }, 'done').targets).toEqual([
       'm.b',
     ]);
@@ -118,12 +118,12 @@ describe('a line of a chart', () => {
     );
   });
 
-  it('says that something has no name instead of leaving it out', () => {
+  it('shows anonymous guards and actions as (unnamed)', () => {
     const line = lineOf({ on: { go: { guard: () => true, actions: [() => {}] } } }, 'go');
     expect([line.guard, line.rules]).toEqual(['(unnamed)', ['(unnamed)']]);
   });
 
-  it('spells out the actions that XState makes', () => {
+  it('spells out the built-in actions', () => {
     const actions = [
       assign({ a: 1 }),
       raise({ type: 'next', by: 2 } as { type: string }),
@@ -152,7 +152,7 @@ describe('a line of a chart', () => {
     ]);
   });
 
-  it('has the name of a function, or of an action or a guard with parameters', () => {
+  it('shows the names of functions, and the parameters of actions and guards', () => {
     const actions = [function sound() {}, { type: 'ring', params: { times: 2 } }];
     const guard = { type: 'isAbove', params: () => 3 };
     const line = lineOf({ on: { go: { guard, actions } } }, 'go');
@@ -160,20 +160,20 @@ describe('a line of a chart', () => {
     expect(line.guard).toBe('isAbove(computed)');
   });
 
-  it('knows when it is there to do nothing', () => {
+  it('is forbidden if it has no target and no actions', () => {
     expect(lineOf({ on: { go: {} } }, 'go').isForbidden).toBe(true);
     expect(lineOf({ on: { go: undefined } }, 'go').isForbidden).toBe(true);
     expect(lineOf({ on: { go: { actions: 'act' } } }, 'go').isForbidden).toBe(false);
   });
 
-  it('knows when a state around others is left and entered anew', () => {
+  it('records when a compound state is re-entered', () => {
     const compound = { initial: 'c', states: { c: {} } };
     const go = { target: '.c', reenter: true };
     expect(lineOf({ ...compound, on: { go } }, 'go').reenters).toBe(true);
     expect(lineOf({ ...compound, on: { go: '.c' } }, 'go').reenters).toBe(false);
   });
 
-  it('has the name under which the simulator counts it', () => {
+  it('has the name that the simulator uses for coverage', () => {
     for (const machine of machines) {
       const counter = new TransitionCounter();
       counter.expect(machine);
@@ -184,7 +184,7 @@ describe('a line of a chart', () => {
 });
 
 describe('a state of a chart', () => {
-  it('does not show what arms and disarms a delay', () => {
+  it('hides the internal actions for delays', () => {
     const a = { after: { 100: 'b' }, entry: 'enter', exit: 'leave' };
     const machine = createMachine({ id: 'm', initial: 'a', states: { a, b: {} } } as never);
     expect(chartOf(machine).states[0]).toMatchObject({ entry: ['enter'], exit: ['leave'] });
@@ -201,7 +201,7 @@ describe('a state of a chart', () => {
     expect(chartOf(one).transitions.map(({ event }) => event)).toEqual(['done one']);
   });
 
-  it('knows where history leads that has nothing to remember', () => {
+  it('resolves the default target of a history state', () => {
     const states = { a: {}, b: { initial: 'c', states: { c: {}, d: {} } } };
     const history = { plain: { type: 'history' }, deep: { type: 'history', target: 'b.d' } };
     const machine = createMachine({
@@ -214,7 +214,7 @@ describe('a state of a chart', () => {
   });
 });
 
-/** A state of a chart, in the words of its source: names of targets instead of ids. */
+/** Converts a chart state to the shape of `fromSource`, with target names instead of ids. */
 function asSource(state: ChartState): object {
   const nameOf = (id: string) => id.split('.').at(-1);
   return {

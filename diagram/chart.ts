@@ -1,7 +1,28 @@
 /**
- * Reads a statechart out of an XState machine, as plain values from which every format is written:
- * states, and every line of their tables in source order. What runs inside an action, a guard or
- * an actor is not the chart's; everything else is read.
+ * Diagram export: converts any XState 5 machine to pictures and text formats.
+ *
+ * It is a pipeline around one intermediate representation, the `Chart`: a tree of plain values that
+ * holds every state and every transition, in source order.
+ *
+ * Parts:
+ * - This file reads a chart from a machine. `names.ts` formats events, guards and actions.
+ * - `partOf.ts`, `withActive.ts` and `withCoverage.ts` transform a chart: they cut it to one
+ *   top-level state, or mark active states and transition counts.
+ * - `formats/` writes Mermaid, DOT, PlantUML, SCXML and JSON. `descriptions.ts` has the text that
+ *   the formats share.
+ * - `drawing/` writes SVG. `card.ts` sizes each state's table, and `edges.ts` merges transitions
+ *   into arrows. `layeredLayout.ts` places them with ELK's layered (Sugiyama) algorithm, or
+ *   `rowLayout.ts` in one row for an overview. `svg.ts` renders the result.
+ *
+ * Invariants:
+ * - Output is deterministic: the same chart gives the same bytes.
+ * - Only the overview omits anything. What a format cannot express is written as text.
+ * - Names are escaped for each format. An SVG loads no font, script or image.
+ *
+ * Limits: the bodies of actions, guards and actors are opaque, so an anonymous one appears as
+ * `(unnamed)`, and a value known only at run time as `(computed)`. Text widths are estimated, not
+ * measured. `toSvg` needs the optional peer dependency `elkjs`, except for the project's own
+ * charts, whose layouts ship in `drawing/ownLayouts.ts`.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { type Line, linesByEvent } from '../machines/xstateInternals.js';
@@ -19,84 +40,86 @@ import { textOf } from './textOf.js';
 
 export type { AnyStateMachine } from 'xstate';
 
-/** One line of a state's table. */
+/** One transition of a state. */
 export interface ChartTransition {
-  /** Its name wherever lines are counted, for example `leader: persisted line 1`. */
+  /** The transition's name in coverage data, for example `leader: persisted line 1`. */
   readonly line: string;
-  /** As in the source; `always` for a line without event, `after 100 ms` for a delay. */
+  /** The event as in the source; `always` if there is none, `after 100 ms` for a delay. */
   readonly event: string;
   readonly trigger: Trigger;
-  /** How XState itself calls the event; empty for a line without one. */
+  /** XState's internal event type; empty for an eventless transition. */
   readonly type: string;
-  /** Of `after`: ms, or the name of the delay. */
+  /** For `after`: the delay in ms, or its name. */
   readonly delay: number | string | undefined;
-  /** In words. */
+  /** The guard as text. */
   readonly guard: string | undefined;
   readonly condition: Condition | undefined;
-  /** Names of the actions, in order. */
+  /** The names of the actions, in order. */
   readonly rules: readonly string[];
-  /** Ids of the states that it leads to; several only into a parallel state. */
+  /** The ids of the target states. There are several only for regions of a parallel state. */
   readonly targets: readonly string[];
-  /** Whether nothing is left or entered: no target, or the state itself without `reenter`. */
+  /** True if no state is exited or entered: no target, or the state itself without `reenter`. */
   readonly isInternal: boolean;
-  /** Whether it is there to do nothing, so that no outer state hears of the event. */
+  /** True if it has no target and no actions, and only keeps the event from ancestor states. */
   readonly isForbidden: boolean;
-  /** Whether a state around others is left and entered anew, by a target in it or by itself. */
+  /**
+   * True if a compound or parallel state is exited and re-entered, by a target within it or itself.
+   */
   readonly reenters: boolean;
   readonly description: string | undefined;
-  /** As JSON. */
+  /** The transition's `meta`, as JSON. */
   readonly meta: string | undefined;
-  /** How often it was taken; true if that often is not known. Not there if nobody counted. */
+  /**
+   * How often it was taken, or true if taken an unknown number of times. Absent without coverage.
+   */
   readonly taken?: number | true;
 }
 
-/** Where a compound state begins, and where history leads that has nothing to remember. */
+/** The initial transition of a compound state, or the default target of a history state. */
 export interface ChartBeginning {
   readonly rules: readonly string[];
   readonly targets: readonly string[];
 }
 
 export interface ChartState {
-  /** Unique in its chart, for example `raft.candidate.lost`. */
+  /** Unique in the chart, for example `raft.candidate.lost`. */
   readonly id: string;
-  /** The last part of the id. */
+  /** The state's key in its parent. */
   readonly name: string;
   readonly type: 'atomic' | 'compound' | 'parallel' | 'final' | 'history';
-  /** Of a history state: how much it remembers. */
+  /** For a history state: its depth. */
   readonly history: 'shallow' | 'deep' | undefined;
   readonly description: string | undefined;
   readonly tags: readonly string[];
-  /** As JSON. */
+  /** The state's `meta`, as JSON. */
   readonly meta: string | undefined;
-  /** What a final state or the whole machine ends with: JSON, or the name of a function. */
+  /** The output of a final state or the whole machine: JSON, or the name of a function. */
   readonly output: string | undefined;
-  /** Names of the actions on entry and on exit. */
+  /** The names of the entry and exit actions. */
   readonly entry: readonly string[];
   readonly exit: readonly string[];
-  /** The actors that run while it is active. */
+  /** The actors that run while the state is active. */
   readonly invokes: readonly Invocation[];
   readonly initial: ChartBeginning | undefined;
-  /**
-   * Lines without event first, then those of each event; of several that apply, the first is taken.
-   */
+  /** Eventless transitions first, then grouped by event. The first enabled one is taken. */
   readonly transitions: readonly ChartTransition[];
   readonly states: readonly ChartState[];
-  /** Whether it is marked as one that a machine is in just now. */
+  /** True if the state is marked as active. */
   readonly isActive?: boolean;
 }
 
-/** A statechart as plain values: its root state. */
+/** A statechart as plain values, represented by its root state. */
 export type Chart = ChartState;
 
 /**
- * The chart of any XState 5 machine. What has no name there is called `(unnamed)`: nothing is left
- * out.
+ * Converts any XState 5 machine to a chart. Anonymous guards, actions and actors appear as
+ * `(unnamed)`.
  */
 export function chartOf(machine: AnyStateMachine): Chart {
   return stateOf(machine.root);
 }
 
-/** A state and all states inside it, in source order. */
+/** Returns a state and all its descendants, in source order. */
 export function statesOf(state: ChartState): readonly ChartState[] {
   return [state, ...state.states.flatMap(statesOf)];
 }
@@ -122,10 +145,10 @@ function stateOf(node: AnyStateNode): ChartState {
   };
 }
 
-/** The line of an event in this place among those of the same event. */
+/** Converts a transition. `index` is its position among those for the same event. */
 function transitionOf(node: AnyStateNode, one: Line, place: number): ChartTransition {
   const targets = one.target ?? [];
-  // A compound state that names itself as target begins again inside, with or without `reenter`.
+  // A compound state that targets itself re-enters its initial child, even without `reenter`.
   const staysInItself =
     node.type === 'atomic' && !one.reenter && targets.every((target) => target === node);
   const condition = one.guard === undefined ? undefined : conditionOf(one.guard);
@@ -170,7 +193,7 @@ function historyOf({ history }: AnyStateNode): 'shallow' | 'deep' {
   return history === 'deep' ? 'deep' : 'shallow';
 }
 
-/** A history state names its default relative to its parent, as `sibling` or `sibling.child`. */
+/** Resolves a history state's default target, which is relative to its parent: `sibling.child`. */
 function defaultOfHistory(node: AnyStateNode, parent: AnyStateNode): readonly string[] {
   const target: unknown = node.config.target;
   if (typeof target !== 'string') {

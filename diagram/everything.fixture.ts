@@ -1,4 +1,4 @@
-/** A machine that has everything that XState 5 machines can have, for tests of what is shown. */
+/** Test fixture: a machine that uses every feature of XState 5. */
 import {
   and,
   assign,
@@ -139,7 +139,7 @@ const hostileNames = [
   '状態 état ünï 😀',
 ];
 
-/** A machine whose names say something to every format, as states, events, guards and actions. */
+/** A machine whose states, events, guards and actions have names that are syntax in some format. */
 export const hostile = createMachine({
   id: 'hostile: "<&>"',
   description: hostileNames.join(' '),
@@ -156,7 +156,7 @@ export const hostile = createMachine({
   ),
 } as never);
 
-/** What every format has to have of it, as it stands there. */
+/** The text fragments that every format must show for `everything`. */
 export const everyItem: readonly string[] = [
   'isAbove(least: 3)',
   'ring(times: 2)',

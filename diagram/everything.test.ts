@@ -12,7 +12,7 @@ const chart = chartOf(everything);
 
 const characterOf = (code: string, radix: number) => String.fromCodePoint(parseInt(code, radix));
 
-/** What a reader of each format sees, in lower case. */
+/** The text of each format, with its escapes decoded. */
 const shown: Readonly<Record<string, () => string | Promise<string>>> = {
   mermaid: () => toMermaid(chart).replace(/#(\d+);/g, (_, code) => characterOf(code, 10)),
   plantUml: () => {
@@ -24,13 +24,13 @@ const shown: Readonly<Record<string, () => string | Promise<string>>> = {
   svg: async () => (await toSvg(chart)).replace(/<\/?tspan[^>]*>/g, ''),
 };
 
-describe('a machine that has everything', () => {
-  it.each(Object.keys(shown))('is whole in %s', async (format) => {
+describe('a machine that uses every XState feature', () => {
+  it.each(Object.keys(shown))('is shown completely in %s', async (format) => {
     const text = (await shown[format]!()).toLowerCase();
     expect(everyItem.filter((item) => !text.includes(item.toLowerCase()))).toEqual([]);
   });
 
-  it('is the same to the byte each time, in every format', async () => {
+  it('gives the same bytes each time, in every format', async () => {
     for (const write of [toMermaid, toPlantUml, toDot, toJson, toScxml, toSvg]) {
       expect(await write(chartOf(everything))).toBe(await write(chart));
     }
@@ -38,7 +38,7 @@ describe('a machine that has everything', () => {
 });
 
 describe('the JSON of a chart', () => {
-  it('is the chart, under the version of its form', () => {
+  it('is the chart with a format version', () => {
     const document = JSON.parse(toJson(chart));
     expect(document).toMatchObject({ format: 'raftchart-chart', version: 1 });
     expect(document.chart).toEqual(JSON.parse(JSON.stringify(chart)));

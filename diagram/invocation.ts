@@ -1,4 +1,4 @@
-/** What an invoked actor is called: by its logic, its id, or both, as the source has them. */
+/** The display name of an invoked actor: its logic, its id, or both. */
 import { idByPlace, isInline } from '../machines/xstateInternals.js';
 import { inputWords, unnamed } from './actionName.js';
 
@@ -8,21 +8,21 @@ interface Invoked {
   readonly input?: unknown;
 }
 
-/** An actor's name in its state, and the short one by which its events are told. */
+/** An invoked actor: its full display name, the short name used in its events, and its id. */
 export interface Invocation {
   readonly name: string;
   readonly actor: string;
   readonly id: string;
 }
 
-/** Of the actor in this place among those of the state `stateId`. */
+/** Describes an invocation. `index` is its position among those of the state `stateId`. */
 export function invocationOf(
   stateId: string,
   { id, src, input }: Invoked,
   place: number,
 ): Invocation {
   const logic = isInline(src) ? unnamed : String(src);
-  // XState numbers those that are given no id.
+  // XState generates an id from the position if none is given.
   const hasId = id !== idByPlace(stateId, place);
   const name = hasId && id !== logic ? `${logic} as ${id}` : logic;
   return { name: [name, ...inputWords(input)].join(' '), actor: hasId ? id : logic, id };

@@ -1,23 +1,24 @@
 /**
- * What events and guards of an XState machine are called on a diagram: as in the source, without
- * XState's own plumbing.
+ * The display names of a machine's events, guards, actions, actors and values. They follow the
+ * source and hide XState's internal names. Built-in actions are spelled out, as in `raise timeout
+ * after 100 ms`.
  */
 import { type Made, ownEvent } from '../machines/xstateInternals.js';
 import { delayText, partName } from './actionName.js';
 import { textOf } from './textOf.js';
 
-/** What makes a line be taken. */
+/** What triggers a transition. */
 export type Trigger = 'event' | 'always' | 'after' | 'done' | 'error' | 'snapshot';
 
-/** What kind of event XState registers under this type. */
+/** Classifies an XState event type. */
 export function triggerOf(type: string): Trigger {
   if (type === '') return 'always';
   return ownEvent(type)?.kind ?? 'event';
 }
 
 /**
- * Name of an event of the state `stateId`, given the type that XState registers it under.
- * `actorName` gives the name of an actor's id.
+ * Returns the display name for an XState event type in the state `stateId`. `actorName` maps an
+ * actor's id to its display name.
  */
 export function eventName(
   type: string,
@@ -34,7 +35,7 @@ export function eventName(
   return `after ${delayText(/^\d+$/.test(delay) ? Number(delay) : delay)}`;
 }
 
-/** When a guard holds: if the named one does, in a state, or by what its parts say. */
+/** A guard as an expression tree: a named guard, a state test, or a combination. */
 export type Condition =
   | { readonly name: string }
   | { readonly in: string }
@@ -42,7 +43,7 @@ export type Condition =
   | { readonly or: readonly Condition[] }
   | { readonly not: Condition };
 
-/** The condition of a guard. */
+/** Converts an XState guard to an expression tree. */
 export function conditionOf(guard: unknown): Condition {
   if (typeof guard === 'string') return { name: guard };
   const { name, guards, stateValue } = guard as Made;
@@ -55,7 +56,7 @@ export function conditionOf(guard: unknown): Condition {
   return name === 'or' ? { or: parts } : { and: parts };
 }
 
-/** A condition in words: `isUp and not isStale`. */
+/** Formats a condition: `isUp and not isStale`. */
 export function conditionText(condition: Condition): string {
   if ('name' in condition) return condition.name;
   if ('in' in condition) return `in ${condition.in}`;

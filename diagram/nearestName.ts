@@ -1,9 +1,9 @@
-/** What somebody may have meant: the name that is most like a wrong one. */
+/** Suggests the most similar name for a misspelled one. */
 
-/** So many letters may be wrong, of so many: beyond that nothing is meant. */
+/** The largest edit distance that counts as similar, as a fraction of the name's length. */
 const wrongPartMax = 0.4;
 
-/** The nearest of some names, if one is near enough. */
+/** Returns the most similar of `names`, ignoring case, or undefined if none is similar. */
 export function nearestName(wrong: string, names: readonly string[]): string | undefined {
   const distances = names.map(
     (name) => [name, distance(wrong.toLowerCase(), name.toLowerCase())] as const,
@@ -13,7 +13,7 @@ export function nearestName(wrong: string, names: readonly string[]): string | u
   return nearest[1] <= Math.max(1, wrongPartMax * nearest[0].length) ? nearest[0] : undefined;
 }
 
-/** Levenshtein's: how many letters have to be put in, left out or changed. */
+/** The Levenshtein distance. */
 function distance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 0; i < a.length; i++) {

@@ -8,11 +8,11 @@ import { partOf } from './partOf.js';
 const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
 
 describe('a part of a chart', () => {
-  it.each(roles)('is for the %s what the chart of that role alone is', (role) => {
+  it.each(roles)('of the %s equals the chart of that role alone', (role) => {
     expect(partOf(chartOf(server), role)).toEqual(withoutUnreached(chartOf(roleMachine(role))));
   });
 
-  it('ends where it leads into another state', () => {
+  it('turns the other top-level states into final states', () => {
     const other = { initial: 'c', states: { c: {}, d: {} } };
     const states = { a: { on: { go: 'b.d', both: 'b' } }, b: other };
     const part = partOf(chartOf(createMachine({ id: 'm', initial: 'b', states } as never)), 'a');
@@ -24,13 +24,13 @@ describe('a part of a chart', () => {
     expect(edgesOf(part).map(({ from, to }) => [from, to])).toEqual([['m.a', 'm.b']]);
   });
 
-  it('is there, or the nearest one is named', () => {
-    const meant = 'there is no state leadr outermost in raft; did you mean leader?';
+  it('suggests the nearest name for an unknown state', () => {
+    const meant = 'there is no top-level state leadr in raft; did you mean leader?';
     expect(() => partOf(chartOf(server), 'leadr')).toThrow(meant);
   });
 });
 
-/** A role's chart has every other role as an end, also those that it does not lead to. */
+/** Drops the unreachable final states, which a role's own chart has for all other roles. */
 function withoutUnreached(chart: Chart): Chart {
   const reached = new Set(edgesOf(chart).map(({ to }) => to));
   const states = chart.states.filter(({ id, type }) => type !== 'final' || reached.has(id));

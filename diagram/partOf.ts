@@ -1,18 +1,19 @@
-/** Cuts a chart to one of its outermost states, such as one role of a server. */
+/** Cuts a chart down to one top-level state, such as one role of a server. */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
 import { edgesOf } from './drawing/edges.js';
 import { meant } from './withActive.js';
 
 /**
- * The chart as if only its outermost state `name` were at work: the others are ends, and those that
- * it does not lead to are left out. Throws a RangeError that says which name is the nearest.
+ * Returns the chart with only the top-level state `name` in full. The other top-level states become
+ * final states, and those that it cannot reach are dropped. Throws a RangeError that suggests the
+ * nearest name.
  */
 export function partOf(chart: Chart, name: string): Chart {
   const part = chart.states.find((state) => state.name === name);
   if (part === undefined) {
     const names = chart.states.map((state) => state.name);
     throw new RangeError(
-      `there is no state ${name} outermost in ${chart.id}; ${meant(name, names)}`,
+      `there is no top-level state ${name} in ${chart.id}; ${meant(name, names)}`,
     );
   }
   const others = chart.states.filter((state) => state !== part);

@@ -1,9 +1,9 @@
-/** Values of a machine's source as text: parameters, output and meta. */
+/** Formats the values in a machine's source: parameters, output and meta. */
 
-/** What stands for a value that is only known when the machine runs. */
+/** The placeholder for a value that is known only at run time. */
 export const computed = '(computed)';
 
-/** Property names that JavaScript gives to functions written in place: they say nothing. */
+/** Names that JavaScript infers for anonymous functions from their property. They mean nothing. */
 export const accidentalNames: ReadonlySet<string> = new Set([
   '',
   'guard',
@@ -16,13 +16,13 @@ export const accidentalNames: ReadonlySet<string> = new Set([
   'expr',
 ]);
 
-/** Text for a reader, of any value: what JSON has no form for is named by what it is. */
+/** Formats any value as JSON. Functions show their name, and unserializable values their type. */
 export function textOf(value: unknown): string {
   if (typeof value === 'function') return accidentalNames.has(value.name) ? computed : value.name;
   try {
     return JSON.stringify(value) ?? String(value);
   } catch {
-    // It goes round in circles, or has numbers that JSON has not.
+    // The value is circular or contains a bigint.
     return `(${typeof value})`;
   }
 }

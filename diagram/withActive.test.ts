@@ -12,7 +12,7 @@ const activeIn = (...names: string[]) =>
   statesOf(withActive(chartOf(server), names)).filter(({ isActive }) => isActive === true);
 
 describe('states that are marked as active', () => {
-  it('are those that were named, with all around them', () => {
+  it('are the named states and their ancestors', () => {
     const ids = ['raft', 'raft.leader', 'raft.leader.serving'];
     expect(activeIn('leader.serving').map(({ id }) => id)).toEqual(ids);
     expect(activeIn('raft.leader.serving').map(({ id }) => id)).toEqual(ids);
@@ -26,13 +26,13 @@ describe('states that are marked as active', () => {
     expect(names.map(({ name }) => name)).toEqual(expected);
   });
 
-  it('are there, or the nearest one is named', () => {
+  it('must exist, or the error suggests the nearest name', () => {
     const meant = 'there is no state leader.srving in raft; did you mean leader.serving?';
     expect(() => activeIn('leader.srving')).toThrow(meant);
     expect(() => activeIn('qqqqqqqqqq')).toThrow('there are follower, preCandidate');
   });
 
-  it('are seen in every format', async () => {
+  it('are highlighted in every format', async () => {
     const marked = withActive(chartOf(server), ['leader.serving']);
     expect(await toSvg(marked)).toContain('<rect class="state active"');
     expect(toMermaid(marked)).toContain('class raft_leader_serving active\n');

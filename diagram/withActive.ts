@@ -1,11 +1,11 @@
-/** Marks the states of a chart that a machine is in, so that every format shows them. */
+/** Marks the active states of a chart, which every format then highlights. */
 import { type Chart, type ChartState, statesOf } from './chart.js';
 import { nearestName } from './nearestName.js';
 
 /**
- * The chart with these states marked as active, and all states around them. A state is named by its
- * id or the end of it: `leader.serving` for `raft.leader.serving`. Throws a RangeError that says
- * which one is not there, and which is the nearest.
+ * Returns the chart with these states and their ancestors marked as active. A state is named by its
+ * id or a suffix of it: `leader.serving` for `raft.leader.serving`. Throws a RangeError for an
+ * ambiguous name, and suggests the nearest name for an unknown one.
  */
 export function withActive(chart: Chart, names: readonly string[]): Chart {
   const active = new Set(names.map((name) => stateCalled(chart, name)));
@@ -33,7 +33,7 @@ function stateCalled(chart: Chart, name: string): ChartState {
   throw new RangeError(`there is no state ${name} in ${chart.id}; ${meant(name, ids)}`);
 }
 
-/** What may have been meant by a name or by the end of one, as the end of a sentence. */
+/** Returns the end of an error message: the nearest name, or else the list of all names. */
 export function meant(name: string, names: readonly string[]): string {
   const ends = names.map((one) => one.slice(one.lastIndexOf('.') + 1));
   const nearest = nearestName(name, names) ?? nearestName(name, ends);

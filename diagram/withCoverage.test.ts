@@ -12,20 +12,20 @@ const states = {
 };
 const chart = chartOf(createMachine({ id: 'm', initial: 'a', states } as never));
 
-describe('how often a line was taken', () => {
-  it('is its count, and never if nobody counted it', () => {
+describe('the coverage of a transition', () => {
+  it('is its count, or 0 if it has none', () => {
     const counted = withCoverage(chart, { 'a: go line 2': 3, 'c: go line 1': 7 });
     expect(counted.states[0]!.transitions.map(({ taken }) => taken)).toEqual([0, 3]);
     expect(counted.states[1]!.transitions.map(({ taken }) => taken)).toEqual([0]);
   });
 
-  it('may be known only as whether it was', () => {
+  it('can be given as a list of untaken transitions', () => {
     const counted = withUntaken(chart, ['b: back line 1']);
     expect(counted.states[0]!.transitions.map(({ taken }) => taken)).toEqual([true, true]);
     expect(counted.states[1]!.transitions.map(({ taken }) => taken)).toEqual([0]);
   });
 
-  it('stands in the table, and what never was stands out', async () => {
+  it('is shown in the SVG table, with untaken transitions highlighted', async () => {
     const svg = await toSvg(withCoverage(chart, { 'a: go line 1': 12_345 }));
     expect(svg).toContain('>12k<');
     expect(svg.match(/>never</g)).toHaveLength(2);
@@ -33,7 +33,7 @@ describe('how often a line was taken', () => {
     expect(svg.match(/class="edge untaken"/g)).toHaveLength(1);
   });
 
-  it('stands in the text of other formats', () => {
+  it('is shown in the text formats', () => {
     const counted = withCoverage(chart, { 'a: go line 1': 12 });
     for (const text of [toMermaid(counted), toDot(counted)]) {
       expect(text).toContain('go [isUp] (taken 12 times)');

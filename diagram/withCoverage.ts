@@ -1,15 +1,15 @@
-/** Marks how often each line of a chart was taken, so that every format shows it. */
+/** Annotates a chart with transition coverage, which every format then shows. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
-/** How often each line was taken, by its name, as in `leader: persisted line 1`; else never. */
+/** Counts by transition name, as in `leader: persisted line 1`. A missing name means 0. */
 export type Coverage = Readonly<Record<string, number>>;
 
-/** The chart with how often each line was taken. What counts no line of the chart is left out. */
+/** Returns the chart with a count on each transition. Counts for other transitions are ignored. */
 export function withCoverage(chart: Chart, counts: Coverage): Chart {
   return withTaken(chart, ({ line }) => (Object.hasOwn(counts, line) ? counts[line]! : 0));
 }
 
-/** The chart where these lines were never taken, and all others were. */
+/** Returns the chart with these transitions marked as never taken, and all others as taken. */
 export function withUntaken(chart: Chart, untaken: readonly string[]): Chart {
   const never = new Set(untaken);
   return withTaken(chart, ({ line }) => (never.has(line) ? 0 : true));

@@ -1,18 +1,15 @@
-/**
- * What a chart says in words, for every format alike: what a state is and does, what stands at a
- * transition, and how often it was taken.
- */
+/** The text that all formats share: the properties of a state, and the labels of transitions. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
-/** Something about a state: a word for what it is about, and what there is. */
+/** A property of a state: its label, such as `entry`, and its values. */
 export interface Words {
   readonly word: string;
   readonly texts: readonly string[];
-  /** Whether the texts are names of actions or actors. */
+  /** Whether the values are names of actions or actors. */
   readonly isRule: boolean;
 }
 
-/** What a state is, and what it does by being entered, left, or active. */
+/** Returns the description, history, tags, meta, actions, invocations and output of a state. */
 export function wordsOf(state: ChartState): readonly Words[] {
   const { description, tags, meta, output, history, entry, exit, invokes } = state;
   const about = (word: string, text: string | undefined): Words[] =>
@@ -35,14 +32,14 @@ export function wordsOf(state: ChartState): readonly Words[] {
 }
 
 /**
- * Whether the root of a chart is drawn as a box around its states: if it is or does something by
- * itself. Else its states stand alone.
+ * Whether the root is drawn as a box around its states: only if it has properties or transitions of
+ * its own, or is not a compound state.
  */
 export function hasFrame(chart: Chart): boolean {
   return chart.type !== 'compound' || wordsOf(chart).length + chart.transitions.length > 0;
 }
 
-/** The same as lines of text, with what a state does without leaving it. */
+/** Formats the properties and internal transitions of a state, one per line. */
 export function stateLines(state: ChartState): readonly string[] {
   const inside = state.transitions.filter(({ isInternal }) => isInternal);
   return [
@@ -51,7 +48,10 @@ export function stateLines(state: ChartState): readonly string[] {
   ];
 }
 
-/** `event [guard] / rules (notes)`, where events that differ in nothing else are named together. */
+/**
+ * Formats transitions as `event [guard] / actions (notes)`, merging those that differ only in the
+ * event.
+ */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const events = new Map<string, string[]>();
   for (const transition of transitions) {
@@ -67,7 +67,7 @@ export function transitionTexts(transitions: readonly ChartTransition[]): readon
   return [...events].map(([rest, names]) => names.join(', ') + rest);
 }
 
-/** What is to be said of a transition besides its event, guard, actions and targets. */
+/** Returns the annotations of a transition: its flags, description and meta. */
 export function notesOf({
   isForbidden,
   reenters,
@@ -82,7 +82,7 @@ export function notesOf({
   ];
 }
 
-/** How often a line was taken, in at most {@link takenLengthMax} characters. */
+/** Formats a coverage count in at most {@link takenLengthMax} characters. */
 export function takenText(taken: number | true): string {
   if (taken === true) return 'taken';
   if (taken === 0) return 'never';
@@ -91,7 +91,7 @@ export function takenText(taken: number | true): string {
   return `${Math.round(taken / 1e3 ** size)}${units[size]}`;
 }
 
-/** So many characters are enough for any count. */
+/** The maximum length of a formatted count. */
 export const takenLengthMax = 6;
 
 function countText(taken: number | true): string {

@@ -1,7 +1,7 @@
-/** Text in XML, between tags or in double quotes. */
+/** Escapes text for XML content and double-quoted attributes. */
 import { withoutControls } from './formats/plainNames.js';
 
-/** XML text; what XML cannot hold, such as control characters, becomes `?`. */
+/** Escapes text for XML content or a double-quoted attribute. Control characters become `?`. */
 export function xmlText(text: string): string {
   return withoutControls(text)
     .replaceAll('&', '&amp;')

@@ -9,7 +9,7 @@ import { mainPath } from '../commandRun.fixture.js';
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-diagram-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** A module for Node to begin with, in which `elkjs` is nowhere to be found. */
+/** A preload module that makes `elkjs` impossible to import. */
 const withoutElk = (() => {
   const hook = `export async function resolve(name, context, next) {
     if (name.startsWith('elkjs')) throw new Error('there is none');
@@ -24,7 +24,7 @@ function run(...words: readonly string[]) {
   return spawnSync(process.execPath, nodeWords, { cwd: folder, encoding: 'utf8' });
 }
 
-/** A module with a machine, and whatever else. */
+/** Writes a module that exports a machine, followed by `extraCode`. */
 function written(name: string, more = ''): string {
   const machine = `import { createMachine } from '${import.meta.resolve('xstate')}';
     const states = { a: { on: { go: 'b' } }, b: {} };
@@ -35,7 +35,7 @@ function written(name: string, more = ''): string {
 }
 
 describe('raftchart diagram', () => {
-  it('ends though a module that it has loaded does not', () => {
+  it('exits even if the loaded module keeps the event loop alive', () => {
     const { status, stdout } = run(
       written('alive.mjs', 'setInterval(() => {}, 100);'),
       '--format',
@@ -46,7 +46,7 @@ describe('raftchart diagram', () => {
     expect(run('alive.mjs#none').status).toBe(2);
   });
 
-  it('reads a module as Windows saves it, and says where one does not compile', () => {
+  it('reads a UTF-16 module, and reports the line of a syntax error', () => {
     const text = readFileSync(path.join(folder, written('plain.mjs')), 'utf8');
     writeFileSync(path.join(folder, 'MACHINE.MJS'), `\ufeff${text}`, 'utf16le');
     expect(run('MACHINE.MJS', '--format', 'dot').stdout).toContain('digraph "m"');
@@ -57,21 +57,21 @@ describe('raftchart diagram', () => {
   });
 });
 
-describe('raftchart diagram, where elkjs is not installed', () => {
-  it('draws our own machines', () => {
+describe('raftchart diagram without elkjs', () => {
+  it('draws the built-in machines', () => {
     const { status, stdout } = run('leader', '--active', 'leader.serving', '--theme', 'dark');
     expect(status).toBe(0);
     expect(stdout).toContain('<svg');
   });
 
-  it('says of others what to install, in one line, and writes them in other formats', () => {
+  it('says in one line what to install for other machines, and still writes text formats', () => {
     const { status, stdout, stderr } = run(written('m.mjs'));
     expect([status, stdout]).toEqual([1, '']);
     expect(stderr).toMatch(/^raftchart: [^\n]*elkjs is not installed; run `npm install elkjs`\n$/u);
     expect(run('m.mjs', '--format', 'mermaid').stdout).toContain('m_a --> m_b : go');
   });
 
-  it('refuses what is not there in one line, with exit code 2', () => {
+  it('rejects an unknown machine in one line, with exit code 2', () => {
     const { status, stdout, stderr } = run('ledaer');
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr.trim().split('\n')).toHaveLength(1);

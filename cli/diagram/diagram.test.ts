@@ -17,7 +17,7 @@ function file(name: string, text?: string): string {
   return place;
 }
 
-/** What is written into a file. */
+/** Runs the command, and returns the content of its output file. */
 async function drawn(name: string, options: Partial<DiagramOptions> = {}): Promise<string> {
   const out = file('out');
   await diagram(name, { theme: 'auto', format: 'svg', ...options, out });
@@ -36,13 +36,13 @@ const head = `import { createMachine } from '${xstate}';\n`;
 const machine = (id: string) => `createMachine({ id: '${id}', initial: 'a', states: { a: {} } })`;
 
 describe('raftchart diagram', () => {
-  it.each(Object.keys(ownCharts))('has the layout of %s, also with counts', async (name) => {
+  it.each(Object.keys(ownCharts))('draws %s, with and without coverage', async (name) => {
     const coverage = file('none.json', '{}');
     expect(await drawn(name)).toContain('<svg');
     expect(await drawn(name, { coverage })).toContain('<svg');
   });
 
-  it('has no layout that is not of one of them', () => {
+  it('ships no layouts beyond those of the built-in charts', () => {
     const charts = Object.values(ownCharts).filter(({ isOverview }) => isOverview !== true);
     expect(Object.keys(ownLayouts)).toHaveLength(2 * charts.length);
   });
@@ -71,7 +71,7 @@ describe('raftchart diagram', () => {
     expect(withoutTitle(role)).toBe(withoutTitle(alone));
   });
 
-  it('marks what is active, and what was never taken', async () => {
+  it('marks active states and untaken transitions', async () => {
     const result = {
       ok: true,
       seed: 1,
@@ -92,7 +92,7 @@ describe('raftchart diagram', () => {
     const svg = await drawn('leader', { active: ['leader.serving'], coverage });
     expect(svg).toContain('<rect class="state active"');
     expect(svg.match(/>never</gu)).toHaveLength(1);
-    expect(await refused('lock', { coverage })).toContain('say nothing of lock');
+    expect(await refused('lock', { coverage })).toContain('does not cover lock');
   });
 });
 
@@ -106,7 +106,7 @@ describe('raftchart diagram of a file', () => {
     expect(await drawn(`${several}#two`, { format: 'json' })).toContain('"id": "two"');
   });
 
-  it('says what is wrong, and what to do', async () => {
+  it('explains each kind of bad input', async () => {
     const none = file('none.mjs', 'export const a = 1;');
     const two = `export const a = ${machine('a')}; export const b = ${machine('b')};`;
     const several = file('two.mjs', head + two);
@@ -114,22 +114,26 @@ describe('raftchart diagram of a file', () => {
     expect(await refused('ledaer')).toContain('did you mean leader?');
     expect(await refused(file('gone.mjs'))).toContain('there is no such file');
     expect(await refused(folder)).toContain('it is a folder');
-    expect(await refused(file('a.txt', ''))).toContain('it is no module');
+    expect(await refused(file('a.txt', ''))).toContain('not a module');
     expect(await refused(none)).toContain('it exports no XState 5 machine');
     expect(await refused(several)).toContain(`choose one of ${several}#a, ${several}#b`);
     expect(await refused(`${several}#c`)).toContain('c is not exported; it has a, b');
-    expect(await refused(`${none}#a`)).toContain('a is no XState 5 machine');
+    expect(await refused(`${none}#a`)).toContain('a is not an XState 5 machine');
     expect(await refused(broken)).toContain('it cannot be loaded: no luck');
-    expect(await refused('overview', { format: 'dot' })).toContain('it is a picture only');
-    expect(await refused('server', { role: 'leadr' })).toContain('--role: there is no state leadr');
+    expect(await refused('overview', { format: 'dot' })).toContain(
+      'available only as --format svg',
+    );
+    expect(await refused('server', { role: 'leadr' })).toContain(
+      '--role: there is no top-level state leadr',
+    );
     expect(await refused('leader', { active: ['servin'] })).toContain('did you mean serving?');
   });
 
-  it('says where a file of counts is not as it has to be', async () => {
+  it('reports the line of an error in a coverage file', async () => {
     const coverage = file('bad.json', '{\n"a: go line 1": "often"}');
     expect(await refused('leader', { coverage })).toContain('bad.json, line 2: ');
     const others = file('others.json', '{ "x: y line 1": 2 }');
-    const named = 'it counts no line of lock; one is called "free: acquire line 1"';
+    const named = 'no transition of lock is listed; names look like "free: acquire line 1"';
     expect(await refused('lock', { coverage: others })).toContain(named);
     const unclosed = file('unclosed.json', '{\n');
     expect(await refused('leader', { coverage: unclosed })).toContain('unclosed.json, line 2: ');

@@ -1,4 +1,4 @@
-/** `raftchart diagram`: writes one of our statecharts, or any XState 5 machine, in a format. */
+/** `raftchart diagram`: exports a built-in statechart or any XState 5 machine. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -19,16 +19,16 @@ import type { DiagramFormat } from './diagramNames.js';
 import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';
 
 export interface DiagramOptions {
-  /** By the extension of `out`, and else svg. */
+  /** Default: inferred from the extension of `out`, or svg. */
   readonly format?: DiagramFormat;
-  /** Only this outermost state. */
+  /** Draw only this top-level state. */
   readonly role?: string;
-  /** States to mark, by name. */
+  /** The names of the states to mark as active. */
   readonly active?: readonly string[];
-  /** A file of how often each line was taken. */
+  /** The path of a file with transition coverage. */
   readonly coverage?: string;
   readonly theme: Theme;
-  /** Where to write; standard output if not given. */
+  /** The output file. Default: standard output. */
   readonly out?: string;
 }
 
@@ -46,7 +46,7 @@ const writers: Readonly<Record<DiagramFormat, Write>> = {
   plantuml: toPlantUml,
 };
 
-/** Which format a file is in, by its extension. */
+/** The format for each file extension. */
 const extensions: Readonly<Record<string, DiagramFormat>> = {
   '.svg': 'svg',
   '.mmd': 'mermaid',
@@ -59,20 +59,20 @@ const extensions: Readonly<Record<string, DiagramFormat>> = {
   '.plantuml': 'plantuml',
 };
 
-/** Answers once all of it is written. */
+/** Resolves once the output is written. */
 export async function diagram(name: string, options: DiagramOptions): Promise<void> {
   const { out, theme, role } = options;
   const format = options.format ?? formatOf(out);
   const source = await diagramSource(name);
   if (source.isOverview && format !== 'svg') {
-    throw badInput(`${name}: it is a picture only, --format svg; server has the whole of it`);
+    throw badInput(`${name}: available only as --format svg; use server for other formats`);
   }
   const chart = marked(source, options);
   const write = writers[format];
   const title = role === undefined ? source.title : `${chart.name}: ${role}`;
   const text = await Promise.resolve(write(chart, { ...source, title }, theme)).catch(refuse);
   if (out !== undefined) return writeOut(out, text);
-  // Whoever read the output may have gone; that is no fault.
+  // Ignore write errors: the reader may have closed the pipe.
   await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
 }
 
@@ -82,7 +82,7 @@ function marked(source: DiagramSource, { role, active, coverage }: DiagramOption
   return active === undefined ? part : known('--active', () => withActive(part, active));
 }
 
-/** What is said of a state that is not there is meant for people. */
+/** Reports an unknown state name as bad input for `option`. */
 function known(option: string, mark: () => Chart): Chart {
   try {
     return mark();
@@ -96,7 +96,7 @@ function formatOf(out: string | undefined): DiagramFormat {
   if (out === undefined) return 'svg';
   const format = extensions[path.extname(out).toLowerCase()];
   if (format !== undefined) return format;
-  throw badInput(`${out}: its name does not say in which format; add --format`);
+  throw badInput(`${out}: cannot infer the format from the extension; add --format`);
 }
 
 function writeOut(out: string, text: string): void {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Actions } from '../actions.js';
 import { program } from '../program.js';
 
-/** What the command would have done, or why it is refused. */
+/** Returns the arguments passed to the action, or the usage error that was printed. */
 async function given(...words: string[]): Promise<unknown> {
   let done: unknown[] = [];
   const actions = {
@@ -24,19 +24,19 @@ async function given(...words: string[]): Promise<unknown> {
   return done;
 }
 
-describe('the command that draws', () => {
-  it('writes to standard output, in colours that follow the reader', async () => {
+describe('the diagram command', () => {
+  it('defaults to standard output and the auto theme', async () => {
     expect(await given('leader')).toEqual(['leader', { theme: 'auto' }]);
   });
 
-  it('takes all that there is to say about a picture', async () => {
+  it('parses all options', async () => {
     const words = '--format dot --role leader --active a,b.c --coverage f --theme dark --out o';
     const options = { format: 'dot', role: 'leader', active: ['a', 'b.c'] };
     const rest = { coverage: 'f', theme: 'dark', out: 'o' };
     expect(await given('server', ...words.split(' '))).toEqual(['server', { ...options, ...rest }]);
   });
 
-  it('refuses what it does not know', async () => {
+  it('rejects an unknown format and a missing machine', async () => {
     expect(await given('leader', '--format', 'png')).toContain('svg, mermaid, dot, json, scxml');
     expect(await given()).toContain("missing required argument 'machine'");
   });

@@ -1,4 +1,4 @@
-/** The command that draws statecharts, its options and its help. */
+/** Declares the `diagram` command, its options and its help text. */
 import { type Command, Option } from 'commander';
 import type { Actions } from '../actions.js';
 import type { DiagramOptions } from './diagram.js';
@@ -17,7 +17,7 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
     .option('--active <states>', 'mark these states as active, such as leader.serving', statesValue)
     .option(
       '--coverage <file>',
-      'mark how often each line was taken: a result of simulate --json, or counts',
+      'show transition coverage from this file: simulate --json output, or counts',
     )
     .addOption(
       new Option('--theme <theme>', 'colors of svg')

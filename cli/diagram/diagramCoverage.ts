@@ -1,6 +1,6 @@
 /**
- * How often the lines of a chart were taken, out of a file: the result of `simulate --json`, or
- * counts by the names of lines.
+ * Reads transition coverage from a file: the output of `simulate --json`, or counts by transition
+ * name.
  */
 import { type Chart, statesOf } from '../../diagram/chart.js';
 import { type Coverage, withCoverage, withUntaken } from '../../diagram/withCoverage.js';
@@ -16,7 +16,10 @@ const countsSchema: Schema = {
   additionalProperties: { type: 'integer', minimum: 0 },
 };
 
-/** The chart of a source with what a file says of it. Throws a `Refusal` of exit code 2. */
+/**
+ * Annotates a chart with the coverage in `file`: the output of `simulate --json`, or counts by
+ * transition name. Throws a usage error (exit code 2) for bad input.
+ */
 export function diagramCoverage({ chart, isSimulated }: DiagramSource, file: string): Chart {
   const text = inputText(file);
   const name = inputName(file);
@@ -27,7 +30,9 @@ export function diagramCoverage({ chart, isSimulated }: DiagramSource, file: str
   }
   const result = understood(() => parseJson(text, resultSchema, name)) as CampaignResult;
   if (isSimulated) return withUntaken(chart, result.transitions.untaken);
-  throw badInput(`${name}: simulated runs say nothing of ${chart.id}; give counts by line instead`);
+  throw badInput(
+    `${name}: the simulator does not cover ${chart.id}; give counts by transition instead`,
+  );
 }
 
 function countsIn(text: string, name: string): Coverage {
@@ -35,24 +40,24 @@ function countsIn(text: string, name: string): Coverage {
     return parseJson(text, countsSchema, name) as Coverage;
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
-    throw badInput(`${error.message}; it has to be what "simulate --json" prints`, error);
+    throw badInput(`${error.message}; expected the output of "simulate --json"`, error);
   }
 }
 
-/** Counts may be of other charts as well, but not of other charts alone. */
+/** Rejects counts that name no transition of this chart. They may name others as well. */
 function assertAbout(chart: Chart, counts: Coverage, name: string): void {
   const lines = statesOf(chart).flatMap(({ transitions }) => transitions.map(({ line }) => line));
   const isEmpty = lines.length === 0 || Object.keys(counts).length === 0;
   if (isEmpty || lines.some((line) => Object.hasOwn(counts, line))) return;
-  throw badInput(`${name}: it counts no line of ${chart.id}; one is called "${lines[0]}"`);
+  throw badInput(`${name}: no transition of ${chart.id} is listed; names look like "${lines[0]}"`);
 }
 
-/** Whether a text means to be the result of a campaign. */
+/** Whether the text looks like the output of `simulate --json`. */
 function isResult(text: string): boolean {
   try {
     return typeof JSON.parse(text).transitions === 'object';
   } catch {
-    // What is no JSON is told with its place by whoever reads it.
+    // The parser reports invalid JSON later, with its position.
     return false;
   }
 }

@@ -1,11 +1,13 @@
-/** What `raftchart diagram` can write and draw, by name: known before anything of it is loaded. */
+/**
+ * The names of the formats and built-in charts, separate so that the CLI can list them without
+ * loading them.
+ */
 
-/** The formats. */
 export const diagramFormats = ['svg', 'mermaid', 'dot', 'json', 'scxml', 'plantuml'] as const;
 
 export type DiagramFormat = (typeof diagramFormats)[number];
 
-/** The project's own charts, in the order in which they are explained. */
+/** The built-in charts, in the order of the manual. */
 export const ownChartNames = [
   'overview',
   'server',

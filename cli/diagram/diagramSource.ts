@@ -1,4 +1,4 @@
-/** Which statechart `raftchart diagram` is to draw: one of ours, or a machine out of a module. */
+/** Resolves the argument of `raftchart diagram`: a built-in chart, or a machine from a module. */
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -11,18 +11,18 @@ import { verdictCodes } from '../simulator/campaignReport.js';
 import { type OwnChartName, ownChartNames } from './diagramNames.js';
 import { ownCharts } from './ownCharts.js';
 
-/** A chart to draw, and what is known of it beforehand. */
+/** A chart to draw, and its metadata. */
 export interface DiagramSource {
   readonly chart: Chart;
   readonly title?: string | undefined;
   readonly isOverview?: true;
-  /** Whether the results of `simulate` are about it. */
+  /** Whether the output of `simulate` has coverage for this chart. */
   readonly isSimulated: boolean;
 }
 
 const modules = /\.([cm]?[jt]s)$/iu;
 
-/** The chart of one of ours, of `FILE` or of `FILE#name`. Throws a {@link Refusal}. */
+/** Loads a built-in chart, `FILE` or `FILE#name`. Throws a usage error for bad input. */
 export async function diagramSource(source: string): Promise<DiagramSource> {
   if (Object.hasOwn(ownCharts, source)) return ownCharts[source as OwnChartName];
   const [, file = source, name] = /^(.+?)#([^#]*)$/u.exec(source) ?? [];
@@ -31,7 +31,7 @@ export async function diagramSource(source: string): Promise<DiagramSource> {
   return { chart: chartOf(machine), isSimulated: false };
 }
 
-/** Input that is not as it has to be. */
+/** Creates a usage error with the exit code for bad input. */
 export function badInput(line: string, cause?: unknown): Refusal {
   return new Refusal(line, { exitCode: verdictCodes.badInput, cause });
 }
@@ -43,14 +43,14 @@ function unknownName(source: string): Refusal {
   return badInput(`${source}: there is no such machine here, and no such file; ${what}`);
 }
 
-/** The exports of a module. */
+/** Imports a module, and returns its exports. */
 async function machinesOf(file: string): Promise<Readonly<Record<string, unknown>>> {
   if (!existsSync(file))
     throw badInput(`${file}: there is no such file; name a file that can be read`);
   if (statSync(file).isDirectory()) throw badInput(`${file}: it is a folder; name a file in it`);
   if (!modules.test(file)) {
     throw badInput(
-      `${file}: it is no module; name a .js, .mjs, .cjs or .ts file that exports a machine`,
+      `${file}: not a module; name a .js, .mjs, .cjs or .ts file that exports a machine`,
     );
   }
   const hasTypes = /ts$/iu.test(file);
@@ -58,7 +58,7 @@ async function machinesOf(file: string): Promise<Readonly<Record<string, unknown
   if (hasTypes && (typescript ?? false) === false) {
     const { version } = process;
     throw badInput(
-      `${file}: Node ${version} reads no TypeScript; compile it, or use Node 22.18 or later`,
+      `${file}: Node ${version} cannot load TypeScript; compile it, or use Node 22.18 or later`,
     );
   }
   try {
@@ -68,7 +68,7 @@ async function machinesOf(file: string): Promise<Readonly<Record<string, unknown
   }
 }
 
-/** The machine of this name; without one, the default export or the only machine. */
+/** Returns the export with this name or, without a name, the default export or the only machine. */
 function chosen(
   exported: Readonly<Record<string, unknown>>,
   file: string,
@@ -83,7 +83,8 @@ function chosen(
     if (machine !== undefined) return machine;
     const isThere = Object.hasOwn(exported, name);
     throw badInput(
-      `${file}: ${name} ${isThere ? 'is no XState 5 machine' : 'is not exported'}; ${there}`,
+      `${file}: ${name} ${isThere ? 'is not an XState 5 machine' : 'is not exported'}; ` +
+        `${there}`,
     );
   }
   const machine = machines.get('default') ?? [...machines.values()][0];
@@ -95,7 +96,7 @@ function chosen(
   throw badInput(`${file}: it exports several machines; choose one of ${choice}`);
 }
 
-/** Of whichever copy of XState 5: version 4 has no root state of its own. */
+/** Recognizes a machine from any copy of XState 5 by its `root`, which version 4 lacks. */
 function isMachineEntry(entry: [string, unknown]): entry is [string, AnyStateMachine] {
   const [, value] = entry;
   if (typeof value !== 'object' || value === null) return false;

@@ -1,4 +1,4 @@
-/** The project's own statecharts, by the names under which the command line knows them. */
+/** The project's built-in statecharts, by their names on the command line. */
 import { type AnyStateMachine, type Chart, chartOf } from '../../diagram/chart.js';
 import { partOf } from '../../diagram/partOf.js';
 import { changeMachine } from '../../machines/change.js';
@@ -22,21 +22,21 @@ import type { OwnChartName } from './diagramNames.js';
 /** A chart that ships with the project. */
 export interface OwnChart {
   readonly chart: Chart;
-  /** What its picture is called aloud. */
+  /** The title of the picture, for screen readers. */
   readonly title: string;
-  /** Whether its picture shows only the outermost states, in a row. */
+  /** Whether the picture shows only the top-level states, in a row. */
   readonly isOverview?: true;
-  /** Whether simulated runs count its lines. */
+  /** Whether the simulator records coverage for this chart. */
   readonly isSimulated: boolean;
 }
 
 const whole = chartOf(server as AnyStateMachine);
 
-/** Every chart, in the order in which they are explained. */
+/** All built-in charts, in the order of the manual. */
 export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
   overview: {
     chart: whole,
-    title: 'A Raft server: from follower by way of pre-candidate and candidate to leader',
+    title: 'A Raft server: from follower through pre-candidate and candidate to leader',
     isOverview: true,
     isSimulated: true,
   },
@@ -53,7 +53,7 @@ export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
   ),
   change: simulated(
     chartOf(changeMachine),
-    'A change of members: settled, learning, and joint until both sets have agreed',
+    'A membership change: settled, learners catching up, and joint consensus',
   ),
   progress: simulated(
     chartOf(progressMachine),
@@ -61,26 +61,26 @@ export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
   ),
   installation: simulated(
     chartOf(installationMachine),
-    'A snapshot on its way in: piece by piece, then as a whole',
+    'Snapshot installation: received chunk by chunk, then installed',
   ),
   client: simulated(
     chartOf(clientMachine),
     'A client with its session: every command once, or its outcome unknown',
   ),
-  lock: replicated(lock, 'A lock: one holds it, the others wait their turn'),
-  queue: replicated(queue, 'A queue of work: each item with one consumer at a time'),
-  cron: replicated(cron, 'A job that is due again and again, and has one runner at a time'),
-  map: replicated(map, 'A map: keys with values, and with an end where they have one'),
+  lock: replicated(lock, 'A lock: one client holds it, the others wait in order'),
+  queue: replicated(queue, 'A work queue: each item has one consumer at a time'),
+  cron: replicated(cron, 'A recurring job with one runner at a time'),
+  map: replicated(map, 'A map: keys with versioned values'),
   counter: replicated(counter, 'A counter: every addition counts once'),
-  shards: replicated(shards(), 'The plan of all groups: which of them is to have which shards'),
-  giving: replicated(givingMachine, 'Giving shards to a group, a few at a time, while it answers'),
-  move: replicated(moveMachine, 'A move of shards, as the leader sees it of the group that gives'),
+  shards: replicated(shards(), 'The shard plan: which group is to own which shards'),
+  giving: replicated(givingMachine, 'Migrating shards to a group in batches, while it responds'),
+  move: replicated(moveMachine, 'A shard move, as seen by the leader of the source group'),
   transaction: replicated(
     transactionMachine,
-    'A transaction over several groups, as whoever drives it sees it',
+    'A cross-group transaction, as seen by its coordinator',
   ),
-  job: replicated(job, 'A MapReduce job: all maps, then all reduces, then their outputs in place'),
-  board: replicated(board, 'The board on which workers see what jobs there are'),
+  job: replicated(job, 'A MapReduce job: all maps, then all reduces, then publishing the output'),
+  board: replicated(board, 'The job board, on which workers find jobs'),
 };
 
 function role(name: string, title: string): OwnChart {
@@ -91,7 +91,7 @@ function simulated(chart: Chart, title: string): OwnChart {
   return { chart, title, isSimulated: true };
 }
 
-/** A machine that is replicated, and so is not part of a server. */
+/** Describes a chart that is not part of the Raft server, so `simulate` has no coverage for it. */
 function replicated(machine: AnyStateMachine, title: string): OwnChart {
   return { chart: chartOf(machine), title, isSimulated: false };
 }

@@ -1,27 +1,27 @@
-/**
- * A picture of a chart beside its source, in which the same words have the same colours: that the
- * one is the other is then seen and need not be said.
- */
+/** Draws a chart next to its source code, with the same names in the same colours in both. */
 import { type Chart, statesOf } from '../chart.js';
 import { xmlText } from '../xmlText.js';
 
 const lineHeight = 16;
 const fontSize = 11.5;
-/** Of a monospaced letter, as wide as the widest of the usual fonts has it. */
+/** The width of a character in the widest common monospace font. */
 const letterWidth = 0.61 * fontSize;
 const margin = 16;
 
 export interface BesideSourceOptions {
   readonly title: string;
-  /** The text to the left, as it stands in its file. */
+  /** The source code, shown on the left. */
   readonly source: string;
-  /** What the words of the source are in the chart. */
+  /** The chart, which determines the colours of the names in the source. */
   readonly chart: Chart;
   /** The chart's picture, as `toSvg` draws it. */
   readonly svg: string;
 }
 
-/** SVG text: the source to the left, and the picture to the right, as high. */
+/**
+ * Returns an SVG with the source on the left and the picture on the right, scaled to fit its
+ * height.
+ */
 export function besideSource({ title, source, chart, svg }: BesideSourceOptions): string {
   const lines = source.trimEnd().split('\n');
   const { inner, width, height } = partsOf(svg);
@@ -47,17 +47,17 @@ ${text.join('\n')}
 `;
 }
 
-/** What is in an SVG, and how large it is. */
+/** Returns the content and size of an SVG. */
 function partsOf(svg: string) {
   const match = /^<svg [^>]*viewBox="0 0 ([\d.]+) ([\d.]+)"[^>]*>([^]*)<\/svg>\s*$/u.exec(svg);
-  if (match === null) throw new Error('that is no picture of a chart');
+  if (match === null) throw new Error('not an SVG of a chart');
   const [, width, height, inner] = match as unknown as readonly string[];
   return { inner: inner!, width: Number(width), height: Number(height) };
 }
 
 type Words = ReadonlyMap<string, string>;
 
-/** By word, the class of the style sheet that the chart's picture has for it. */
+/** Maps each name in the chart to its CSS class in the picture. */
 function wordsOf(chart: Chart): Words {
   const words = new Map<string, string>();
   const states = statesOf(chart);
@@ -71,7 +71,7 @@ function wordsOf(chart: Chart): Words {
     if (guard !== undefined) words.set(guard, 'guard');
     words.set(event, 'event');
   }
-  // Where a line leads is said more often than what there is.
+  // States are coloured as targets, because that is how the source mostly mentions them.
   for (const target of lines.flatMap(({ targets }) => targets)) {
     words.set(target.split('.').at(-1)!, 'target');
   }

@@ -1,6 +1,6 @@
 /**
- * The card of a state: its name, what it does on entry and exit, and its table of messages in
- * source order.
+ * Lays out the card of a state: its name, its properties, and its table of transitions in source
+ * order.
  */
 import type { ChartState, ChartTransition } from '../chart.js';
 import { notesOf, takenLengthMax, takenText, wordsOf } from '../words.js';
@@ -23,18 +23,18 @@ const plainFontSize = 10.5;
 const plainPadding = 11;
 const widthMin = 96;
 const cellLengthMax = 40;
-/** Room for how often a line was taken. */
+/** The width of the coverage column. */
 const takenWidth = charactersWidth(takenLengthMax, textFontSize);
 
-/** A line of the source. */
+/** One transition in the table. */
 interface Row {
-  /** How often it was taken, event, guard, rules, target; each cell may take several lines. */
+  /** The coverage count, event, guard, actions and target. A cell may wrap over several lines. */
   readonly cells: readonly (readonly Line[])[];
   readonly isFirstOfEvent: boolean;
   readonly isNeverTaken: boolean;
 }
 
-/** The whole card of a state. `nameOf` gives the name of a state's id. */
+/** Returns the full card of a state. `nameOf` maps a state id to its name. */
 export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
   const kind: Line = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
   const name: Line = [{ text: state.name, tone: 'name' }, ...kind];
@@ -57,15 +57,13 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   ];
   const headEnd = headHeight + deeds.length * lineHeight + (deeds.length > 0 ? 5 : 0);
   const { end: height, texts, rulers, neverTaken } = tableOf(rows, columns.starts, headEnd);
-  // Below the card of a state around others, these begin.
+  // A ruler separates the card from the child states below it.
   const floor = state.states.length > 0 ? [height] : [];
   const all = [...head, ...texts];
   return { width, height, texts: all, rulers: [...rulers, ...floor], neverTaken };
 }
 
-/**
- * The rows of a table from `top` on, with a ruler above each event, and a little room at the end.
- */
+/** Places the rows from `top` down, with a ruler above each event and padding at the end. */
 function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];
@@ -89,10 +87,7 @@ function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
   return { texts, rulers, neverTaken, end: rows.length > 0 ? y + groupGap : y };
 }
 
-/**
- * A card with only the name, and what the state does on entry, in the middle of `width`; of its own
- * width if 0.
- */
+/** Returns a card with only the name and the entry actions, centred, at least `width` wide. */
 export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
   const nameLine: Line = [{ text: name, tone: 'name' }];
   const rules = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));
@@ -115,7 +110,7 @@ function centred(line: Line, x: number, y: number, fontSize: number): PlacedLine
   return { line, x, y, fontSize, anchor: 'middle' };
 }
 
-/** What a state is, and what it does by being entered, left, or active. */
+/** Formats the properties of a state as wrapped lines. */
 function deedsOf(state: ChartState): readonly Line[] {
   return wordsOf(state).flatMap(({ word, texts, isRule }) =>
     wrap(
@@ -142,7 +137,7 @@ function rowsOf({ transitions }: ChartState, nameOf: (id: string) => string): re
   });
 }
 
-/** What is done, and what the source says about it. */
+/** Returns the actions of a transition, followed by its annotations. */
 function rulesOf(transition: ChartTransition): readonly Span[] {
   const notes = notesOf(transition).map((note): Span => {
     return { text: transition.rules.length === 0 ? note : `(${note})`, tone: 'hint' };
@@ -162,19 +157,19 @@ function cell(line: Line): readonly Line[] {
   return wrap(line, cellLengthMax);
 }
 
-/** Names after one another, with commas between. */
+/** Returns one span per name, separated by commas. */
 function spans(names: readonly string[], tone: Tone): readonly Span[] {
   return names.map((name, i) => ({ text: i < names.length - 1 ? `${name},` : name, tone }));
 }
 
-/** Where each column starts, and where the last one ends, padding included. */
+/** Returns the x offset of each column, and the total width including padding. */
 function columnsOf(rows: readonly Row[]): { starts: readonly number[]; end: number } {
   const starts: number[] = [];
   let x = padding;
   for (const column of [0, 1, 2, 3, 4]) {
     starts.push(x);
     const lines = rows.flatMap(({ cells }) => cells[column]!);
-    // Whatever was counted, a chart keeps its layout.
+    // The coverage column has a fixed width, so that the layout does not depend on the counts.
     const width = column === 0 && lines.length > 0 ? takenWidth : widthOfAll(lines, textFontSize);
     if (width > 0) x += width + columnGap;
   }

@@ -30,7 +30,7 @@ const charts = [
 charts.push(withActive(withCoverage(chartOf(server), {}), ['leader.serving']));
 
 describe('a drawing', () => {
-  it.each(charts)('of $id ($initial.targets) has nothing over anything else', async (chart) => {
+  it.each(charts)('of $id ($initial.targets) has no overlaps', async (chart) => {
     expect(faultsOf(await layeredLayout(chart))).toEqual([]);
     expect(faultsOf(rowLayout(chart))).toEqual([]);
   });
@@ -62,12 +62,12 @@ describe('a drawing', () => {
     expect(new Set(placed.map(({ box }) => box.y)).size).toBe(1);
   });
 
-  it('of any row of states has nothing over anything else', () => {
+  it('of any row of states has no overlapping labels', () => {
     const step = fc.record({ from: fc.nat(4), to: fc.nat(4), hasGuard: fc.boolean() });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         const drawing = rowLayout(chartOf(machineOf(steps)));
-        // Ways that only partly overlap must cross somewhere; what matters is that text is free.
+        // Partly overlapping edges must cross somewhere, but labels must stay clear.
         expect(faultsOf(drawing).filter((fault) => fault.includes('label'))).toEqual([]);
       }),
       { seed: 1, numRuns: 200 },
@@ -75,7 +75,7 @@ describe('a drawing', () => {
   });
 });
 
-/** What a reader would trip over, in words. */
+/** Describes every overlap and overflow in a drawing. */
 function faultsOf({ states, edges, width, height }: Drawing): readonly string[] {
   const labels = edges
     .filter(({ lines }) => lines.length > 0)
@@ -132,7 +132,7 @@ function faultsOfState(
   return faults;
 }
 
-/** The upper part of a state's box, where its card is written. */
+/** The upper part of a state's box, which holds its card. */
 function writtenOn({ box, card }: Pick<PlacedState, 'box' | 'card'>): Box {
   return { ...box, height: card.height };
 }
@@ -162,7 +162,7 @@ function isInside(a: Box, b: Box): boolean {
   );
 }
 
-/** A machine of five states with the given steps. */
+/** Builds a machine of five states with the given transitions. */
 function machineOf(steps: readonly { from: number; to: number; hasGuard: boolean }[]) {
   const states = Object.fromEntries(
     [0, 1, 2, 3, 4].map((place) => [`state${place}`, { on: eventsOf(place) }]),
@@ -181,7 +181,8 @@ function machineOf(steps: readonly { from: number; to: number; hasGuard: boolean
 }
 
 /**
- * What the project's own machines do not have: regions, history, delays, and names far too long.
+ * A machine with features that the project's own lack: regions, history, delays and very long
+ * names.
  */
 function unusualMachine() {
   const long = 'aVeryLongNameThatSomebodyGaveToThisWithoutThinkingOfThoseWhoDrawIt'.repeat(2);

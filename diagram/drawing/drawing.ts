@@ -1,6 +1,6 @@
 /**
- * A chart with a place for everything: what a layout makes, and what is drawn. The unit is a pixel
- * at natural size; x goes right and y goes down.
+ * The output of a layout and the input of the SVG writer: a chart with positions for everything.
+ * Units are pixels at natural size; x grows to the right and y downwards.
  */
 import type { ChartState } from '../chart.js';
 import type { Line } from './lines.js';
@@ -15,67 +15,68 @@ export interface Box extends Point {
   readonly height: number;
 }
 
-/** A line of text; `y` is its baseline, `x` its start or its middle. */
+/** A positioned line of text. `y` is its baseline, and `x` its start or middle (see `anchor`). */
 export interface PlacedLine extends Point {
   readonly line: Line;
   readonly fontSize: number;
   readonly anchor: 'start' | 'middle';
 }
 
-/** What is written in a state's box, measured from the box's upper left corner. */
+/** The content of a state's box, relative to the box's top left corner. */
 export interface Card {
   readonly width: number;
   readonly height: number;
   readonly texts: readonly PlacedLine[];
-  /** Where the table begins, and where each of its groups ends. */
+  /** The y offsets of the horizontal rules. */
   readonly rulers: readonly number[];
-  /** Lines of the table that were never taken, where somebody counted: top and height of each. */
+  /** The top and height of each table row whose transition was never taken. */
   readonly neverTaken: readonly (readonly [top: number, height: number])[];
 }
 
 export interface PlacedState {
   readonly state: ChartState;
   /**
-   * How its box looks: a step of an overview, a state, one around others, or an end of the chart.
+   * The CSS class of the box: a state in an overview (`step`), a leaf state, a state with children
+   * (`around`), or a final state (`end`).
    */
   readonly kind: 'step' | 'state' | 'around' | 'end';
-  /** Whether it is one of several that are active together. */
+  /** Whether the state is a region of a parallel state. */
   readonly isRegion?: boolean;
   readonly box: Box;
   readonly card: Card;
 }
 
-/** A line from state to state, or from the dot where a compound state begins. */
+/** An arrow between two states, or from the initial dot of a compound state. */
 export interface PlacedEdge {
-  /** Ids of states. The dot's id is no state's. */
+  /** State ids. An initial dot has an id of its own. */
   readonly from: string;
   readonly to: string;
-  /** Corners, at least a start and an end. */
+  /** The points of the polyline, at least two. */
   readonly route: readonly Point[];
   readonly label: Box;
   readonly lines: readonly Line[];
   /**
-   * Whether it leads from an outermost state to the next: the way that the eye should find first.
+   * Whether the edge is on the main path, from a state to its next sibling, which is emphasized.
    */
   readonly isMain: boolean;
-  /** Whether somebody counted, and nothing ever went this way. */
+  /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;
 }
 
 export interface Drawing {
   readonly width: number;
   readonly height: number;
-  /** Outer states come before those inside them. */
+  /** Parents come before their children. */
   readonly states: readonly PlacedState[];
-  /** The dots where compound states begin, by their middle. */
+  /** The centres of the initial dots. */
   readonly dots: readonly Point[];
   readonly edges: readonly PlacedEdge[];
 }
 
-/** Sizes of type, and the space that a line of a table or label takes. */
+/** The font sizes, and the height of one line in a table or label. */
 export const nameFontSize = 16;
 export const textFontSize = 11.5;
 export const lineHeight = 17;
 
-/** So many characters of a label stand on one line. */
+/** The number of characters at which an edge label wraps. */
 export const labelLengthMax = 46;

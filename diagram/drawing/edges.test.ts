@@ -9,7 +9,7 @@ const ends = (edges: readonly { from: string; to: string }[]) =>
   edges.map(({ from, to }) => `${from} > ${to}`);
 
 describe('the edges of a chart', () => {
-  it('are one for each two states, and none for what stays inside a state', () => {
+  it('are one per pair of states, and omit internal transitions', () => {
     expect(ends(edgesOf(chartOf(server)))).toEqual([
       'raft.follower > raft.preCandidate',
       'raft.follower > raft.candidate',
@@ -29,13 +29,13 @@ describe('the edges of a chart', () => {
     ]);
   });
 
-  it('lead from the root itself, once, where its lines lead: a state may overrule them', () => {
+  it('start at the root for its own transitions, which a state may override', () => {
     const states = { a: { on: { stop: {} } }, b: {}, c: {} };
     const machine = createMachine({ id: 'm', initial: 'a', on: { stop: '.c' }, states });
     expect(ends(edgesOf(chartOf(machine)))).toEqual(['m > m.c']);
   });
 
-  it('know that nothing ever went their way, if somebody counted', () => {
+  it('are marked as never taken only with coverage data', () => {
     const machine = createMachine({
       id: 'm',
       initial: 'a',
@@ -55,7 +55,7 @@ describe('the main edges of a chart', () => {
     return ends([...mainEdges(chart, edgesOf(chart))]);
   };
 
-  it('lead from each state to the next beside it, on every level', () => {
+  it('lead from each state to its next sibling, at every level', () => {
     expect(mainOf(server)).toEqual([
       'raft.follower > raft.preCandidate',
       'raft.preCandidate > raft.candidate',
@@ -65,7 +65,7 @@ describe('the main edges of a chart', () => {
     ]);
   });
 
-  it('lead out of a state from inside it only if it does not by itself', () => {
+  it('start at a descendant only if the state itself has no such edge', () => {
     const a = {
       initial: 'b',
       states: { b: { on: { go: 'c', skip: '#m.d' } }, c: { type: 'final' } },
@@ -75,7 +75,7 @@ describe('the main edges of a chart', () => {
     expect(mainOf(machine)).toEqual(['m.a > m.d', 'm.a.b > m.a.c']);
   });
 
-  it('are none that lead to what is inside the next state, or from every state', () => {
+  it('exclude edges into a child of the next state, and edges from the root', () => {
     const b = { initial: 'c', states: { c: {} } };
     const states = { a: { on: { go: 'b.c' } }, b };
     expect(mainOf(createMachine({ id: 'm', initial: 'a', on: { stop: '.b' }, states }))).toEqual(
@@ -85,7 +85,7 @@ describe('the main edges of a chart', () => {
 });
 
 describe('the outer edges of a chart', () => {
-  it('begin and end at the outermost states', () => {
+  it('connect only top-level states', () => {
     expect(ends(outerEdgesOf(chartOf(server)))).toEqual([
       'raft.follower > raft.preCandidate',
       'raft.follower > raft.candidate',

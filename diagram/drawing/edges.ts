@@ -1,22 +1,22 @@
 /**
- * The edges of a chart: which state leads to which, and by what. Where many messages lead the same
- * way under the same guard, the label counts them; the states' tables have every line.
+ * Merges the transitions of a chart into edges, one per pair of states, and labels them. A label
+ * counts the events if many share a guard; the states' tables list them all.
  */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import type { Line } from './lines.js';
 
 export interface Edge {
-  /** Ids of two states. */
+  /** State ids. */
   readonly from: string;
   readonly to: string;
-  /** What leads there, in source order; at least one. */
+  /** The merged transitions, in source order. Never empty. */
   readonly transitions: readonly ChartTransition[];
 }
 
-/** So many events are named beside their guard; of more, their number is. */
+/** The most events that a label names for one guard. Beyond that it shows their count. */
 export const eventsNamedMax = 2;
 
-/** Every edge of a chart, one for each two states, in source order. */
+/** Returns one edge per pair of source and target state, in source order. */
 export function edgesOf(chart: Chart): readonly Edge[] {
   const singles = statesOf(chart).flatMap((state) =>
     leadingAway(state).flatMap((transition) =>
@@ -27,8 +27,8 @@ export function edgesOf(chart: Chart): readonly Edge[] {
 }
 
 /**
- * The edges between the outermost states alone; what goes on inside one of them is left out, and so
- * is what leads there from every state: the root's own lines.
+ * Returns the edges between top-level states. Omits edges within one of them, and the root's own
+ * transitions.
  */
 export function outerEdgesOf(chart: Chart): readonly Edge[] {
   const outermost = new Map(
@@ -44,13 +44,12 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
 }
 
 /**
- * The edges that the eye should find first: from each state to the next one beside it in source
- * order. Where nothing but the inside of a state leads there, that does, and not to its own
- * neighbour as well.
+ * Returns the edges to emphasize: from each state to its next sibling in source order. If only a
+ * descendant has such an edge, that edge is used, in place of the descendant's own main edge.
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
   const main = new Map<string, Edge>();
-  // Outer states come first, so the way out of a state is chosen before those within it.
+  // Parents come first, so an edge out of a state takes precedence over edges within it.
   for (const { states } of statesOf(chart)) {
     for (const [i, next] of states.slice(1).entries()) {
       const state = states[i]!;
@@ -65,21 +64,21 @@ export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edg
   return new Set(main.values());
 }
 
-/** From each history state to where it leads that has nothing to remember, by their ids. */
+/** Returns the ids of each history state and its default target. */
 export function historyDefaults(chart: Chart): readonly (readonly [from: string, to: string])[] {
   return statesOf(chart)
     .filter(({ type }) => type === 'history')
     .flatMap(({ id, initial }) => (initial?.targets ?? []).map((to) => [id, to] as const));
 }
 
-/** Whether its lines were counted, and none of them was ever taken. */
+/** True if there is coverage data and none of the edge's transitions was taken. */
 export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolean {
   return transitions.every(({ taken }) => taken === 0);
 }
 
 /**
- * What stands at an edge: a line for each guard. Of events without one, more than `freeMax` are
- * counted.
+ * Returns the label of an edge, grouped by guard. More than `unguardedMax` unguarded events are
+ * shown as a count.
  */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
@@ -112,10 +111,7 @@ function merged(edges: readonly Edge[]): readonly Edge[] {
   }));
 }
 
-/**
- * The items that have a key in common, in the order in which the keys first come. No group is
- * empty.
- */
+/** Groups items by key, in the order of each key's first occurrence. */
 function groupsOf<T>(items: readonly T[], keyOf: (item: T) => unknown): readonly (readonly T[])[] {
   const groups = new Map<unknown, T[]>();
   for (const item of items) {

@@ -1,8 +1,4 @@
-/**
- * The ways below a row of states: each goes down, along, and up again. A way over others lies
- * deeper than they do, and the ends at a state are in such an order that ways within one another do
- * not cross.
- */
+/** Routes edges in lanes below a row of states. */
 import { lineHeight, type PlacedEdge, type PlacedState, textFontSize } from './drawing.js';
 import { type Edge, isNeverTaken, labelOf } from './edges.js';
 import { charactersIn, type Line, widthOfAll, wrap } from './lines.js';
@@ -11,14 +7,17 @@ const labelGap = 5;
 const laneGap = 12;
 const sidePadding = 8;
 
-/** A way between two places of the row, and where its ends meet the states above. */
+/** An edge below the row, with the indexes of its left and right states. */
 interface Lane {
   readonly edge: Edge;
   readonly left: number;
   readonly right: number;
 }
 
-/** A place for every way below a row of states, none of them from a state to itself. */
+/**
+ * Routes edges below a row of states: down, across and up again. Longer edges run lower, and ports
+ * are ordered so that nested edges do not cross. There must be no self-loops.
+ */
 export function placedLanes(
   edges: readonly Edge[],
   row: readonly PlacedState[],
@@ -56,8 +55,8 @@ function lowerEdge(row: readonly PlacedState[]): number {
 }
 
 /**
- * Where lanes meet a state: those to its left before those to its right, and the deeper ones in the
- * middle.
+ * Returns a function for the x position at which a lane meets a state. Lanes going left come before
+ * those going right, with the lowest lanes in the middle.
  */
 function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   return (lane: Lane, side: 'left' | 'right'): number => {
@@ -70,10 +69,7 @@ function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   };
 }
 
-/**
- * The widest gap between two ends that no other lane passes through on its way down: the label's
- * room.
- */
+/** Returns the widest span between the ends that no lower lane crosses. The label goes there. */
 function gapBetween(ends: readonly [number, number], passing: readonly number[]) {
   const [from, to] = ends;
   const bounds = [from, ...passing.filter((x) => from < x && x < to), to].sort((a, b) => a - b);
@@ -81,7 +77,7 @@ function gapBetween(ends: readonly [number, number], passing: readonly number[])
   return gaps.reduce((widest, gap) => (gap[1] - gap[0] > widest[1] - widest[0] ? gap : widest));
 }
 
-/** The lane between two ends, with its label above its floor. */
+/** Places one lane, with its label above the horizontal segment. */
 function placedLane(
   { edge, left }: Lane,
   [from, to]: readonly [number, number],

@@ -1,7 +1,7 @@
 /**
- * The layout of a detailed chart: states in layers, from the initial state down, boxes within
- * boxes. It is made by the Eclipse Layout Kernel (`elkjs`), an optional peer that is loaded only
- * here, and only for charts whose layout is not shipped.
+ * The layout of a detailed chart: nested boxes in layers, from the initial state down. It is
+ * computed by the Eclipse Layout Kernel (`elkjs`), an optional peer dependency that is loaded only
+ * for charts without a shipped layout.
  */
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
@@ -24,7 +24,7 @@ import { straightened } from './straighten.js';
 const dotSize = 10;
 const startPrefix = 'start of ';
 const margin = 14;
-/** More than there are states in any chart. */
+/** Added to the position of states off the main path. Larger than any chart's number of states. */
 const sideways = 1e6;
 
 const layoutOptions = {
@@ -39,20 +39,20 @@ const layoutOptions = {
   'elk.spacing.edgeLabel': '6',
   'elk.layered.spacing.nodeNodeBetweenLayers': '20',
   'elk.layered.spacing.edgeNodeBetweenLayers': '14',
-  'elk.layered.crossingMinimization.hierarchicalSweepiness': '1', // looks into boxes for crossings
-  'elk.layered.crossingMinimization.semiInteractive': 'true', //     as `elk.position` has them
+  'elk.layered.crossingMinimization.hierarchicalSweepiness': '1', // also inside compound states
+  'elk.layered.crossingMinimization.semiInteractive': 'true', // respect `elk.position`
   'elk.layered.cycleBreaking.strategy': 'DEPTH_FIRST', //            the initial state comes first
   'elk.json.edgeCoords': 'ROOT',
   'elk.json.shapeCoords': 'ROOT',
 };
 
-/** For states without tables. */
+/** Tighter spacing, for states drawn without tables. */
 const narrow = {
   'elk.spacing.nodeNode': '16',
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
 };
 
-/** An edge to be laid out, with its label; `from` may be the dot where a compound state begins. */
+/** An edge to lay out, with its label. `from` may be an initial dot. */
 interface Wanted {
   readonly from: string;
   readonly to: string;
@@ -62,8 +62,8 @@ interface Wanted {
 }
 
 /**
- * A place for every state, edge and label of a chart. Rejects if it is none of the project's own
- * and `elkjs` is not installed. `hasTables`: whether the states have theirs, or only their names.
+ * Positions every state, edge and label of a chart. Rejects if the chart has no shipped layout and
+ * `elkjs` is not installed. Without `hasTables`, states are drawn without their transitions.
  */
 export async function layeredLayout(chart: Chart, hasTables = true): Promise<Drawing> {
   const plan = planOf(chart, hasTables);
@@ -72,7 +72,9 @@ export async function layeredLayout(chart: Chart, hasTables = true): Promise<Dra
   return drawingOf(chart, plan, graph, ownLayouts[layoutKey(graph)] ?? (await laidOut(graph)));
 }
 
-/** The layout of a chart and the key to find it by, from `elkjs` even if it is known. */
+/**
+ * Computes a chart's layout with `elkjs`, ignoring shipped layouts, and returns it with its key.
+ */
 export async function newLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
   const graph = graphOf(chart, planOf(chart));
   return [layoutKey(graph), await laidOut(graph)];
@@ -92,12 +94,12 @@ async function loadElk() {
 
 type Options = Readonly<Record<string, string>>;
 
-/** What is to have a place. */
+/** The measured input of a layout. */
 interface Plan {
   readonly options: Options;
   readonly cards: ReadonlyMap<string, Card>;
   readonly edges: readonly Wanted[];
-  /** By their ids, how states stand that are side by side. */
+  /** ELK options for the position of each state among its siblings, by id. */
   readonly sides: ReadonlyMap<string, Options>;
 }
 
@@ -118,7 +120,9 @@ function planOf(chart: Chart, hasTables = true): Plan {
   };
 }
 
-/** From the left: states on the main path, then the others, both in source order. */
+/**
+ * Orders siblings from the left: states on the main path, then the others, each in source order.
+ */
 function sidesOf(state: ChartState, edges: readonly Wanted[]) {
   const regions = regionsOf(state);
   return state.states.map((child, place) => {
@@ -175,7 +179,7 @@ function nodeOf(state: ChartState, plan: Plan): ElkNode {
       ...side,
       'elk.padding': paddingOf(margin, height + margin),
       'elk.nodeSize.constraints': 'MINIMUM_SIZE',
-      'elk.nodeSize.minimum': `(0, ${width})`, // elkjs takes the two turned, as the layers are
+      'elk.nodeSize.minimum': `(0, ${width})`, // elkjs swaps the two for direction DOWN
     },
     children: childrenOf(state, plan),
   };
@@ -187,7 +191,7 @@ function childrenOf(state: ChartState, plan: Plan): ElkNode[] {
   return state.initial === undefined ? children : [dot, ...children];
 }
 
-/** A way from a state to a place inside it begins below what is written in the state. */
+/** Starts an edge from a state to one of its descendants below the state's card. */
 function belowCard(route: readonly Point[], from: Box, card: Card | undefined): readonly Point[] {
   const [start, next, ...rest] = route;
   const floor = from.y + (card?.height ?? 0);
@@ -195,7 +199,7 @@ function belowCard(route: readonly Point[], from: Box, card: Card | undefined): 
   return isDown ? [{ x: start!.x, y: floor }, next!, ...rest] : route;
 }
 
-/** What is active together in a parallel state. */
+/** Returns the regions of a parallel state, and nothing for other states. */
 function regionsOf({ type, states }: ChartState): readonly ChartState[] {
   return type === 'parallel' ? states.filter((one) => one.type !== 'history') : [];
 }
@@ -214,8 +218,7 @@ function startOf(id: string): string {
 }
 
 /**
- * All edges of a chart, in the source order of what they lead to: so the layout keeps that order
- * too.
+ * Returns all edges, sorted by the source order of their targets, which the layout then preserves.
  */
 function wantedEdges(chart: Chart, linesOf: (edge: Edge) => readonly Line[]): readonly Wanted[] {
   const order = statesOf(chart).map(({ id }) => id);
@@ -233,8 +236,7 @@ function wantedEdges(chart: Chart, linesOf: (edge: Edge) => readonly Line[]): re
 }
 
 /**
- * From the dot of a compound state to where it begins; from a history state to where it leads at
- * first.
+ * Returns the edges from a compound state's initial dot, or from a history state to its default.
  */
 function startsOf(state: ChartState): readonly Wanted[] {
   const { id, initial, type } = state;
@@ -246,7 +248,7 @@ function startsOf(state: ChartState): readonly Wanted[] {
 
 function elkEdgeOf({ from, to, lines, isMain: main }: Wanted, index: number): ElkExtendedEdge {
   const label = {
-    text: ' ', // the layout skips a label without text
+    text: ' ', // ELK skips a label without text
     width: widthOfAll(lines, textFontSize),
     height: lines.length * lineHeight,
     layoutOptions: { 'elk.edgeLabels.placement': 'CENTER' },

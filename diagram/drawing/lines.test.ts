@@ -11,7 +11,7 @@ describe('wrapping a line', () => {
     expect(texts(wrap(line('refused', '[isLate]'), 16))).toEqual(['refused [isLate]']);
   });
 
-  it('breaks between its pieces', () => {
+  it('breaks between spans', () => {
     expect(texts(wrap(line('refused', '[isLate]'), 15))).toEqual(['refused', '[isLate]']);
   });
 
@@ -19,11 +19,11 @@ describe('wrapping a line', () => {
     expect(texts(wrap(line('askForEarlierEntries'), 14))).toEqual(['askForEarlier', 'Entries']);
   });
 
-  it('breaks anywhere in a name that offers no place', () => {
+  it('breaks at the limit in a name without separators or capitals', () => {
     expect(texts(wrap(line('abcdefgh'), 3))).toEqual(['abc', 'def', 'gh']);
   });
 
-  it('loses no character, and makes no line longer than it may be', () => {
+  it('loses no character, and keeps every line within the limit', () => {
     fc.assert(
       fc.property(fc.array(fc.string({ unit: 'grapheme-ascii' })), fc.nat(30), (words, more) => {
         const lines = texts(wrap(line(...words), more + 1));
@@ -36,7 +36,7 @@ describe('wrapping a line', () => {
 });
 
 describe('the width of a line', () => {
-  it('allows for every fixed-width face: no character is wider than 0.62 of the font size', () => {
+  it('assumes 0.62 of the font size per character, enough for any monospace font', () => {
     expect(widthOf(line('four'), 10)).toBeCloseTo(24.8);
     expect(widthOf(line('four', 'five'), 10)).toBeCloseTo(9 * 6.2);
   });
@@ -45,7 +45,7 @@ describe('the width of a line', () => {
     expect(widthOf(line('漢字'), 10)).toBeGreaterThanOrEqual(20);
   });
 
-  it('is what fits into it', () => {
+  it('converts back to a number of characters', () => {
     expect(charactersIn(62, 10)).toBe(10);
     expect(charactersIn(0, 10)).toBe(1);
   });

@@ -1,12 +1,11 @@
 /**
- * Lines of text in a picture: how wide they are, and where they break.
+ * Measures and wraps the text in a picture.
  *
- * A picture is laid out where it is made and read where other fonts are installed. So every text
- * but a state's name is set in a fixed-width face, and `characterWidth` is the widest that is
- * common: no text is ever clipped.
+ * The viewer's fonts are unknown at layout time. All text except state names therefore uses a
+ * monospace font, and `characterWidth` assumes the widest common one, so that text is not clipped.
  */
 
-/** What a piece of text is; the theme gives each its colour. */
+/** The role of a span of text. The theme gives each a colour. */
 export type Tone = 'name' | 'event' | 'guard' | 'rule' | 'target' | 'hint' | 'never';
 
 export interface Span {
@@ -14,14 +13,12 @@ export interface Span {
   readonly tone: Tone;
 }
 
-/** Pieces of text, one space between each two. */
+/** A line of text: spans separated by single spaces. */
 export type Line = readonly Span[];
 
-/** Of common fixed-width faces, the widest is this wide, in parts of the font size. */
+/** The character width of the widest common monospace font, relative to the font size. */
 const characterWidth = 0.62;
-/**
- * Names are set in a bold proportional face: so wide are its letters on average, and its widest.
- */
+/** The average and the maximum character width of the bold proportional font for state names. */
 const nameCharacterWidth = 0.68;
 const wideWidth = 1.1;
 
@@ -34,21 +31,18 @@ function widthOfSpan({ text, tone }: Span, fontSize: number): number {
   );
 }
 
-/** Width of a line, in the unit of `fontSize`. */
+/** Returns the width of a line, in the unit of `fontSize`. */
 export function widthOf(line: Line, fontSize: number): number {
   const spaces = Math.max(0, line.length - 1) * characterWidth * fontSize;
   return line.reduce((width, span) => width + widthOfSpan(span, fontSize), spaces);
 }
 
-/** Width of the widest line; 0 if there is none. */
+/** Returns the width of the widest line, or 0 if there is none. */
 export function widthOfAll(lines: readonly Line[], fontSize: number): number {
   return Math.max(0, ...lines.map((line) => widthOf(line, fontSize)));
 }
 
-/**
- * Breaks a line between spans, and a span that is too long by itself inside, at `lengthMax`
- * characters.
- */
+/** Wraps a line at `lengthMax` characters: between spans, or inside a span that is too long. */
 export function wrap(line: Line, lengthMax: number): readonly Line[] {
   const lines: Span[][] = [];
   let length = Number.POSITIVE_INFINITY;
@@ -75,7 +69,8 @@ function piecesOf({ text, tone }: Span, lengthMax: number): readonly Span[] {
 }
 
 /**
- * Where to break: after the last space, point or hyphen, or before the last capital; else anywhere.
+ * Returns where to break: after the last separator or before the last capital, or else at the
+ * limit.
  */
 function breakIn(text: string, lengthMax: number): number {
   if (text.length <= lengthMax) return text.length;
@@ -83,12 +78,12 @@ function breakIn(text: string, lengthMax: number): number {
   return found === null ? lengthMax : Math.min(found[0].length, lengthMax);
 }
 
-/** Width of so many characters of text. */
+/** Returns the width of `length` monospace characters. */
 export function charactersWidth(length: number, fontSize: number): number {
   return length * characterWidth * fontSize;
 }
 
-/** How many characters of text fit into `width`. */
+/** Returns how many monospace characters fit into `width`, at least 1. */
 export function charactersIn(width: number, fontSize: number): number {
   return Math.max(1, Math.floor(width / (characterWidth * fontSize)));
 }

@@ -1,22 +1,22 @@
 /**
- * A layout as a short list of numbers, in the order of the graph that was laid out: so the layouts
- * of the project's own charts are shipped, and drawing them needs no layout engine.
+ * Encodes a layout as a flat list of numbers in the order of its graph. The project ships its own
+ * charts' layouts in this form, so drawing them needs no layout engine.
  */
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import type { Box, Point } from './drawing.js';
 
-/** Whole tenths of a pixel: x, y, width and height of each node; of each edge its corners. */
+/** In tenths of a pixel: x, y, width and height of each node, then the points of each edge. */
 export type PackedLayout = readonly number[];
 
-/** Where everything of a graph is. */
+/** The positions of everything in a graph. */
 export interface Layout {
-  /** Of the graph itself, and of every node in it, by id. */
+  /** The boxes of the graph and of every node, by id. */
   readonly boxes: ReadonlyMap<string, Box>;
-  /** In the order of the graph's edges; a label of no size if the edge has none. */
+  /** In the order of the graph's edges. An unlabelled edge has an empty label box. */
   readonly edges: readonly { readonly route: readonly Point[]; readonly label: Box }[];
 }
 
-/** The numbers of a graph that was laid out. */
+/** Encodes a graph that ELK has laid out. */
 export function packed(graph: ElkNode): PackedLayout {
   const boxes = nodesIn(graph).flatMap(({ x = 0, y = 0, width = 0, height = 0 }) => [
     x,
@@ -36,7 +36,7 @@ export function packed(graph: ElkNode): PackedLayout {
   return [...boxes.map(tenths), ...edges];
 }
 
-/** What was packed, given the same graph before it was laid out. */
+/** Decodes a layout, given the graph that it was computed for. */
 export function unpacked(graph: ElkNode, numbers: PackedLayout): Layout {
   let place = 0;
   const count = () => numbers[place++]!;
@@ -61,7 +61,7 @@ function tenths(pixels: number): number {
   return Math.round(pixels * 10);
 }
 
-/** The name under which the layout of a graph is kept: another graph has another one. */
+/** Returns the hash of a graph, under which its layout is stored. */
 export function layoutKey(graph: ElkNode): string {
   const text = JSON.stringify(graph);
   return `graph${checksum(text, 0x811c9dc5)}${checksum(text, 0x1000193)}`;

@@ -1,7 +1,7 @@
 /**
- * The layout of an overview: the outermost states in a row, in source order. The way from each to
- * the next is a straight arrow, and every other way runs below the row, the longer the deeper (as
- * in Figure 4 of the paper). Below all that stands the table of what is done in every state.
+ * The layout of an overview, as in Figure 4 of the Raft paper: the top-level states in one row, in
+ * source order. An edge to the next state is a straight arrow. Other edges run in lanes below the
+ * row, longer ones lower. The root's own transitions are in a table at the bottom.
  */
 
 import { type Chart, statesOf } from '../chart.js';
@@ -20,15 +20,15 @@ import { charactersIn, type Line, widthOfAll, wrap } from './lines.js';
 
 const margin = 14;
 const gapMin = 90;
-/** What an arrow between two states needs beside its label. */
+/** The horizontal space that an arrow between two states needs in addition to its label. */
 const arrowRoom = 13;
 const loopHeight = 28;
 const startHeight = 30;
 const labelGap = 6;
-/** So many characters of a label stand on one line between two states. */
+/** The number of characters at which a label between two states wraps. */
 const stepLengthMax = 24;
 
-/** A place for the outermost states of a chart, and for all ways between them. */
+/** Positions the top-level states of a chart and the edges between them. */
 export function rowLayout(chart: Chart): Drawing {
   const edges = outerEdgesOf(chart);
   const steps = [...mainEdges(chart, edges)];
@@ -74,7 +74,7 @@ function rowOf(
   });
 }
 
-/** What the root does, in a box of its own, if there is anything. */
+/** Returns a box for the root's own actions and transitions, if it has any. */
 function everywhereOf(chart: Chart, y: number): readonly PlacedState[] {
   const { entry, exit, invokes, transitions } = chart;
   if (entry.length + exit.length + invokes.length + transitions.length === 0) return [];
@@ -85,13 +85,13 @@ function everywhereOf(chart: Chart, y: number): readonly PlacedState[] {
   return [{ state, kind: 'around', box, card }];
 }
 
-/** Each part of a step's label has a line of its own, which keeps the states close together. */
+/** Puts each span of the label on its own line, which keeps the states close together. */
 function linesOfStep(edge: Edge): readonly Line[] {
   const parts = labelOf(edge).flatMap((line) => line.map((span) => [span]));
   return parts.flatMap((part) => wrap(part, stepLengthMax));
 }
 
-/** A loop's label is no wider than its state, so that neighbours have room for theirs. */
+/** Wraps a loop's label to the width of its state, to leave space for its neighbours' labels. */
 function linesOfLoop(edge: Edge, width: number): readonly Line[] {
   return labelOf(edge).flatMap((line) => wrap(line, charactersIn(width, textFontSize)));
 }
@@ -107,7 +107,7 @@ function placedStep(edge: Edge, from: Box, to: Box): PlacedEdge {
   return { ...edge, lines, label, isMain: true, isNeverTaken: isNeverTaken(edge), route };
 }
 
-/** A state that is entered anew from itself: a loop above it. */
+/** Draws a self-transition as a loop above its state. */
 function placedLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
   const middle = x + stateWidth / 2;
   const [left, right] = [middle - 22, middle + 22];
@@ -124,7 +124,7 @@ function placedLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
   return { ...edge, lines, label, isMain: false, isNeverTaken: isNeverTaken(edge), route };
 }
 
-/** The arrow from the dot to where the chart begins. */
+/** Returns the arrow from the initial dot to the initial state. */
 function startOf(chart: Chart, boxOf: (id: string) => Box): readonly PlacedEdge[] {
   return (chart.initial?.targets ?? []).map((to) => {
     const { x, y } = boxOf(to);

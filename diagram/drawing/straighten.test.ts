@@ -9,17 +9,17 @@ const route = (...points: readonly (readonly [number, number])[]) =>
   points.map(([x, y]) => ({ x, y }));
 
 describe('straightening a route', () => {
-  it('moves a start in line with the longer piece that follows a kink', () => {
+  it('aligns the start with the longer segment after a kink', () => {
     const kinked = route([50, 20], [50, 30], [58, 30], [58, 200]);
     expect(straightened(kinked, surroundings)).toEqual(route([58, 20], [58, 200]));
   });
 
-  it('moves an end in line with the longer piece before a kink', () => {
+  it('aligns the end with the longer segment before a kink', () => {
     const kinked = route([50, 20], [50, 190], [58, 190], [58, 200]);
     expect(straightened(kinked, surroundings)).toEqual(route([50, 20], [50, 200]));
   });
 
-  it('keeps a sidestep that leads somewhere', () => {
+  it('keeps a long sideways segment', () => {
     const wide = route([20, 20], [20, 30], [80, 30], [80, 200]);
     expect(straightened(wide, surroundings)).toEqual(wide);
   });

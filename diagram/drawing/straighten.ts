@@ -1,21 +1,22 @@
-/**
- * Takes small kinks out of a route: the layout gives each end its slot at a state, often a few
- * pixels beside the line that leads there, and the slot is worth less than a straight line.
- */
+/** Removes small kinks from edge routes. */
 import type { Box, Point } from './drawing.js';
 
-/** A sidestep up to this long is a kink, and an end keeps so far from the corners of its state. */
+/** The longest sideways segment that counts as a kink. */
 const kinkMax = 16;
+/** The minimum distance between the end of an edge and a corner of its state. */
 const cornerRoom = 10;
 
-/** A route with its two boxes, and with the label beside it that it must not run through. */
+/** The boxes at both ends of a route, and its label, which the route must not cross. */
 interface Surroundings {
   readonly from: Box;
   readonly to: Box;
   readonly label: Box;
 }
 
-/** The route, without a kink at its start in the box `from` or at its end in the box `to`. */
+/**
+ * Removes a kink at either end of a route. ELK often puts a port a few pixels beside the line that
+ * leads to it, and a straight line reads better.
+ */
 export function straightened(
   route: readonly Point[],
   { from, to, label }: Surroundings,
@@ -24,7 +25,7 @@ export function straightened(
   return withoutFirstKink(fromStart.toReversed(), to, label).toReversed();
 }
 
-/** Moves a short first piece in line with a longer third one, if it still begins at its state. */
+/** Aligns a short first segment with a longer third one, if the route still starts at its state. */
 function withoutFirstKink(route: readonly Point[], box: Box, label: Box): readonly Point[] {
   const [start, first, second, next] = route;
   if (start === undefined || first === undefined || second === undefined || next === undefined) {

@@ -1,6 +1,6 @@
 /**
- * Writes a drawing as SVG: one element a line, numbers to a tenth, so that the same chart gives the
- * same bytes.
+ * Writes a drawing as SVG, with one element per line and numbers rounded to a tenth, so that the
+ * same chart gives the same bytes.
  */
 
 import { xmlText as escaped } from '../xmlText.js';
@@ -19,18 +19,18 @@ import { styleOf, type Theme } from './theme.js';
 
 const cornerRadius = 9;
 const headLength = 9;
-/** Rounder corners would cut off what stands in them. */
+/** The corner radius of final states. A larger one would clip their text. */
 const endRadius = 16;
 
-/** What a picture is called, and its colours. */
+/** The title and colours of a picture. */
 export interface SvgOptions {
-  /** Read out to those who cannot see the picture. Default: the name of the machine. */
+  /** The title for screen readers. Default: the name of the machine. */
   readonly title?: string;
-  /** Default: `auto`, which follows the reader's own setting. */
+  /** Default: `auto`, which follows the viewer's colour scheme. */
   readonly theme?: Theme;
 }
 
-/** The SVG text of a drawing. It loads nothing: no font, script or image. */
+/** Renders a drawing as a self-contained SVG, with no external font, script or image. */
 export function svgOf(drawing: Drawing, title: string, theme: Theme = 'auto'): string {
   const [width, height] = [Math.ceil(drawing.width), Math.ceil(drawing.height)];
   const size = `viewBox="0 0 ${width} ${height}" width="${width}" height="${height}"`;
@@ -51,12 +51,12 @@ export function svgOf(drawing: Drawing, title: string, theme: Theme = 'auto'): s
   ].join('\n');
 }
 
-/** Such a state has a head of its own, with its card, above the states inside it. */
+/** Whether a state has children. Its card is then a header above them. */
 function isAround({ kind }: PlacedState): boolean {
   return kind === 'around';
 }
 
-/** Ways to what is inside a state pass behind its head, as behind frosted glass. */
+/** Draws the header on a translucent background, over the edges that enter the state. */
 function svgOfHead({ box, card }: PlacedState): readonly string[] {
   const { x, y, width } = box;
   const glass = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
@@ -80,7 +80,7 @@ function svgOfState(placed: PlacedState): readonly string[] {
   return isAround(placed) ? [frame] : [frame, ...svgOfTable(box, card), ...svgOfTexts(box, card)];
 }
 
-/** What is behind the lines of a table. */
+/** Draws the background of a table: the highlights of untaken rows, and the rulers. */
 function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonly string[] {
   return [
     ...neverTaken.map(
@@ -126,14 +126,14 @@ function svgOfText({ line, x, y, fontSize, anchor }: PlacedLine): string {
   return `<text ${placing({ x, y })} font-size="${fontSize}"${middle}>${spans.join(' ')}</text>`;
 }
 
-/** Attributes whose values are numbers. */
+/** Formats numeric attributes. */
 function placing(numbers: Readonly<Record<string, number>>): string {
   return Object.entries(numbers)
     .map(([name, value]) => `${name}="${rounded(value)}"`)
     .join(' ');
 }
 
-/** A path through the corners of a route, each rounded. */
+/** Returns the path data for a route, with rounded corners. */
 function pathOf(route: readonly Point[]): string {
   const steps = route.slice(1, -1).map((corner, i) => {
     const radius = Math.min(cornerRadius, half(route[i]!, corner), half(corner, route[i + 2]!));
@@ -150,7 +150,7 @@ function half(a: Point, b: Point): number {
   return Math.hypot(b.x - a.x, b.y - a.y) / 2;
 }
 
-/** The point `distance` away from `from`, in the direction of `to`. */
+/** Returns the point at `distance` from `from`, in the direction of `to`. */
 function towards(from: Point, to: Point, distance: number): Point {
   const whole = Math.hypot(to.x - from.x, to.y - from.y);
   const part = whole === 0 ? 0 : distance / whole;

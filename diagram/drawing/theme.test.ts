@@ -7,19 +7,16 @@ describe('a palette', () => {
     ['dark', dark],
   ];
 
-  it.each(palettes)(
-    '%s has text that can be read: a contrast of at least 4.5 to 1',
-    (_, palette) => {
-      const { paper, state, around, end, step } = palette;
-      for (const text of Object.values(palette.tones)) {
-        for (const ground of [paper, state, around, end, step]) {
-          expect(contrast(text, ground), `${text} on ${ground}`).toBeGreaterThanOrEqual(4.5);
-        }
+  it.each(palettes)('%s has a text contrast of at least 4.5 to 1', (_, palette) => {
+    const { paper, state, around, end, step } = palette;
+    for (const text of Object.values(palette.tones)) {
+      for (const ground of [paper, state, around, end, step]) {
+        expect(contrast(text, ground), `${text} on ${ground}`).toBeGreaterThanOrEqual(4.5);
       }
-    },
-  );
+    }
+  });
 
-  it.each(palettes)('%s has lines that can be seen: at least 3 to 1', (_, palette) => {
+  it.each(palettes)('%s has a line contrast of at least 3 to 1', (_, palette) => {
     for (const line of [palette.border, palette.edge, palette.mainEdge]) {
       expect(contrast(line, palette.paper), line).toBeGreaterThanOrEqual(3);
     }
@@ -27,7 +24,7 @@ describe('a palette', () => {
 });
 
 describe('a style sheet', () => {
-  it('has both palettes in `auto`, the dark one for readers who ask for it', () => {
+  it('has both palettes in `auto`, the dark one behind a media query', () => {
     const [before, after] = styleOf('auto').split('@media (prefers-color-scheme:dark)');
     expect(before).toContain(light.paper);
     expect(after).toContain(dark.paper);
@@ -38,12 +35,12 @@ describe('a style sheet', () => {
     expect(styleOf('dark')).not.toContain(light.mainEdge);
   });
 
-  it('loads nothing, and uses no variable that a renderer may not know', () => {
+  it('loads nothing, and uses no CSS variables', () => {
     expect(styleOf('auto')).not.toMatch(/url|@import|@font-face|var\(/);
   });
 });
 
-/** Contrast of two colours by WCAG 2.1. */
+/** The contrast ratio of two colours according to WCAG 2.1. */
 function contrast(a: string, b: string): number {
   const [low, high] = [luminance(a), luminance(b)].sort((x, y) => x - y);
   return (high! + 0.05) / (low! + 0.05);

@@ -1,18 +1,22 @@
 /**
- * The colours of the pictures, light and dark, as a style sheet that travels inside the SVG. Plain
- * rules and no variables, which not every renderer of SVG knows.
+ * The light and dark colours of the pictures, as a style sheet embedded in the SVG. It avoids CSS
+ * variables, which some SVG renderers do not support.
  */
 import { textFontSize } from './drawing.js';
 import type { Tone } from './lines.js';
 
-/** `auto` follows the reader's own setting, where the renderer knows it; else it is light. */
+/**
+ * `auto` follows the viewer's colour scheme if the renderer supports that, and is light otherwise.
+ */
 export type Theme = 'light' | 'dark' | 'auto';
 
 /** The colours of one theme. */
 export interface Palette {
-  /** Behind everything. */
+  /** The background. */
   readonly paper: string;
-  /** In the box of a state, of a state around others, of an end, and of a step of an overview. */
+  /**
+   * The fills of a leaf state, a state with children, a final state, and a state in an overview.
+   */
   readonly state: string;
   readonly around: string;
   readonly end: string;
@@ -21,9 +25,9 @@ export interface Palette {
   readonly ruler: string;
   readonly edge: string;
   readonly mainEdge: string;
-  /** In the box of a state that is active. */
+  /** The fill of an active state. */
   readonly active: string;
-  /** Behind a line that was never taken, and of an arrow that was not. */
+  /** The background of a table row, and the colour of an arrow, that was never taken. */
   readonly neverTaken: string;
   readonly neverEdge: string;
   readonly tones: Readonly<Record<Tone, string>>;
@@ -82,7 +86,7 @@ const fixedWidth =
 const proportional =
   "-apple-system,'Segoe UI',Helvetica,Arial,'Liberation Sans','DejaVu Sans',sans-serif";
 
-/** The style sheet of a theme. */
+/** Returns the style sheet of a theme. */
 export function styleOf(theme: Theme): string {
   const shapes = [
     `text{font-family:${fixedWidth}}`,

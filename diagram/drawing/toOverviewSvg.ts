@@ -1,12 +1,9 @@
-/**
- * Draws the overview of a statechart as SVG: its outermost states in a row, with what leads from
- * one to another. What goes on inside the states is left out; `toSvg` shows it.
- */
+/** Draws the overview of a statechart as SVG. */
 import type { Chart } from '../chart.js';
 import { rowLayout } from './rowLayout.js';
 import { type SvgOptions, svgOf } from './svg.js';
 
-/** The SVG text of a chart's overview. */
+/** Draws only the top-level states of a chart, in a row, with the transitions between them. */
 export function toOverviewSvg(chart: Chart, options: SvgOptions = {}): string {
   return svgOf(rowLayout(chart), options.title ?? chart.name, options.theme);
 }

@@ -17,7 +17,7 @@ describe('the SVG of a chart', () => {
     }
   });
 
-  it('is the same to the byte each time', async () => {
+  it('has the same bytes each time', async () => {
     expect(await toSvg(chartOf(server))).toBe(await toSvg(chartOf(server)));
   });
 
@@ -26,13 +26,13 @@ describe('the SVG of a chart', () => {
     expect(svg.replace('xmlns="http://www.w3.org/2000/svg"', '')).not.toMatch(/http|href|<script/);
   });
 
-  it('holds text that would be markup, and none that XML cannot hold', async () => {
+  it('escapes markup, and replaces control characters', async () => {
     const name = '<b>&"\u0007';
     const machine = createMachine({ id: 'm', initial: name, states: { [name]: {} } } as never);
     expect(await toSvg(chartOf(machine))).toContain('&lt;b>&amp;&quot;?');
   });
 
-  it('has a title to be read out: what the caller says, else the name of the machine', async () => {
+  it('has the given title, or else the name of the machine', async () => {
     expect(await toSvg(chartOf(server), { title: 'A & B' })).toContain('<title>A &amp; B</title>');
     expect(await toSvg(chartOf(server))).toContain('<title>raft</title>');
   });
@@ -44,7 +44,7 @@ describe('the SVG of a chart', () => {
 });
 
 describe('the box around states', () => {
-  it('is there for a root that is something by itself, and else not', async () => {
+  it('is drawn for the root only if the root has properties of its own', async () => {
     const states = { a: {} };
     const said = { description: 'counts sheep', tags: ['night'], meta: 7, output: 9 };
     const textsWith = async (more: object) =>
@@ -54,14 +54,14 @@ describe('the box around states', () => {
     expect(await textsWith({})).toEqual(['a']);
   });
 
-  it('says if all that is in it is active together, and shows that by dashes', async () => {
+  it('labels a parallel state, and draws its regions dashed', async () => {
     const states = { left: {}, right: {}, was: { type: 'history' } } as const;
     const svg = await toSvg(chartOf(createMachine({ id: 'm', type: 'parallel', states })));
     expect(svg).toContain('>m</tspan> <tspan class="hint">parallel</tspan>');
     expect(svg.match(/class="state region"/g)).toHaveLength(2);
   });
 
-  it('has its words in front of the ways that lead into it', async () => {
+  it('draws its header over the edges that enter it', async () => {
     const b = { initial: 'c', states: { c: {} }, on: { aWordInTheWay: {} } };
     const machine = createMachine({ initial: 'a', states: { a: { on: { go: 'b.c' } }, b } });
     const svg = await toSvg(chartOf(machine));
@@ -75,7 +75,7 @@ describe('the box around states', () => {
 });
 
 describe('the overview of a chart', () => {
-  it('shows the outermost states in their order, with what each does first', () => {
+  it('shows the top-level states in order, with their entry actions', () => {
     const shown = textsOf(toOverviewSvg(chartOf(server)));
     expect(shown.slice(0, 8).join(' ')).toBe(
       'follower restartElectionTimer preCandidate startPreVote ' +
@@ -83,17 +83,17 @@ describe('the overview of a chart', () => {
     );
   });
 
-  it('leaves out what goes on inside a state', () => {
+  it('omits child states', () => {
     expect(textsOf(toOverviewSvg(chartOf(server)))).not.toContain('campaigning');
   });
 
-  it('makes the way from each state to the next the main one', () => {
+  it('emphasizes the edge from each state to the next', () => {
     const svg = toOverviewSvg(chartOf(server));
     expect(svg.match(/class="edge main"/g)).toHaveLength(3);
     expect(svg.match(/class="edge"/g)).toHaveLength(7);
   });
 
-  it('names below the row what is done in every state', () => {
+  it('lists the transitions of the root below the row', () => {
     const shown = textsOf(toOverviewSvg(chartOf(server)));
     const root = chartOf(server);
     const below = shown.slice(shown.indexOf('in every state'));
@@ -103,13 +103,13 @@ describe('the overview of a chart', () => {
     }
   });
 
-  it('names there, too, where every state leads', () => {
+  it('shows the targets of the root’s transitions', () => {
     const machine = createMachine({ id: 'm', initial: 'a', on: { go: '.a' }, states: { a: {} } });
     const shown = textsOf(toOverviewSvg(chartOf(machine)));
     expect(shown).toEqual(['a', 'in every state', 'go', '→', 'a']);
   });
 
-  it('shows no such table of a root that does nothing by itself', () => {
+  it('has no table for a root without transitions or actions', () => {
     const machine = createMachine({ id: 'm', initial: 'a', states: { a: { on: { go: 'a' } } } });
     expect(textsOf(toOverviewSvg(chartOf(machine)))).toEqual(['a']);
   });
@@ -119,7 +119,7 @@ describe('the overview of a chart', () => {
   });
 });
 
-/** The pieces of text in a picture, without the commas between them. */
+/** Returns the text spans of a picture, without trailing commas. */
 function textsOf(svg: string): readonly string[] {
   return [...svg.matchAll(/<tspan[^>]*>([^<]*)<\/tspan>/g)].map(([, text]) =>
     text!.replace(/,$/, ''),

@@ -1,11 +1,12 @@
-/**
- * Draws a statechart in full as SVG: every state with its table, every change of state as an arrow.
- */
+/** Draws a statechart as SVG, in full or as an overview. */
 import type { Chart } from '../chart.js';
 import { layeredLayout } from './layeredLayout.js';
 import { type SvgOptions, svgOf } from './svg.js';
 
-/** The SVG text of a chart. Rejects if the optional peer `elkjs` is not installed, and says so. */
+/**
+ * Draws a chart in full: every state with its table, and every change of state as an arrow. Rejects
+ * if it needs the optional peer dependency `elkjs` and that is not installed.
+ */
 export async function toSvg(chart: Chart, options: SvgOptions = {}): Promise<string> {
   return svgOf(await layeredLayout(chart), options.title ?? chart.name, options.theme);
 }

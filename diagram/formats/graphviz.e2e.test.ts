@@ -15,7 +15,7 @@ const marked = withActive(withCoverage(chartOf(server), {}), ['leader.serving'])
 
 describe.skipIf(!isInstalled)('the DOT text of a chart', () => {
   it.each([chartOf(everything), chartOf(hostile), chartOf(server), marked])(
-    'is drawn by Graphviz without a word of warning ($id)',
+    'is rendered by Graphviz without warnings ($id)',
     (chart) => {
       const { stdout, stderr, status } = spawnSync('dot', ['-Tsvg'], {
         input: toDot(chart),
@@ -27,7 +27,7 @@ describe.skipIf(!isInstalled)('the DOT text of a chart', () => {
     },
   );
 
-  it('is drawn as it is written, entities of HTML and line breaks as well', () => {
+  it('shows HTML entities literally, and line breaks as spaces', () => {
     const described = { description: 'one\ntwo &#946; a & b' };
     const machine = createMachine({
       id: 'm',

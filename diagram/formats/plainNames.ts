@@ -1,9 +1,9 @@
-/** Names of a chart's states for formats that do not take every letter. */
+/** Sanitizes ids and text for output formats with restricted character sets. */
 import { type Chart, statesOf } from '../chart.js';
 
 /**
- * A name for each state's id: the id with underscores for what is `unfit`, none of them twice or
- * `reserved` (in whatever letter case).
+ * Maps each state id to a unique identifier: characters that match `invalid` become underscores,
+ * and `reserved` words are avoided in any letter case.
  */
 export function plainNames(
   chart: Chart,
@@ -22,10 +22,12 @@ export function plainNames(
   );
 }
 
-/** Text as one line: breaks and tabs are blanks, what else says something to a terminal is `?`. */
+/**
+ * Makes text safe for one line: line breaks and tabs become spaces, other control characters `?`.
+ */
 export function withoutControls(text: string): string {
   return text.replace(/ *[\t\n\v\f\r\u0085\p{Zl}\p{Zp}]+ */gu, ' ').replace(/\p{C}/gu, '?');
 }
 
-/** What a program that draws would take for an entity of HTML, as in `c&beta;`, begins so. */
+/** Matches the `&` of what a renderer would read as an HTML entity, as in `c&beta;`. */
 export const entityBegin = /&(?=#?\w+;)/gu;

@@ -12,7 +12,7 @@ const isInstalled = spawnSync('plantuml', ['-version']).status === 0;
 if (!isInstalled) console.warn('PlantUML is not installed (plantuml): its test is skipped');
 
 describe.skipIf(!isInstalled)('the PlantUML text of a chart', () => {
-  it('is understood by PlantUML', () => {
+  it('is accepted by PlantUML', () => {
     const marked = withActive(withCoverage(chartOf(server), {}), ['leader.serving']);
     const charts = [
       chartOf(everything),

@@ -1,24 +1,24 @@
-/** What states, events and guards of a chart are called in SCXML, which takes not every name. */
+/** Converts the names of states, events and guards to valid SCXML. */
 import { ownEvent } from '../../machines/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import type { Condition } from '../names.js';
 import { plainNames } from './plainNames.js';
 
-/** An id in XML is made of letters, digits, points, hyphens and underscores. */
+/** Matches characters that an XML id may not contain. */
 const unfitForId = /[^\p{L}\p{N}._-]/gu;
 
-/** The id of each state in SCXML, by its id in the chart. */
+/** Maps the id of each chart state to its SCXML id. */
 export function scxmlIds(chart: Chart): ReadonlyMap<string, string> {
   return plainNames(chart, [], unfitForId);
 }
 
-/** An id that is no state's. */
+/** Sanitizes the id of a timer or an invocation. */
 export function scxmlId(id: string): string {
   return id.replace(unfitForId, '_').replace(/^(?=\d)/, '_');
 }
 
 /**
- * The event that SCXML tells a transition by; undefined for one that waits for none. A delay is an
+ * Returns the SCXML event of a transition, or undefined if it is eventless. A delay becomes an
  * event that the state sends to itself.
  */
 export function scxmlEvent(
@@ -44,7 +44,7 @@ export function scxmlEvent(
   }
 }
 
-/** A condition in the expressions of ECMAScript; a guard is a variable of its name. */
+/** Formats a condition as an ECMAScript expression, with a variable for each named guard. */
 export function scxmlCondition(condition: Condition, chart: Chart): string {
   if ('name' in condition) return variableOf(condition.name);
   if ('in' in condition) return `In('${inId(condition.in, chart)}')`;
@@ -54,7 +54,7 @@ export function scxmlCondition(condition: Condition, chart: Chart): string {
   return parts.map((part) => partOfCondition(part, chart)).join(` ${sign} `);
 }
 
-/** A guard is told by its name, without its parameters. */
+/** Converts a guard's name to a variable name, dropping its parameters. */
 function variableOf(name: string): string {
   const variable = name.replace(/(?<=.)\(.*$/su, '').replace(/[^\w$]/g, '_');
   return variable.replace(/^(?=\d)/, '_');
@@ -65,7 +65,7 @@ function partOfCondition(part: Condition, chart: Chart): string {
   return 'and' in part || 'or' in part ? `(${text})` : text;
 }
 
-/** `#id` names a state, and anything else says which of the outermost is active. */
+/** Resolves the argument of `stateIn`: `#id` is absolute, anything else is relative to the root. */
 function inId(value: string, chart: Chart): string {
   const id = value.startsWith('#') ? value.slice(1) : `${chart.id}.${value}`;
   const found = statesOf(chart).find((state) => state.id === id);

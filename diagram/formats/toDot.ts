@@ -1,6 +1,6 @@
 /**
- * Writes a statechart as DOT, the language of Graphviz. A state around others is a cluster, and an
- * arrow to it ends at its border; what a state does without leaving is listed in its box.
+ * Writes a statechart as DOT, the language of Graphviz. A state with children is a cluster, and
+ * arrows end at its border. Internal transitions are listed in the state's box.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { edgesOf, isNeverTaken, mainEdges } from '../drawing/edges.js';
@@ -10,7 +10,7 @@ import { entityBegin, withoutControls } from './plainNames.js';
 const font = 'fontname="Helvetica,Arial,sans-serif"';
 const activeFill = 'fillcolor="#fff3c4", penwidth=2.6';
 
-/** The DOT text of a chart. It ends with a newline. */
+/** Returns the DOT text of a chart, with a final newline. */
 export function toDot(chart: Chart): string {
   const places = new Map(statesOf(chart).map((state) => [state.id, state]));
   const edges = edgesOf(chart);
@@ -45,7 +45,7 @@ function linesOf(state: ChartState): readonly string[] {
     const look = [label, ...(shape ?? []), ...(active ? [activeFill] : [])];
     return [`${quoted(state.id)} ${attributes(look)}`];
   }
-  // Arrows to and from all of a parallel state need the dot, though nothing begins there.
+  // A parallel state has no initial dot, but its arrows need an invisible one as their anchor.
   const colour = state.type === 'parallel' ? 'style=invis' : 'fillcolor="#8592a6"';
   const dot = `${quoted(anchorOf(state))} [shape=point, width=0.1, label="", ${colour}]`;
   const dashed = state.type === 'parallel' ? ['style="rounded,dashed"'] : [];
@@ -59,7 +59,9 @@ function linesOf(state: ChartState): readonly string[] {
   ];
 }
 
-/** From the dot of a state around others to where it begins, and from history to its default. */
+/**
+ * Returns the edges from a compound state's initial dot, or from a history state to its default.
+ */
 function beginningsOf(
   state: ChartState,
   places: ReadonlyMap<string, ChartState>,
@@ -90,7 +92,7 @@ function attributes(all: readonly string[]): string {
   return all.length === 0 ? '' : `[${all.join(', ')}]`;
 }
 
-/** Graphviz knows a cluster by how its name begins. */
+/** Graphviz recognizes a cluster by the prefix of its name. */
 function clusterOf({ id }: ChartState): string {
   return quoted(`cluster ${id}`);
 }
@@ -103,19 +105,19 @@ function headOf(state: ChartState): readonly string[] {
   return state.states.length > 0 ? [`lhead=${clusterOf(state)}`] : [];
 }
 
-/** Where arrows of a state begin and end: itself, or the dot in its cluster. */
+/** Returns the node that a state's arrows attach to: the state, or the dot in its cluster. */
 function anchorOf({ id, states }: ChartState): string {
   return states.length > 0 ? `start of ${id}` : id;
 }
 
-/** A label of several lines: the first in the middle, the others from the left. */
+/** Formats a multi-line label: the first line centred, the others left-aligned. */
 function text([first = '', ...lines]: readonly string[]): string {
   if (lines.length === 0) return `"${shown(first)}"`;
   const rest = lines.map((line) => `${shown(line)}\\l`).join('');
   return `"${shown(first)}\\n${rest}"`;
 }
 
-/** In a label, Graphviz takes entities of HTML for what they stand for. */
+/** Escapes a label, in which Graphviz would otherwise decode HTML entities. */
 function shown(line: string): string {
   return escaped(line).replace(entityBegin, '&amp;');
 }
@@ -124,7 +126,7 @@ function quoted(name: string): string {
   return `"${escaped(name)}"`;
 }
 
-/** In quotes, DOT gives a meaning to quotes and backslashes only. */
+/** Escapes a quoted DOT string, in which only quotes and backslashes are special. */
 function escaped(line: string): string {
   return withoutControls(line).replace(/["\\]/g, '\\$&');
 }

@@ -1,13 +1,13 @@
 /**
- * Writes a statechart as JSON, for programs: the chart as it is, under the version of its form.
- * What there is none of is left out.
+ * Writes a statechart as JSON: the `Chart` itself, with a format version. Undefined fields are
+ * omitted.
  */
 import type { Chart } from '../chart.js';
 
-/** The form of the JSON. A change that a reader could stumble over makes it one more. */
+/** The version of the JSON format. Increment it for any change that could break a reader. */
 export const chartJsonVersion = 1;
 
-/** The JSON text of a chart: the same chart gives the same bytes. It ends with a newline. */
+/** Returns the JSON text of a chart, with a final newline. The output is deterministic. */
 export function toJson(chart: Chart): string {
   const document = { format: 'raftchart-chart', version: chartJsonVersion, chart };
   return `${JSON.stringify(document, undefined, 2)}\n`;

@@ -6,7 +6,7 @@ import { chartOf, statesOf } from '../chart.js';
 import { toMermaid } from './toMermaid.js';
 
 describe('the Mermaid text of a chart', () => {
-  it('is a state diagram that can be read as it is', () => {
+  it('is a readable state diagram', () => {
     expect(toMermaid(chartOf(progressMachine))).toBe(`stateDiagram-v2
   state "progress" as progress {
     [*] --> progress_probing
@@ -27,7 +27,7 @@ describe('the Mermaid text of a chart', () => {
 `);
   });
 
-  it('puts what is done in every state into a note beside them all', () => {
+  it('lists the transitions of the root in a note', () => {
     const text = toMermaid(chartOf(server));
     const begin = text.indexOf('note right of raft\n');
     const note = text.slice(begin, text.indexOf('end note', begin));
@@ -44,7 +44,7 @@ describe('the Mermaid text of a chart', () => {
     }
   });
 
-  it('names together the events that differ in nothing else', () => {
+  it('merges transitions that differ only in their event', () => {
     expect(toMermaid(chartOf(server))).toContain(
       'RequestVoteResponse, AppendEntriesRequest, InstallSnapshotRequest, RequestVoteRequest, ' +
         'PreVoteResponse, AppendEntriesResponse, InstallSnapshotResponse, TimeoutNowRequest ' +
@@ -59,7 +59,7 @@ describe('the Mermaid text of a chart', () => {
     expect(text.split('\n').filter((line) => line.trim() === '--')).toHaveLength(1);
   });
 
-  it('gives no name that means something to Mermaid, and none twice', () => {
+  it('uses unique ids that are not Mermaid keywords', () => {
     const states = { a: { id: 'end' }, b: { id: 'x.y' }, c: { id: 'x_y' } };
     const text = toMermaid(chartOf(createMachine({ id: 'm', initial: 'a', states })));
     expect(text).toContain('state "a" as end_\n');
@@ -67,7 +67,7 @@ describe('the Mermaid text of a chart', () => {
     expect(text).toContain('state "c" as x_y_\n');
   });
 
-  it('lets no name end its line or its quotes', () => {
+  it('escapes quotes and line breaks in names', () => {
     const states = { 'a"\n--> b': { on: { 'x:y;': { actions: 'act' } } } };
     const machine = createMachine({ id: 'm', initial: 'a"\n--> b', states } as never);
     const lines = toMermaid(chartOf(machine)).trimEnd().split('\n');

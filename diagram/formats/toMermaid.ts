@@ -1,20 +1,20 @@
 /**
- * Writes a statechart as Mermaid text (`stateDiagram-v2`), which GitHub and many editors draw. A
- * change of state is an arrow; what a state does without leaving is listed in its box, or in a note
- * beside a state around others. Mermaid has no history: such a state is one that says so.
+ * Writes a statechart as Mermaid text (`stateDiagram-v2`), which GitHub and many editors render. A
+ * change of state is an arrow. Internal transitions are listed in the state's box, or in a note if
+ * it has children. Mermaid has no history states, so they are labelled as such.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { hasFrame, stateLines, transitionTexts } from '../words.js';
 import { plainNames, withoutControls } from './plainNames.js';
 
-/** Mermaid's own words, which cannot name a state. */
+/** Mermaid's keywords, which cannot be state ids. */
 const reserved = [
   ['accDescr', 'accTitle', 'as', 'class', 'classDef', 'click', 'default', 'direction', 'end'],
   ['href', 'note', 'scale', 'state', 'stateDiagram', 'style'],
 ].flat();
 
-/** The Mermaid text of a chart. It ends with a newline. */
+/** Returns the Mermaid text of a chart, with a final newline. */
 export function toMermaid(chart: Chart): string {
   const names = plainNames(chart, reserved);
   const body = hasFrame(chart) ? linesOf(chart, names) : insideLines(chart, names);
@@ -60,7 +60,7 @@ function insideLines(state: ChartState, names: ReadonlyMap<string, string>): rea
   return [...begin, ...linesIn(state.states).flat()];
 }
 
-/** Mermaid colours no state that is around others. */
+/** Highlights the active leaf states. Mermaid cannot colour a state with children. */
 function activeLines(chart: Chart, names: ReadonlyMap<string, string>): readonly string[] {
   const active = statesOf(chart).filter(({ isActive, states }) => isActive && states.length === 0);
   if (active.length === 0) return [];
@@ -74,7 +74,7 @@ function indented(line: string): string {
   return `  ${line}`;
 }
 
-/** Text that Mermaid takes as text. */
+/** Escapes the characters that are syntax in Mermaid. */
 function escaped(text: string): string {
   return withoutControls(text).replace(/[#&:;"<>{}\\]/g, (character) => {
     return `#${character.codePointAt(0)};`;

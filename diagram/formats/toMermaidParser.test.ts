@@ -8,7 +8,7 @@ import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import { toMermaid } from './toMermaid.js';
 
-/** Mermaid's own parser. It cleans text for the page of a browser, and there is none here. */
+/** Loads Mermaid's parser, with a stub for its sanitizer, which needs a DOM. */
 async function parser() {
   const { default: purify } = await import('dompurify' as string);
   Object.assign(purify, { addHook: () => {}, sanitize: (text: string) => text });
@@ -16,7 +16,7 @@ async function parser() {
 }
 
 describe('the Mermaid text of a chart', () => {
-  it("is understood by Mermaid's own parser", async () => {
+  it("is accepted by Mermaid's parser", async () => {
     const mermaid = await parser();
     const marked = withActive(withCoverage(chartOf(server), {}), ['leader.serving']);
     for (const chart of [chartOf(everything), chartOf(hostile), chartOf(server), marked]) {
@@ -25,7 +25,7 @@ describe('the Mermaid text of a chart', () => {
     await expect(mermaid.parse('stateDiagram-v2\n  a --> b : ::: -->')).rejects.toThrow('line 2');
   });
 
-  it('is understood whatever its states are called, in any letter case', async () => {
+  it('is accepted for any state ids, including keywords in any letter case', async () => {
     const mermaid = await parser();
     const words = [
       ['Note', 'default', 'scale', 'href', 'as', 'classDef', 'stateDiagram', 'end', 'state'],

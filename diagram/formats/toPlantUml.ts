@@ -1,36 +1,36 @@
 /**
- * Writes a statechart as PlantUML text. A change of state is an arrow; what a state does without
- * leaving is listed in its box. PlantUML draws no arrow into a region of a parallel state or out of
- * one, so that is listed too.
+ * Writes a statechart as PlantUML text. A change of state is an arrow, and internal transitions are
+ * listed in the state's box. PlantUML cannot draw an arrow into or out of a region of a parallel
+ * state, so those are listed too.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { hasFrame, stateLines, transitionTexts } from '../words.js';
 import { plainNames, withoutControls } from './plainNames.js';
 
-/** PlantUML's own words, which cannot name a state. */
+/** PlantUML's keywords, which cannot be state ids. */
 const reserved = [
   ['state', 'note', 'end', 'hide', 'skinparam', 'title', 'left', 'right', 'scale'],
   ['remove', 'restore'],
 ].flat();
 
-/** Something that leads from state to state, by their ids. */
+/** A labelled arrow between two state ids. */
 interface Arrow {
   readonly from: string;
   readonly to: string;
   readonly text: string;
 }
 
-/** A chart, and what its states are called. */
+/** Lookup tables for writing one chart. */
 interface Writing {
   readonly names: ReadonlyMap<string, string>;
   readonly texts: ReadonlyMap<string, string>;
   readonly arrows: readonly Arrow[];
-  /** Of each state, the region in which it stands, if it stands in one. */
+  /** The innermost region that contains each state, if any. */
   readonly regions: ReadonlyMap<string, string | undefined>;
 }
 
-/** The PlantUML text of a chart. It ends with a newline. */
+/** Returns the PlantUML text of a chart, with a final newline. */
 export function toPlantUml(chart: Chart): string {
   const writing: Writing = {
     names: plainNames(chart, reserved),
@@ -55,7 +55,7 @@ function arrowsOf(chart: Chart): readonly Arrow[] {
   return [...historyDefaults(chart).map(([from, to]) => ({ from, to, text: '' })), ...edges];
 }
 
-/** Each state of a chart with the region in which it stands; history stands in the first one. */
+/** Pairs each state id with its innermost region. A history state belongs to the first region. */
 function regionsOf(state: ChartState, region: string | undefined): [string, string | undefined][] {
   const first = state.states.find(({ type }) => type !== 'history')?.id;
   const inside = state.states.flatMap((child) => {
@@ -71,7 +71,7 @@ function linesOf(state: ChartState, writing: Writing): readonly string[] {
   const end = state.type === 'final' ? [`${id} --> [*]`] : [];
   const named = `state "${escaped(state.name)}" as ${id}${lookOf(state)}`;
   if (state.states.length > 0) {
-    // It takes the arrows of a region only within that region's braces.
+    // PlantUML accepts a region's arrows only inside the region's braces.
     const inside = [...insideLines(state, writing), ...arrowLines(state.id, writing)];
     return [
       `${named} {`,
@@ -80,7 +80,7 @@ function linesOf(state: ChartState, writing: Writing): readonly string[] {
       ...texts.map((text) => `${id} : ${text}`),
     ];
   }
-  // The circle of a history state holds no text.
+  // The circle of a history state cannot hold text.
   const isHistory = state.type === 'history';
   return [
     named,
@@ -108,7 +108,7 @@ function insideLines(state: ChartState, writing: Writing): readonly string[] {
   ];
 }
 
-/** The arrows that stay in this region; without one, those outside of all. */
+/** Returns the arrows within a region, or outside all regions if `region` is undefined. */
 function arrowLines(region: string | undefined, writing: Writing): readonly string[] {
   const { arrows, names, regions } = writing;
   return arrows
@@ -119,7 +119,7 @@ function arrowLines(region: string | undefined, writing: Writing): readonly stri
     });
 }
 
-/** What leads out of a region or into one, in words. */
+/** Describes as text the arrows that cross a region's border. */
 function textsOfArrows(state: ChartState, writing: Writing): readonly string[] {
   return writing.arrows
     .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, writing))
@@ -136,7 +136,7 @@ function lookOf({ history, isActive }: ChartState): string {
   return stereotype + (isActive === true ? ' #fff3c4' : '');
 }
 
-/** Text that PlantUML takes as text: what says something to it is given by its number. */
+/** Escapes the characters that are syntax in PlantUML as code points. */
 function escaped(text: string): string {
   return withoutControls(text).replace(/[\\"<>~|#{}*&]|([_/-])(?=\1)/g, (character) => {
     return `<U+${character.codePointAt(0)!.toString(16).padStart(4, '0')}>`;

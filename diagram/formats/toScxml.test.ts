@@ -9,7 +9,7 @@ import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import { toScxml } from './toScxml.js';
 
-/** An element as it was read. */
+/** A parsed XML element. */
 interface Element {
   readonly tag: string;
   readonly attributes: Readonly<Record<string, string>>;
@@ -18,7 +18,7 @@ interface Element {
 
 describe('the SCXML of a chart', () => {
   it.each([server, clientMachine, progressMachine, everything, hostile])(
-    'says what the chart of $id does when it is read again',
+    'round-trips the chart of $id',
     (machine) => {
       const chart = chartOf(machine);
       const states = readXml(toScxml(chart)).inside.filter(isState);
@@ -35,7 +35,7 @@ describe('the SCXML of a chart', () => {
     return toScxml(chartOf(createMachine({ id: 'm', initial: 'a', states } as never)));
   };
 
-  it('has the elements of the W3C for what the W3C knows', () => {
+  it('uses the standard elements where SCXML has them', () => {
     const text = toScxml(chartOf(everything));
     for (const line of [
       '<parallel id="everything.working">',
@@ -54,7 +54,7 @@ describe('the SCXML of a chart', () => {
     }
   });
 
-  it('makes a delay an event that is sent on entry and taken back on exit', () => {
+  it('expresses a delay as an event that is sent on entry and cancelled on exit', () => {
     const text = textOf({ after: { 100: 'b', soon: 'b' } });
     const name = 'after.100.m.a';
     expect(text).toContain(`<send id="${name}" event="${name}" delay="100ms"/>`);
@@ -63,14 +63,14 @@ describe('the SCXML of a chart', () => {
     expect(text).toContain('delayexpr="soon"');
   });
 
-  it('calls a transition internal that leads deeper without leaving its state', () => {
+  it('marks a transition to a child as internal unless it re-enters', () => {
     const inside = { initial: 'd', states: { d: {} } };
     expect(textOf({ ...inside, on: { go: '.d' } })).toContain('target="m.a.d" type="internal"');
     const anew = { target: '.d', reenter: true };
     expect(textOf({ ...inside, on: { go: anew } })).not.toContain('internal');
   });
 
-  it('has no output that is no value, and no id that XML does not take', () => {
+  it('omits computed output, and sanitizes ids', () => {
     const states = { '1 a': { type: 'final', output: () => 1 } };
     const machine = createMachine({ id: 'm', initial: '1 a', states } as never);
     const text = toScxml(chartOf(machine));
@@ -78,14 +78,14 @@ describe('the SCXML of a chart', () => {
     expect(text).toContain('id="m.1_a" raftchart:id="m.1 a"');
   });
 
-  it('has what was marked', () => {
+  it('includes active states and coverage', () => {
     const marked = withActive(withCoverage(chartOf(progressMachine), {}), ['probing']);
     expect(toScxml(marked)).toMatch(/id="progress.probing"[^>]* raftchart:active="true"/);
     expect(toScxml(marked)).toContain('raftchart:taken="0"');
   });
 });
 
-/** A small reader: one tag a line is all that it has to know. */
+/** A minimal XML parser for the output of `toScxml`. */
 function readXml(text: string): Element {
   const root: Element = { tag: '', attributes: {}, inside: [] };
   const open = [root];
@@ -115,7 +115,7 @@ function isState({ tag }: Element): boolean {
   return ['state', 'parallel', 'final', 'history'].includes(tag);
 }
 
-/** The ids of the chart, where XML does not take them. */
+/** Maps sanitized SCXML ids back to the chart's ids. */
 function idsIn(states: readonly Element[]): (id: string) => string {
   const all = (state: Element): Element[] => [state, ...state.inside.flatMap(all)];
   const ids = new Map(
@@ -151,14 +151,14 @@ function lineOf({ attributes, inside }: Element, idOf: (id: string) => string): 
   };
 }
 
-/** What a delay adds has no name of an action. */
+/** Returns the action names. The elements generated for a delay have none. */
 function rulesOf(elements: readonly Element[]): readonly string[] {
   return elements.flatMap(({ tag, attributes }) => {
     return (tag === 'raftchart:action' ? attributes['name'] : attributes['raftchart:name']) ?? [];
   });
 }
 
-/** What would end a line has no place in the text. */
+/** The expected result, with line breaks replaced by spaces. */
 function expected(state: ChartState): object {
   const cleaned = (_key: string, value: unknown) =>
     typeof value === 'string' ? value.replaceAll('\n', ' ') : value;

@@ -1,7 +1,7 @@
 /**
- * Writes a statechart as SCXML 1.0 of the W3C. What SCXML has no place for (names of actions,
- * descriptions, tags, counts) stands in elements and attributes of a namespace of our own, which
- * every other reader passes over. Guards are variables of the ECMAScript data model.
+ * Writes a statechart as W3C SCXML 1.0. Whatever SCXML cannot express (action names, descriptions,
+ * tags, coverage) goes into the `raftchart` namespace, which other readers ignore. Guards are
+ * variables of the ECMAScript data model.
  */
 import { cancelledBy, raisedBy } from '../actionName.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
@@ -11,13 +11,13 @@ import { scxmlCondition, scxmlEvent, scxmlId, scxmlIds } from './scxmlNames.js';
 
 type Attributes = Readonly<Record<string, string | undefined>>;
 
-/** A chart and the ids that its states have in SCXML. */
+/** A chart and the SCXML ids of its states. */
 interface Writing {
   readonly chart: Chart;
   readonly ids: ReadonlyMap<string, string>;
 }
 
-/** The SCXML text of a chart. It ends with a newline. */
+/** Returns the SCXML text of a chart, with a final newline. */
 export function toScxml(chart: Chart): string {
   const writing = { chart, ids: scxmlIds(chart) };
   const isFramed = chart.type !== 'compound' || stateLines(chart).length > 0;
@@ -103,7 +103,7 @@ function transitionElement(
   const attributes = {
     event,
     cond,
-    // To SCXML a state that is its own target is left and entered.
+    // Omit the target, because SCXML exits and re-enters a state that targets itself.
     target: transition.isInternal ? undefined : idsIn(targets, writing),
     type: isInside(state, transition) ? 'internal' : undefined,
     'raftchart:event':
@@ -123,7 +123,7 @@ function transitionElement(
   return element('transition', attributes, transition.rules.flatMap(action));
 }
 
-/** Whether a transition leads deeper into its own state, without leaving that. */
+/** Whether a transition targets descendants of its state without exiting that state. */
 function isInside(state: ChartState, { reenters, isInternal, targets }: ChartTransition): boolean {
   const inside = new Set(statesOf(state).map(({ id }) => id));
   return (
@@ -131,7 +131,7 @@ function isInside(state: ChartState, { reenters, isInternal, targets }: ChartTra
   );
 }
 
-/** A delay is an event that a state sends itself when it is entered, and takes back when left. */
+/** Expresses each delay as an event that the state sends on entry and cancels on exit. */
 function delaysOf(state: ChartState, { ids }: Writing) {
   const events = new Map(
     state.transitions
@@ -144,12 +144,12 @@ function delaysOf(state: ChartState, { ids }: Writing) {
   }));
 }
 
-/** A named delay is a variable, as guards are. */
+/** A named delay becomes a variable, like a guard. */
 function delayOf(delay: number | string | undefined): Attributes {
   return typeof delay === 'number' ? { delay: `${delay}ms` } : { delayexpr: delay };
 }
 
-/** An action as SCXML has it, where it has one like that; else by its name alone. */
+/** Uses the SCXML element for `raise` and `cancel`, and a namespaced element for other actions. */
 function action(name: string): readonly string[] {
   const named = { 'raftchart:name': name };
   const cancelled = cancelledBy(name);
@@ -167,12 +167,12 @@ function idsIn(targets: readonly string[], { ids }: Writing): string {
   return targets.map((id) => ids.get(id) ?? scxmlId(id)).join(' ');
 }
 
-/** Whether an output is a value, and not the name of what makes one. */
+/** Whether an output is a JSON value rather than the name of a function. */
 function isJson(output: string | undefined): output is string {
   return output !== undefined && /^(?:["{[\d-]|true$|false$|null$)/u.test(output);
 }
 
-/** An element, one tag a line; what is undefined is no attribute. */
+/** Formats an element with one tag per line. Undefined attributes are omitted. */
 function element(
   tag: string,
   attributes: Attributes,
