@@ -3,25 +3,31 @@
  * out, as in `raise timeout after 100 ms`.
  */
 import { type Made, ownActions, ownEvent } from '../machines/xstateInternals.js';
-import { accidentalNames, computed, textOf } from './textOf.js';
+import { computedPlaceholder, formatValue, inferredNames } from './textOf.js';
 
 /** The placeholder for an anonymous inline guard, action or actor. */
 export const unnamed = '(unnamed)';
 
 /** Formats each built-in XState action as a list of words. */
-const spelledOut: Readonly<Record<string, (made: Made) => readonly string[]>> = {
+const builtinFormatters: Readonly<Record<string, (action: Made) => readonly string[]>> = {
   [ownActions.assign]: ({ assignment }) => [assignName(assignment)],
-  [ownActions.raise]: (made) => ['raise', eventOf(made), ...later(made)],
-  [ownActions.sendTo]: (made) => ['send', eventOf(made), 'to', subject(made.to), ...later(made)],
-  [ownActions.emit]: (made) => ['emit', eventOf(made)],
-  [ownActions.log]: ({ label, value }) => ['log', ...[label, value].flatMap(optional)],
-  [ownActions.cancel]: ({ sendId }) => ['cancel', subject(sendId)],
-  [ownActions.stopChild]: ({ actorRef }) => ['stop', subject(actorRef)],
+  [ownActions.raise]: (action) => ['raise', formatEvent(action), ...formatDelayAndId(action)],
+  [ownActions.sendTo]: (action) => [
+    'send',
+    formatEvent(action),
+    'to',
+    formatTarget(action.to),
+    ...formatDelayAndId(action),
+  ],
+  [ownActions.emit]: (action) => ['emit', formatEvent(action)],
+  [ownActions.log]: ({ label, value }) => ['log', ...[label, value].flatMap(formatOptional)],
+  [ownActions.cancel]: ({ sendId }) => ['cancel', formatTarget(sendId)],
+  [ownActions.stopChild]: ({ actorRef }) => ['stop', formatTarget(actorRef)],
   [ownActions.spawnChild]: ({ src, id, input }) => [
     'spawn',
     typeof src === 'string' ? src : unnamed,
     ...(typeof id === 'string' ? ['as', id] : []),
-    ...inputWords(input),
+    ...formatInput(input),
   ],
   [ownActions.enqueueActions]: () => ['enqueueActions'],
 };
@@ -31,25 +37,26 @@ const spelledOut: Readonly<Record<string, (made: Made) => readonly string[]>> = 
  */
 export function actionName(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
-  if (isOfDelay(action as Made)) return undefined;
-  const spell = spelledOut[String((action as Made).type)];
-  return spell === undefined ? partName(action) : spell(action as Made).join(' ');
+  if (isInternalDelayAction(action as Made)) return undefined;
+  const format = builtinFormatters[String((action as Made).type)];
+  return format === undefined ? nameWithParams(action) : format(action as Made).join(' ');
 }
 
 /** Returns the name of a guard or action, with its parameters. */
-export function partName(part: unknown): string {
-  if (typeof part === 'string') return part;
-  if (typeof part === 'function') return accidentalNames.has(part.name) ? unnamed : part.name;
-  const { type, params } = part as Made;
+export function nameWithParams(guardOrAction: unknown): string {
+  if (typeof guardOrAction === 'string') return guardOrAction;
+  if (typeof guardOrAction === 'function')
+    return inferredNames.has(guardOrAction.name) ? unnamed : guardOrAction.name;
+  const { type, params } = guardOrAction as Made;
   const name = typeof type === 'string' ? type : unnamed;
   if (params === undefined) return name;
-  if (typeof params === 'function') return name + computed;
-  if (typeof params !== 'object' || params === null) return `${name}(${textOf(params)})`;
-  return `${name}(${entriesText(params)})`;
+  if (typeof params === 'function') return name + computedPlaceholder;
+  if (typeof params !== 'object' || params === null) return `${name}(${formatValue(params)})`;
+  return `${name}(${formatEntries(params)})`;
 }
 
 /** An event that a machine raises. */
-export interface Raised {
+export interface RaisedEvent {
   readonly event: string;
   /** The delay, as {@link delayText} formats it. */
   readonly delay: string | undefined;
@@ -57,37 +64,37 @@ export interface Raised {
 }
 
 /** Matches the display name of `raise`: the event, its payload, the delay and the id. */
-const raiseName = /^raise (\S+)(?: \{.*\})?(?: after (.+?))?(?: as (\S+))?$/su;
+const raisePattern = /^raise (\S+)(?: \{.*\})?(?: after (.+?))?(?: as (\S+))?$/su;
 
 /** Parses the display name of a `raise` action. Returns undefined for any other action. */
-export function raisedBy(name: string): Raised | undefined {
-  const [, event, delay, id] = raiseName.exec(name) ?? [];
-  if (event === undefined || event === computed) return undefined;
+export function parseRaise(name: string): RaisedEvent | undefined {
+  const [, event, delay, id] = raisePattern.exec(name) ?? [];
+  if (event === undefined || event === computedPlaceholder) return undefined;
   return { event, delay, id };
 }
 
 /** Returns the timer id in the display name of a `cancel` action. */
-export function cancelledBy(name: string): string | undefined {
+export function parseCancel(name: string): string | undefined {
   const [, id] = /^cancel (\S+)$/u.exec(name) ?? [];
-  return id === computed ? undefined : id;
+  return id === computedPlaceholder ? undefined : id;
 }
 
 /** Formats a delay in ms or by its name. */
 export function delayText(delay: unknown): string {
   if (typeof delay === 'number') return `${delay} ms`;
-  return typeof delay === 'string' ? delay : computed;
+  return typeof delay === 'string' ? delay : computedPlaceholder;
 }
 
 /** Formats the input of an actor, if it has one. */
-export function inputWords(input: unknown): readonly string[] {
-  return input === undefined ? [] : ['with', textOf(input)];
+export function formatInput(input: unknown): readonly string[] {
+  return input === undefined ? [] : ['with', formatValue(input)];
 }
 
 /** Formats an event with its payload: `hurry {by: 3}`. */
-function eventOf({ event }: Made): string {
-  const { type, ...carried } = (event ?? {}) as Made;
-  if (typeof type !== 'string') return computed;
-  return Object.keys(carried).length === 0 ? type : `${type} {${entriesText(carried)}}`;
+function formatEvent({ event }: Made): string {
+  const { type, ...payload } = (event ?? {}) as Made;
+  if (typeof type !== 'string') return computedPlaceholder;
+  return Object.keys(payload).length === 0 ? type : `${type} {${formatEntries(payload)}}`;
 }
 
 /** Formats `assign` with the context keys that it sets, if they are known statically. */
@@ -96,29 +103,29 @@ function assignName(assignment: unknown): string {
   return names.length === 0 ? 'assign' : `assign(${names.join(', ')})`;
 }
 
-function entriesText(values: object): string {
+function formatEntries(values: object): string {
   return Object.entries(values)
-    .map(([key, value]) => `${key}: ${textOf(value)}`)
+    .map(([key, value]) => `${key}: ${formatValue(value)}`)
     .join(', ');
 }
 
-function later({ delay, id }: Made): readonly string[] {
-  const as = typeof id === 'string' ? ['as', id] : [];
-  return delay === undefined ? as : ['after', delayText(delay), ...as];
+function formatDelayAndId({ delay, id }: Made): readonly string[] {
+  const idWords = typeof id === 'string' ? ['as', id] : [];
+  return delay === undefined ? idWords : ['after', delayText(delay), ...idWords];
 }
 
 /** Formats the target of an action. */
-function subject(value: unknown): string {
+function formatTarget(value: unknown): string {
   if (value === '#_parent') return 'parent';
-  return typeof value === 'string' ? value : computed;
+  return typeof value === 'string' ? value : computedPlaceholder;
 }
 
-function optional(value: unknown): readonly string[] {
+function formatOptional(value: unknown): readonly string[] {
   if (value === undefined) return [];
-  return [typeof value === 'function' ? computed : textOf(value)];
+  return [typeof value === 'function' ? computedPlaceholder : formatValue(value)];
 }
 
-function isOfDelay({ event, sendId }: Made): boolean {
+function isInternalDelayAction({ event, sendId }: Made): boolean {
   const { type } = (event ?? {}) as Made;
   return [type, sendId].some((id) => typeof id === 'string' && ownEvent(id)?.kind === 'after');
 }

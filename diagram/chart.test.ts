@@ -33,7 +33,7 @@ interface Config {
   readonly states?: Record<string, Config>;
 }
 
-interface LineConfig {
+interface TransitionConfig {
   readonly guard?: string;
   readonly target?: string;
   readonly actions?: string | readonly string[];
@@ -79,7 +79,7 @@ describe('the chart of a machine', () => {
 });
 
 describe('a transition of a chart', () => {
-  const lineOf = (config: object, event: string) => {
+  const transitionOf = (config: object, event: string) => {
     const states = { a: config, b: {} };
     const machine = createMachine({ id: 'm', initial: 'a', states } as never);
     const lines = chartOf(machine).states[0]!.transitions.filter((line) => line.event === event);
@@ -88,38 +88,42 @@ describe('a transition of a chart', () => {
   };
 
   it('is internal without a target, or with its own state as target', () => {
-    expect(lineOf({ on: { go: { actions: 'act' } } }, 'go').isInternal).toBe(true);
-    expect(lineOf({ on: { go: { target: 'a', actions: 'act' } } }, 'go').isInternal).toBe(true);
+    expect(transitionOf({ on: { go: { actions: 'act' } } }, 'go').isInternal).toBe(true);
+    expect(transitionOf({ on: { go: { target: 'a', actions: 'act' } } }, 'go').isInternal).toBe(
+      true,
+    );
   });
 
   it('is not internal if its state or its children are re-entered', () => {
-    expect(lineOf({ on: { go: { target: 'a', reenter: true } } }, 'go').isInternal).toBe(false);
+    expect(transitionOf({ on: { go: { target: 'a', reenter: true } } }, 'go').isInternal).toBe(
+      false,
+    );
     const compound = { initial: 'c', states: { c: {} }, on: { go: { target: 'a' } } };
-    expect(lineOf(compound, 'go').isInternal).toBe(false);
+    expect(transitionOf(compound, 'go').isInternal).toBe(false);
   });
 
   it('names a delay as its source does', () => {
-    expect(lineOf({ after: { 100: 'b' } }, 'after 100 ms').targets).toEqual(['m.b']);
-    expect(lineOf({ after: { 'my.delay': 'b' } }, 'after my.delay').targets).toEqual(['m.b']);
+    expect(transitionOf({ after: { 100: 'b' } }, 'after 100 ms').targets).toEqual(['m.b']);
+    expect(transitionOf({ after: { 'my.delay': 'b' } }, 'after my.delay').targets).toEqual(['m.b']);
   });
 
   it('names done and error events', () => {
-    expect(lineOf({ initial: 'c', states: { c: {} }, onDone: 'b' }, 'done').targets).toEqual([
+    expect(transitionOf({ initial: 'c', states: { c: {} }, onDone: 'b' }, 'done').targets).toEqual([
       'm.b',
     ]);
     const invoke = { id: 'fetcher', src: 'fetch', onError: 'b' };
-    expect(lineOf({ invoke }, 'error fetcher').targets).toEqual(['m.b']);
+    expect(transitionOf({ invoke }, 'error fetcher').targets).toEqual(['m.b']);
   });
 
   it('spells out combined guards', () => {
     const guard = and(['isUp', not(and(['isLate', 'isOld'])), stateIn('a')]);
-    expect(lineOf({ on: { go: { guard } } }, 'go').guard).toBe(
+    expect(transitionOf({ on: { go: { guard } } }, 'go').guard).toBe(
       'isUp and not (isLate and isOld) and in a',
     );
   });
 
   it('shows anonymous guards and actions as (unnamed)', () => {
-    const line = lineOf({ on: { go: { guard: () => true, actions: [() => {}] } } }, 'go');
+    const line = transitionOf({ on: { go: { guard: () => true, actions: [() => {}] } } }, 'go');
     expect([line.guard, line.rules]).toEqual(['(unnamed)', ['(unnamed)']]);
   });
 
@@ -137,7 +141,7 @@ describe('a transition of a chart', () => {
       stopChild('w'),
       enqueueActions(() => {}),
     ];
-    expect(lineOf({ on: { go: { actions } } }, 'go').rules).toEqual([
+    expect(transitionOf({ on: { go: { actions } } }, 'go').rules).toEqual([
       'assign(a)',
       'raise next {by: 2}',
       'raise late after 5 ms as clock',
@@ -155,22 +159,22 @@ describe('a transition of a chart', () => {
   it('shows the names of functions, and the parameters of actions and guards', () => {
     const actions = [function sound() {}, { type: 'ring', params: { times: 2 } }];
     const guard = { type: 'isAbove', params: () => 3 };
-    const line = lineOf({ on: { go: { guard, actions } } }, 'go');
+    const line = transitionOf({ on: { go: { guard, actions } } }, 'go');
     expect(line.rules).toEqual(['sound', 'ring(times: 2)']);
     expect(line.guard).toBe('isAbove(computed)');
   });
 
   it('is forbidden if it has no target and no actions', () => {
-    expect(lineOf({ on: { go: {} } }, 'go').isForbidden).toBe(true);
-    expect(lineOf({ on: { go: undefined } }, 'go').isForbidden).toBe(true);
-    expect(lineOf({ on: { go: { actions: 'act' } } }, 'go').isForbidden).toBe(false);
+    expect(transitionOf({ on: { go: {} } }, 'go').isForbidden).toBe(true);
+    expect(transitionOf({ on: { go: undefined } }, 'go').isForbidden).toBe(true);
+    expect(transitionOf({ on: { go: { actions: 'act' } } }, 'go').isForbidden).toBe(false);
   });
 
   it('records when a compound state is re-entered', () => {
     const compound = { initial: 'c', states: { c: {} } };
     const go = { target: '.c', reenter: true };
-    expect(lineOf({ ...compound, on: { go } }, 'go').reenters).toBe(true);
-    expect(lineOf({ ...compound, on: { go: '.c' } }, 'go').reenters).toBe(false);
+    expect(transitionOf({ ...compound, on: { go } }, 'go').reenters).toBe(true);
+    expect(transitionOf({ ...compound, on: { go: '.c' } }, 'go').reenters).toBe(false);
   });
 
   it('has the name that the simulator uses for coverage', () => {
@@ -193,12 +197,12 @@ describe('a state of a chart', () => {
   it('names the actors that run in it', () => {
     const machine = createMachine({ id: 'm', invoke: [{ src: 'fetch' }] } as never);
     expect(chartOf(machine).invokes.map(({ name }) => name)).toEqual(['fetch']);
-    const one = createMachine({
+    const withId = createMachine({
       id: 'm',
       invoke: { src: 'fetch', id: 'one', onDone: {} },
     } as never);
-    expect(chartOf(one).invokes.map(({ name }) => name)).toEqual(['fetch as one']);
-    expect(chartOf(one).transitions.map(({ event }) => event)).toEqual(['done one']);
+    expect(chartOf(withId).invokes.map(({ name }) => name)).toEqual(['fetch as one']);
+    expect(chartOf(withId).transitions.map(({ event }) => event)).toEqual(['done one']);
   });
 
   it('resolves the default target of a history state', () => {
@@ -248,7 +252,7 @@ function fromSource(name: string, config: Config): object {
       listOf(lines).map((line) => {
         const { guard, target, actions } = (
           typeof line === 'string' ? { target: line } : line
-        ) as LineConfig;
+        ) as TransitionConfig;
         const targets = target === undefined ? [] : [target.split('.').at(-1)];
         return { event, guard, rules: listOf(actions), targets };
       }),

@@ -29,14 +29,14 @@ import { type Line, linesByEvent } from '../machines/xstateInternals.js';
 import { actionName } from './actionName.js';
 import { type Invocation, invocationOf } from './invocation.js';
 import {
-  type Condition,
   conditionOf,
   conditionText,
   eventName,
+  type GuardCondition,
   type Trigger,
   triggerOf,
 } from './names.js';
-import { textOf } from './textOf.js';
+import { formatValue } from './textOf.js';
 
 export type { AnyStateMachine } from 'xstate';
 
@@ -53,7 +53,7 @@ export interface ChartTransition {
   readonly delay: number | string | undefined;
   /** The guard as text. */
   readonly guard: string | undefined;
-  readonly condition: Condition | undefined;
+  readonly condition: GuardCondition | undefined;
   /** The names of the actions, in order. */
   readonly rules: readonly string[];
   /** The ids of the target states. There are several only for regions of a parallel state. */
@@ -132,61 +132,63 @@ function stateOf(node: AnyStateNode): ChartState {
     history: node.type === 'history' ? historyOf(node) : undefined,
     description: node.description,
     tags: node.tags,
-    meta: optional(node.meta),
-    output: optional(node.output),
-    entry: rulesOf(node.entry),
-    exit: rulesOf(node.exit),
+    meta: optionalText(node.meta),
+    output: optionalText(node.output),
+    entry: actionNames(node.entry),
+    exit: actionNames(node.exit),
     invokes: node.invoke.map((invoke, i) => invocationOf(node.id, invoke, i)),
-    initial: beginningOf(node),
+    initial: initialOf(node),
     transitions: [node.always ?? [], ...linesByEvent(node).values()].flatMap((candidates) =>
-      (candidates as readonly Line[]).map((one, i) => transitionOf(node, one, i)),
+      (candidates as readonly Line[]).map((transition, i) => transitionOf(node, transition, i)),
     ),
     states: Object.values(node.states).map(stateOf),
   };
 }
 
 /** Converts a transition. `index` is its position among those for the same event. */
-function transitionOf(node: AnyStateNode, one: Line, place: number): ChartTransition {
-  const targets = one.target ?? [];
+function transitionOf(node: AnyStateNode, transition: Line, index: number): ChartTransition {
+  const targets = transition.target ?? [];
   // A compound state that targets itself re-enters its initial child, even without `reenter`.
   const staysInItself =
-    node.type === 'atomic' && !one.reenter && targets.every((target) => target === node);
-  const condition = one.guard === undefined ? undefined : conditionOf(one.guard);
+    node.type === 'atomic' && !transition.reenter && targets.every((target) => target === node);
+  const condition = transition.guard === undefined ? undefined : conditionOf(transition.guard);
   return {
-    line: `${node.key}: ${one.eventType || 'always'} line ${place + 1}`,
-    event: eventName(one.eventType, node.id, (id) => actorName(node, id)),
-    trigger: triggerOf(one.eventType),
-    type: one.eventType,
-    delay: one.delay,
+    line: `${node.key}: ${transition.eventType || 'always'} line ${index + 1}`,
+    event: eventName(transition.eventType, node.id, (id) => actorName(node, id)),
+    trigger: triggerOf(transition.eventType),
+    type: transition.eventType,
+    delay: transition.delay,
     guard: condition && conditionText(condition),
     condition,
-    rules: rulesOf(one.actions),
+    rules: actionNames(transition.actions),
     targets: targets.map(({ id }) => id),
     isInternal: targets.length === 0 || staysInItself,
-    isForbidden: targets.length === 0 && one.actions.length === 0,
+    isForbidden: targets.length === 0 && transition.actions.length === 0,
     reenters:
-      node.type !== 'atomic' && one.reenter && targets.some((target) => isWithin(target, node)),
-    description: one.description,
-    meta: optional(one.meta),
+      node.type !== 'atomic' &&
+      transition.reenter &&
+      targets.some((target) => isWithin(target, node)),
+    description: transition.description,
+    meta: optionalText(transition.meta),
   };
 }
 
 function actorName(node: AnyStateNode, id: string): string {
-  const place = node.invoke.findIndex((invoke) => invoke.id === id);
-  return place < 0 ? id : invocationOf(node.id, node.invoke[place]!, place).actor;
+  const index = node.invoke.findIndex((invoke) => invoke.id === id);
+  return index < 0 ? id : invocationOf(node.id, node.invoke[index]!, index).actor;
 }
 
-function isWithin(state: AnyStateNode, around: AnyStateNode): boolean {
-  return state === around || (state.parent !== undefined && isWithin(state.parent, around));
+function isWithin(state: AnyStateNode, ancestor: AnyStateNode): boolean {
+  return state === ancestor || (state.parent !== undefined && isWithin(state.parent, ancestor));
 }
 
-function beginningOf(node: AnyStateNode): ChartBeginning | undefined {
+function initialOf(node: AnyStateNode): ChartBeginning | undefined {
   if (node.type === 'history' && node.parent !== undefined) {
     return { rules: [], targets: defaultOfHistory(node, node.parent) };
   }
   if (node.type !== 'compound') return undefined;
   const { actions, target } = node.initial;
-  return { rules: rulesOf(actions), targets: target.map(({ id }) => id) };
+  return { rules: actionNames(actions), targets: target.map(({ id }) => id) };
 }
 
 function historyOf({ history }: AnyStateNode): 'shallow' | 'deep' {
@@ -200,16 +202,16 @@ function defaultOfHistory(node: AnyStateNode, parent: AnyStateNode): readonly st
     return parent.type === 'compound' ? parent.initial.target.map(({ id }) => id) : [];
   }
   if (target.startsWith('#')) return [target.slice(1)];
-  const found = target
+  const targetNode = target
     .split('.')
     .reduce<AnyStateNode | undefined>((state, key) => state?.states[key], parent);
-  return found === undefined ? [] : [found.id];
+  return targetNode === undefined ? [] : [targetNode.id];
 }
 
-function rulesOf(actions: readonly unknown[]): readonly string[] {
+function actionNames(actions: readonly unknown[]): readonly string[] {
   return actions.flatMap((action) => actionName(action) ?? []);
 }
 
-function optional(value: unknown): string | undefined {
-  return value === undefined ? undefined : textOf(value);
+function optionalText(value: unknown): string | undefined {
+  return value === undefined ? undefined : formatValue(value);
 }

@@ -157,7 +157,7 @@ export const hostile = createMachine({
 } as never);
 
 /** The text fragments that every format must show for `everything`. */
-export const everyItem: readonly string[] = [
+export const expectedFragments: readonly string[] = [
   'isAbove(least: 3)',
   'ring(times: 2)',
   'all of it',

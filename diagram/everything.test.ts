@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { chartOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
-import { everyItem, everything } from './everything.fixture.js';
+import { everything, expectedFragments } from './everything.fixture.js';
 import { toDot } from './formats/toDot.js';
 import { toJson } from './formats/toJson.js';
 import { toMermaid } from './formats/toMermaid.js';
@@ -13,7 +13,7 @@ const chart = chartOf(everything);
 const characterOf = (code: string, radix: number) => String.fromCodePoint(parseInt(code, radix));
 
 /** The text of each format, with its escapes decoded. */
-const shown: Readonly<Record<string, () => string | Promise<string>>> = {
+const decodedText: Readonly<Record<string, () => string | Promise<string>>> = {
   mermaid: () => toMermaid(chart).replace(/#(\d+);/g, (_, code) => characterOf(code, 10)),
   plantUml: () => {
     return toPlantUml(chart).replace(/<U\+([\da-f]+)>/g, (_, code) => characterOf(code, 16));
@@ -25,9 +25,9 @@ const shown: Readonly<Record<string, () => string | Promise<string>>> = {
 };
 
 describe('a machine that uses every XState feature', () => {
-  it.each(Object.keys(shown))('is shown completely in %s', async (format) => {
-    const text = (await shown[format]!()).toLowerCase();
-    expect(everyItem.filter((item) => !text.includes(item.toLowerCase()))).toEqual([]);
+  it.each(Object.keys(decodedText))('is shown completely in %s', async (format) => {
+    const text = (await decodedText[format]!()).toLowerCase();
+    expect(expectedFragments.filter((item) => !text.includes(item.toLowerCase()))).toEqual([]);
   });
 
   it('gives the same bytes each time, in every format', async () => {

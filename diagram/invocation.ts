@@ -1,8 +1,8 @@
 /** The display name of an invoked actor: its logic, its id, or both. */
 import { idByPlace, isInline } from '../machines/xstateInternals.js';
-import { inputWords, unnamed } from './actionName.js';
+import { formatInput, unnamed } from './actionName.js';
 
-interface Invoked {
+interface InvokeDefinition {
   readonly id: string;
   readonly src: unknown;
   readonly input?: unknown;
@@ -18,12 +18,12 @@ export interface Invocation {
 /** Describes an invocation. `index` is its position among those of the state `stateId`. */
 export function invocationOf(
   stateId: string,
-  { id, src, input }: Invoked,
-  place: number,
+  { id, src, input }: InvokeDefinition,
+  index: number,
 ): Invocation {
   const logic = isInline(src) ? unnamed : String(src);
   // XState generates an id from the position if none is given.
-  const hasId = id !== idByPlace(stateId, place);
+  const hasId = id !== idByPlace(stateId, index);
   const name = hasId && id !== logic ? `${logic} as ${id}` : logic;
-  return { name: [name, ...inputWords(input)].join(' '), actor: hasId ? id : logic, id };
+  return { name: [name, ...formatInput(input)].join(' '), actor: hasId ? id : logic, id };
 }

@@ -1,26 +1,26 @@
 /** Suggests the most similar name for a misspelled one. */
 
 /** The largest edit distance that counts as similar, as a fraction of the name's length. */
-const wrongPartMax = 0.4;
+const distanceRatioMax = 0.4;
 
 /** Returns the most similar of `names`, ignoring case, or undefined if none is similar. */
-export function nearestName(wrong: string, names: readonly string[]): string | undefined {
+export function nearestName(misspelled: string, names: readonly string[]): string | undefined {
   const distances = names.map(
-    (name) => [name, distance(wrong.toLowerCase(), name.toLowerCase())] as const,
+    (name) => [name, editDistance(misspelled.toLowerCase(), name.toLowerCase())] as const,
   );
   const [nearest] = distances.toSorted((a, b) => a[1] - b[1]);
   if (nearest === undefined) return undefined;
-  return nearest[1] <= Math.max(1, wrongPartMax * nearest[0].length) ? nearest[0] : undefined;
+  return nearest[1] <= Math.max(1, distanceRatioMax * nearest[0].length) ? nearest[0] : undefined;
 }
 
 /** The Levenshtein distance. */
-function distance(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 0; i < a.length; i++) {
     const next = [i + 1];
     for (let j = 0; j < b.length; j++) {
-      const changed = row[j]! + (a[i] === b[j] ? 0 : 1);
-      next.push(Math.min(changed, row[j + 1]! + 1, next[j]! + 1));
+      const substitutionCost = row[j]! + (a[i] === b[j] ? 0 : 1);
+      next.push(Math.min(substitutionCost, row[j + 1]! + 1, next[j]! + 1));
     }
     row = next;
   }

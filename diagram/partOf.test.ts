@@ -25,8 +25,8 @@ describe('a part of a chart', () => {
   });
 
   it('suggests the nearest name for an unknown state', () => {
-    const meant = 'there is no top-level state leadr in raft; did you mean leader?';
-    expect(() => partOf(chartOf(server), 'leadr')).toThrow(meant);
+    const message = 'there is no top-level state leadr in raft; did you mean leader?';
+    expect(() => partOf(chartOf(server), 'leadr')).toThrow(message);
   });
 });
 

@@ -1,7 +1,7 @@
 /** Cuts a chart down to one top-level state, such as one role of a server. */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
 import { edgesOf } from './drawing/edges.js';
-import { meant } from './withActive.js';
+import { suggestName } from './withActive.js';
 
 /**
  * Returns the chart with only the top-level state `name` in full. The other top-level states become
@@ -13,35 +13,46 @@ export function partOf(chart: Chart, name: string): Chart {
   if (part === undefined) {
     const names = chart.states.map((state) => state.name);
     throw new RangeError(
-      `there is no top-level state ${name} in ${chart.id}; ${meant(name, names)}`,
+      `there is no top-level state ${name} in ${chart.id}; ${suggestName(name, names)}`,
     );
   }
   const others = chart.states.filter((state) => state !== part);
-  const endOf = new Map(
-    others.flatMap((end) => statesOf(end).map(({ id }) => [id, end.id] as const)),
+  const topLevelIdOf = new Map(
+    others.flatMap((other) => statesOf(other).map(({ id }) => [id, other.id] as const)),
   );
-  const toEnds = <T extends { readonly targets: readonly string[] }>(line: T): T => ({
-    ...line,
-    targets: [...new Set(line.targets.map((id) => endOf.get(id) ?? id))],
+  const retarget = <T extends { readonly targets: readonly string[] }>(transition: T): T => ({
+    ...transition,
+    targets: [...new Set(transition.targets.map((id) => topLevelIdOf.get(id) ?? id))],
   });
   const cut: Chart = {
-    ...leadingTo(chart, toEnds),
+    ...retargetState(chart, retarget),
     ...(chart.initial && { initial: { rules: [], targets: [part.id] } }),
-    states: chart.states.map((state) => (state === part ? within(part, toEnds) : asEnd(state))),
+    states: chart.states.map((state) =>
+      state === part ? retargetDeep(part, retarget) : asFinalState(state),
+    ),
   };
   const reached = new Set(edgesOf(cut).map(({ to }) => to));
   return { ...cut, states: cut.states.filter(({ id }) => id === part.id || reached.has(id)) };
 }
 
-function within(state: ChartState, toEnds: (line: ChartTransition) => ChartTransition): ChartState {
-  return { ...leadingTo(state, toEnds), states: state.states.map((one) => within(one, toEnds)) };
+function retargetDeep(
+  state: ChartState,
+  retarget: (transition: ChartTransition) => ChartTransition,
+): ChartState {
+  return {
+    ...retargetState(state, retarget),
+    states: state.states.map((child) => retargetDeep(child, retarget)),
+  };
 }
 
-function leadingTo(state: ChartState, toEnds: (line: ChartTransition) => ChartTransition) {
-  return { ...state, transitions: state.transitions.map(toEnds) };
+function retargetState(
+  state: ChartState,
+  retarget: (transition: ChartTransition) => ChartTransition,
+) {
+  return { ...state, transitions: state.transitions.map(retarget) };
 }
 
-function asEnd({ id, name, isActive }: ChartState): ChartState {
+function asFinalState({ id, name, isActive }: ChartState): ChartState {
   return {
     id,
     name,

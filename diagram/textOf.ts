@@ -1,10 +1,10 @@
 /** Formats the values in a machine's source: parameters, output and meta. */
 
 /** The placeholder for a value that is known only at run time. */
-export const computed = '(computed)';
+export const computedPlaceholder = '(computed)';
 
 /** Names that JavaScript infers for anonymous functions from their property. They mean nothing. */
-export const accidentalNames: ReadonlySet<string> = new Set([
+export const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',
   'actions',
@@ -17,8 +17,9 @@ export const accidentalNames: ReadonlySet<string> = new Set([
 ]);
 
 /** Formats any value as JSON. Functions show their name, and unserializable values their type. */
-export function textOf(value: unknown): string {
-  if (typeof value === 'function') return accidentalNames.has(value.name) ? computed : value.name;
+export function formatValue(value: unknown): string {
+  if (typeof value === 'function')
+    return inferredNames.has(value.name) ? computedPlaceholder : value.name;
   try {
     return JSON.stringify(value) ?? String(value);
   } catch {

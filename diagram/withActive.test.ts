@@ -27,8 +27,8 @@ describe('states that are marked as active', () => {
   });
 
   it('must exist, or the error suggests the nearest name', () => {
-    const meant = 'there is no state leader.srving in raft; did you mean leader.serving?';
-    expect(() => activeIn('leader.srving')).toThrow(meant);
+    const message = 'there is no state leader.srving in raft; did you mean leader.serving?';
+    expect(() => activeIn('leader.srving')).toThrow(message);
     expect(() => activeIn('qqqqqqqqqq')).toThrow('there are follower, preCandidate');
   });
 

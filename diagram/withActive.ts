@@ -8,34 +8,34 @@ import { nearestName } from './nearestName.js';
  * ambiguous name, and suggests the nearest name for an unknown one.
  */
 export function withActive(chart: Chart, names: readonly string[]): Chart {
-  const active = new Set(names.map((name) => stateCalled(chart, name)));
-  const marked = (state: ChartState): ChartState => ({
+  const active = new Set(names.map((name) => findState(chart, name)));
+  const mark = (state: ChartState): ChartState => ({
     ...state,
-    ...(statesOf(state).some((one) => active.has(one)) ? { isActive: true } : {}),
-    states: state.states.map(marked),
+    ...(statesOf(state).some((candidate) => active.has(candidate)) ? { isActive: true } : {}),
+    states: state.states.map(mark),
   });
-  return marked(chart);
+  return mark(chart);
 }
 
-function stateCalled(chart: Chart, name: string): ChartState {
+function findState(chart: Chart, name: string): ChartState {
   const states = statesOf(chart);
   const exact = states.find(({ id }) => id === name || id === `${chart.id}.${name}`);
   if (exact !== undefined) return exact;
-  const alike = states.filter(({ id }) => id.endsWith(`.${name}`));
-  const [state, another] = alike;
+  const matches = states.filter(({ id }) => id.endsWith(`.${name}`));
+  const [state, another] = matches;
   if (state !== undefined && another === undefined) return state;
   const ids = states.slice(1).map(({ id }) => id.replace(`${chart.id}.`, ''));
   if (another !== undefined) {
     throw new RangeError(
-      `several states are called ${name}: ${alike.map(({ id }) => id).join(', ')}`,
+      `several states are called ${name}: ${matches.map(({ id }) => id).join(', ')}`,
     );
   }
-  throw new RangeError(`there is no state ${name} in ${chart.id}; ${meant(name, ids)}`);
+  throw new RangeError(`there is no state ${name} in ${chart.id}; ${suggestName(name, ids)}`);
 }
 
 /** Returns the end of an error message: the nearest name, or else the list of all names. */
-export function meant(name: string, names: readonly string[]): string {
-  const ends = names.map((one) => one.slice(one.lastIndexOf('.') + 1));
-  const nearest = nearestName(name, names) ?? nearestName(name, ends);
+export function suggestName(name: string, names: readonly string[]): string {
+  const lastSegments = names.map((candidate) => candidate.slice(candidate.lastIndexOf('.') + 1));
+  const nearest = nearestName(name, names) ?? nearestName(name, lastSegments);
   return nearest === undefined ? `there are ${names.join(', ')}` : `did you mean ${nearest}?`;
 }

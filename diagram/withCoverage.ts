@@ -11,8 +11,8 @@ export function withCoverage(chart: Chart, counts: Coverage): Chart {
 
 /** Returns the chart with these transitions marked as never taken, and all others as taken. */
 export function withUntaken(chart: Chart, untaken: readonly string[]): Chart {
-  const never = new Set(untaken);
-  return withTaken(chart, ({ line }) => (never.has(line) ? 0 : true));
+  const untakenSet = new Set(untaken);
+  return withTaken(chart, ({ line }) => (untakenSet.has(line) ? 0 : true));
 }
 
 function withTaken(
@@ -21,7 +21,10 @@ function withTaken(
 ): ChartState {
   return {
     ...state,
-    transitions: state.transitions.map((one) => ({ ...one, taken: takenOf(one) })),
-    states: state.states.map((inside) => withTaken(inside, takenOf)),
+    transitions: state.transitions.map((transition) => ({
+      ...transition,
+      taken: takenOf(transition),
+    })),
+    states: state.states.map((child) => withTaken(child, takenOf)),
   };
 }

@@ -2,32 +2,32 @@
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
 /** A property of a state: its label, such as `entry`, and its values. */
-export interface Words {
-  readonly word: string;
+export interface StateProperty {
+  readonly label: string;
   readonly texts: readonly string[];
   /** Whether the values are names of actions or actors. */
-  readonly isRule: boolean;
+  readonly isAction: boolean;
 }
 
 /** Returns the description, history, tags, meta, actions, invocations and output of a state. */
-export function wordsOf(state: ChartState): readonly Words[] {
+export function propertiesOf(state: ChartState): readonly StateProperty[] {
   const { description, tags, meta, output, history, entry, exit, invokes } = state;
-  const about = (word: string, text: string | undefined): Words[] =>
-    text === undefined ? [] : [{ word, texts: [text], isRule: false }];
-  const rules = (word: string, texts: readonly string[]): Words[] =>
-    texts.length === 0 ? [] : [{ word, texts, isRule: true }];
+  const textProperty = (label: string, text: string | undefined): StateProperty[] =>
+    text === undefined ? [] : [{ label, texts: [text], isAction: false }];
+  const actionProperty = (label: string, texts: readonly string[]): StateProperty[] =>
+    texts.length === 0 ? [] : [{ label, texts, isAction: true }];
   return [
-    ...about('about', description),
-    ...about('history', history),
-    ...about('tags', tags.length === 0 ? undefined : tags.join(', ')),
-    ...about('meta', meta),
-    ...rules('entry', entry),
-    ...rules('exit', exit),
-    ...rules(
+    ...textProperty('about', description),
+    ...textProperty('history', history),
+    ...textProperty('tags', tags.length === 0 ? undefined : tags.join(', ')),
+    ...textProperty('meta', meta),
+    ...actionProperty('entry', entry),
+    ...actionProperty('exit', exit),
+    ...actionProperty(
       'invoke',
       invokes.map(({ name }) => name),
     ),
-    ...about('output', output),
+    ...textProperty('output', output),
   ];
 }
 
@@ -36,15 +36,15 @@ export function wordsOf(state: ChartState): readonly Words[] {
  * its own, or is not a compound state.
  */
 export function hasFrame(chart: Chart): boolean {
-  return chart.type !== 'compound' || wordsOf(chart).length + chart.transitions.length > 0;
+  return chart.type !== 'compound' || propertiesOf(chart).length + chart.transitions.length > 0;
 }
 
 /** Formats the properties and internal transitions of a state, one per line. */
 export function stateLines(state: ChartState): readonly string[] {
-  const inside = state.transitions.filter(({ isInternal }) => isInternal);
+  const internal = state.transitions.filter(({ isInternal }) => isInternal);
   return [
-    ...wordsOf(state).map(({ word, texts }) => `${word} / ${texts.join(', ')}`),
-    ...inside.flatMap((line) => transitionTexts([line])),
+    ...propertiesOf(state).map(({ label, texts }) => `${label} / ${texts.join(', ')}`),
+    ...internal.flatMap((transition) => transitionTexts([transition])),
   ];
 }
 
@@ -53,18 +53,18 @@ export function stateLines(state: ChartState): readonly string[] {
  * event.
  */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
-  const events = new Map<string, string[]>();
+  const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {
     const { event, guard, rules, taken } = transition;
     const notes = [...notesOf(transition), ...(taken === undefined ? [] : [countText(taken)])];
-    const rest = [
+    const suffix = [
       guard === undefined ? '' : ` [${guard}]`,
       rules.length === 0 ? '' : ` / ${rules.join(', ')}`,
       notes.length === 0 ? '' : ` (${notes.join('; ')})`,
     ].join('');
-    events.set(rest, [...(events.get(rest) ?? []), event]);
+    eventsBySuffix.set(suffix, [...(eventsBySuffix.get(suffix) ?? []), event]);
   }
-  return [...events].map(([rest, names]) => names.join(', ') + rest);
+  return [...eventsBySuffix].map(([suffix, names]) => names.join(', ') + suffix);
 }
 
 /** Returns the annotations of a transition: its flags, description and meta. */
@@ -87,8 +87,8 @@ export function takenText(taken: number | true): string {
   if (taken === true) return 'taken';
   if (taken === 0) return 'never';
   const units = ['', 'k', 'M', 'G', 'T'];
-  const size = units.findLastIndex((_, i) => i === 0 || taken >= 10 * 1e3 ** i);
-  return `${Math.round(taken / 1e3 ** size)}${units[size]}`;
+  const unitIndex = units.findLastIndex((_, i) => i === 0 || taken >= 10 * 1e3 ** i);
+  return `${Math.round(taken / 1e3 ** unitIndex)}${units[unitIndex]}`;
 }
 
 /** The maximum length of a formatted count. */

@@ -2,7 +2,7 @@
 import { withoutControls } from './formats/plainNames.js';
 
 /** Escapes text for XML content or a double-quoted attribute. Control characters become `?`. */
-export function xmlText(text: string): string {
+export function escapeXml(text: string): string {
   return withoutControls(text)
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')

@@ -8,7 +8,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { ownCharts } from '../cli/diagram/ownCharts.js';
-import { newLayout } from '../diagram/drawing/layeredLayout.js';
+import { computeLayout } from '../diagram/drawing/layeredLayout.js';
 import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
 import { toOverviewSvg } from '../diagram/drawing/toOverviewSvg.js';
 import { toSvg } from '../diagram/drawing/toSvg.js';
@@ -37,8 +37,8 @@ export async function ownLayoutsText(): Promise<string> {
   const layouts = new Map<string, readonly [string, PackedLayout]>();
   for (const [name, { chart, isOverview }] of Object.entries(ownCharts)) {
     if (isOverview) continue;
-    layouts.set(name, await newLayout(chart));
-    layouts.set(`${name}, with counts`, await newLayout(withCoverage(chart, {})));
+    layouts.set(name, await computeLayout(chart));
+    layouts.set(`${name}, with counts`, await computeLayout(withCoverage(chart, {})));
   }
   return layoutsText(layouts);
 }

@@ -19,17 +19,17 @@ const withoutElk = (() => {
   return url(`import { register } from 'node:module'; register(${JSON.stringify(url(hook))});`);
 })();
 
-function run(...words: readonly string[]) {
-  const nodeWords = ['--import', withoutElk, mainPath, 'diagram', ...words];
-  return spawnSync(process.execPath, nodeWords, { cwd: folder, encoding: 'utf8' });
+function run(...args: readonly string[]) {
+  const nodeArgs = ['--import', withoutElk, mainPath, 'diagram', ...args];
+  return spawnSync(process.execPath, nodeArgs, { cwd: folder, encoding: 'utf8' });
 }
 
 /** Writes a module that exports a machine, followed by `extraCode`. */
-function written(name: string, more = ''): string {
+function writeModule(name: string, extraCode = ''): string {
   const machine = `import { createMachine } from '${import.meta.resolve('xstate')}';
     const states = { a: { on: { go: 'b' } }, b: {} };
     export default createMachine({ id: 'm', initial: 'a', states });
-    ${more}`;
+    ${extraCode}`;
   writeFileSync(path.join(folder, name), machine);
   return name;
 }
@@ -37,7 +37,7 @@ function written(name: string, more = ''): string {
 describe('raftchart diagram', () => {
   it('exits even if the loaded module keeps the event loop alive', () => {
     const { status, stdout } = run(
-      written('alive.mjs', 'setInterval(() => {}, 100);'),
+      writeModule('alive.mjs', 'setInterval(() => {}, 100);'),
       '--format',
       'dot',
     );
@@ -47,7 +47,7 @@ describe('raftchart diagram', () => {
   });
 
   it('reads a UTF-16 module, and reports the line of a syntax error', () => {
-    const text = readFileSync(path.join(folder, written('plain.mjs')), 'utf8');
+    const text = readFileSync(path.join(folder, writeModule('plain.mjs')), 'utf8');
     writeFileSync(path.join(folder, 'MACHINE.MJS'), `\ufeff${text}`, 'utf16le');
     expect(run('MACHINE.MJS', '--format', 'dot').stdout).toContain('digraph "m"');
     writeFileSync(path.join(folder, 'broken.mjs'), '\nexport const = 1');
@@ -65,7 +65,7 @@ describe('raftchart diagram without elkjs', () => {
   });
 
   it('says in one line what to install for other machines, and still writes text formats', () => {
-    const { status, stdout, stderr } = run(written('m.mjs'));
+    const { status, stdout, stderr } = run(writeModule('m.mjs'));
     expect([status, stdout]).toEqual([1, '']);
     expect(stderr).toMatch(/^raftchart: [^\n]*elkjs is not installed; run `npm install elkjs`\n$/u);
     expect(run('m.mjs', '--format', 'mermaid').stdout).toContain('m_a --> m_b : go');

@@ -12,34 +12,37 @@ const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-diagram-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 function file(name: string, text?: string): string {
-  const place = path.join(folder, name);
-  if (text !== undefined) writeFileSync(place, text);
-  return place;
+  const filePath = path.join(folder, name);
+  if (text !== undefined) writeFileSync(filePath, text);
+  return filePath;
 }
 
 /** Runs the command, and returns the content of its output file. */
-async function drawn(name: string, options: Partial<DiagramOptions> = {}): Promise<string> {
+async function runDiagram(name: string, options: Partial<DiagramOptions> = {}): Promise<string> {
   const out = file('out');
   await diagram(name, { theme: 'auto', format: 'svg', ...options, out });
   return readFileSync(out, 'utf8');
 }
 
-async function refused(name: string, options: Partial<DiagramOptions> = {}): Promise<string> {
-  const error: unknown = await drawn(name, options).catch((reason: unknown) => reason);
+async function errorMessageOf(
+  name: string,
+  options: Partial<DiagramOptions> = {},
+): Promise<string> {
+  const error: unknown = await runDiagram(name, options).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(Refusal);
   expect((error as Refusal).exitCode).toBe(2);
   return (error as Refusal).message;
 }
 
 const xstate = import.meta.resolve('xstate');
-const head = `import { createMachine } from '${xstate}';\n`;
+const importLine = `import { createMachine } from '${xstate}';\n`;
 const machine = (id: string) => `createMachine({ id: '${id}', initial: 'a', states: { a: {} } })`;
 
 describe('raftchart diagram', () => {
   it.each(Object.keys(ownCharts))('draws %s, with and without coverage', async (name) => {
     const coverage = file('none.json', '{}');
-    expect(await drawn(name)).toContain('<svg');
-    expect(await drawn(name, { coverage })).toContain('<svg');
+    expect(await runDiagram(name)).toContain('<svg');
+    expect(await runDiagram(name, { coverage })).toContain('<svg');
   });
 
   it('ships no layouts beyond those of the built-in charts', () => {
@@ -49,7 +52,7 @@ describe('raftchart diagram', () => {
 
   it('writes a machine in every format', async () => {
     for (const format of diagramFormats) {
-      expect(await drawn('client', { format })).toContain('opening');
+      expect(await runDiagram('client', { format })).toContain('opening');
     }
   });
 
@@ -64,8 +67,8 @@ describe('raftchart diagram', () => {
   it('draws one role, as in the picture of that role alone', async () => {
     const theme = 'light';
     const [role, alone] = [
-      await drawn('server', { role: 'leader', theme }),
-      await drawn('leader', { theme }),
+      await runDiagram('server', { role: 'leader', theme }),
+      await runDiagram('leader', { theme }),
     ];
     const withoutTitle = (svg: string) => svg.replace(/<title>.*<\/title>/u, '');
     expect(withoutTitle(role)).toBe(withoutTitle(alone));
@@ -89,54 +92,61 @@ describe('raftchart diagram', () => {
       transitions: { taken: 9, total: 10, untaken: ['serving: TransferLeadership line 1'] },
     };
     const coverage = file('result.json', JSON.stringify(result));
-    const svg = await drawn('leader', { active: ['leader.serving'], coverage });
+    const svg = await runDiagram('leader', { active: ['leader.serving'], coverage });
     expect(svg).toContain('<rect class="state active"');
     expect(svg.match(/>never</gu)).toHaveLength(1);
-    expect(await refused('lock', { coverage })).toContain('does not cover lock');
+    expect(await errorMessageOf('lock', { coverage })).toContain('does not cover lock');
   });
 });
 
 describe('raftchart diagram of a file', () => {
   it('draws the default export, the only machine, or the one that is named', async () => {
-    const one = file('one.mjs', `${head}export const one = ${machine('one')}; export const n = 1;`);
+    const single = file(
+      'one.mjs',
+      `${importLine}export const one = ${machine('one')}; export const n = 1;`,
+    );
     const two = `export const two = ${machine('two')}; export default ${machine('usual')};`;
-    const several = file('several.mjs', head + two);
-    expect(await drawn(one, { format: 'json' })).toContain('"id": "one"');
-    expect(await drawn(several, { format: 'json' })).toContain('"id": "usual"');
-    expect(await drawn(`${several}#two`, { format: 'json' })).toContain('"id": "two"');
+    const several = file('several.mjs', importLine + two);
+    expect(await runDiagram(single, { format: 'json' })).toContain('"id": "one"');
+    expect(await runDiagram(several, { format: 'json' })).toContain('"id": "usual"');
+    expect(await runDiagram(`${several}#two`, { format: 'json' })).toContain('"id": "two"');
   });
 
   it('explains each kind of bad input', async () => {
     const none = file('none.mjs', 'export const a = 1;');
     const two = `export const a = ${machine('a')}; export const b = ${machine('b')};`;
-    const several = file('two.mjs', head + two);
+    const several = file('two.mjs', importLine + two);
     const broken = file('broken.mjs', 'throw new Error("no luck")');
-    expect(await refused('ledaer')).toContain('did you mean leader?');
-    expect(await refused(file('gone.mjs'))).toContain('there is no such file');
-    expect(await refused(folder)).toContain('it is a folder');
-    expect(await refused(file('a.txt', ''))).toContain('not a module');
-    expect(await refused(none)).toContain('it exports no XState 5 machine');
-    expect(await refused(several)).toContain(`choose one of ${several}#a, ${several}#b`);
-    expect(await refused(`${several}#c`)).toContain('c is not exported; it has a, b');
-    expect(await refused(`${none}#a`)).toContain('a is not an XState 5 machine');
-    expect(await refused(broken)).toContain('it cannot be loaded: no luck');
-    expect(await refused('overview', { format: 'dot' })).toContain(
+    expect(await errorMessageOf('ledaer')).toContain('did you mean leader?');
+    expect(await errorMessageOf(file('gone.mjs'))).toContain('there is no such file');
+    expect(await errorMessageOf(folder)).toContain('it is a folder');
+    expect(await errorMessageOf(file('a.txt', ''))).toContain('not a module');
+    expect(await errorMessageOf(none)).toContain('it exports no XState 5 machine');
+    expect(await errorMessageOf(several)).toContain(`choose one of ${several}#a, ${several}#b`);
+    expect(await errorMessageOf(`${several}#c`)).toContain('c is not exported; it has a, b');
+    expect(await errorMessageOf(`${none}#a`)).toContain('a is not an XState 5 machine');
+    expect(await errorMessageOf(broken)).toContain('it cannot be loaded: no luck');
+    expect(await errorMessageOf('overview', { format: 'dot' })).toContain(
       'available only as --format svg',
     );
-    expect(await refused('server', { role: 'leadr' })).toContain(
+    expect(await errorMessageOf('server', { role: 'leadr' })).toContain(
       '--role: there is no top-level state leadr',
     );
-    expect(await refused('leader', { active: ['servin'] })).toContain('did you mean serving?');
+    expect(await errorMessageOf('leader', { active: ['servin'] })).toContain(
+      'did you mean serving?',
+    );
   });
 
   it('reports the line of an error in a coverage file', async () => {
     const coverage = file('bad.json', '{\n"a: go line 1": "often"}');
-    expect(await refused('leader', { coverage })).toContain('bad.json, line 2: ');
+    expect(await errorMessageOf('leader', { coverage })).toContain('bad.json, line 2: ');
     const others = file('others.json', '{ "x: y line 1": 2 }');
-    const named = 'no transition of lock is listed; names look like "free: acquire line 1"';
-    expect(await refused('lock', { coverage: others })).toContain(named);
+    const message = 'no transition of lock is listed; names look like "free: acquire line 1"';
+    expect(await errorMessageOf('lock', { coverage: others })).toContain(message);
     const unclosed = file('unclosed.json', '{\n');
-    expect(await refused('leader', { coverage: unclosed })).toContain('unclosed.json, line 2: ');
-    expect(await refused('leader', { coverage: file('no.json') })).toContain('no such file');
+    expect(await errorMessageOf('leader', { coverage: unclosed })).toContain(
+      'unclosed.json, line 2: ',
+    );
+    expect(await errorMessageOf('leader', { coverage: file('no.json') })).toContain('no such file');
   });
 });

@@ -14,7 +14,7 @@ import { toScxml } from '../../diagram/formats/toScxml.js';
 import { partOf } from '../../diagram/partOf.js';
 import { withActive } from '../../diagram/withActive.js';
 import { Refusal, refuse } from '../refusal.js';
-import { diagramCoverage } from './diagramCoverage.js';
+import { withCoverageFile } from './diagramCoverage.js';
 import type { DiagramFormat } from './diagramNames.js';
 import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';
 
@@ -32,9 +32,9 @@ export interface DiagramOptions {
   readonly out?: string;
 }
 
-type Write = (chart: Chart, source: DiagramSource, theme: Theme) => string | Promise<string>;
+type FormatWriter = (chart: Chart, source: DiagramSource, theme: Theme) => string | Promise<string>;
 
-const writers: Readonly<Record<DiagramFormat, Write>> = {
+const writers: Readonly<Record<DiagramFormat, FormatWriter>> = {
   svg: (chart, { title, isOverview }, theme) => {
     const options = { theme, ...(title !== undefined && { title }) };
     return isOverview ? toOverviewSvg(chart, options) : toSvg(chart, options);
@@ -47,7 +47,7 @@ const writers: Readonly<Record<DiagramFormat, Write>> = {
 };
 
 /** The format for each file extension. */
-const extensions: Readonly<Record<string, DiagramFormat>> = {
+const formatsByExtension: Readonly<Record<string, DiagramFormat>> = {
   '.svg': 'svg',
   '.mmd': 'mermaid',
   '.mermaid': 'mermaid',
@@ -67,7 +67,7 @@ export async function diagram(name: string, options: DiagramOptions): Promise<vo
   if (source.isOverview && format !== 'svg') {
     throw badInput(`${name}: available only as --format svg; use server for other formats`);
   }
-  const chart = marked(source, options);
+  const chart = transformedChart(source, options);
   const write = writers[format];
   const title = role === undefined ? source.title : `${chart.name}: ${role}`;
   const text = await Promise.resolve(write(chart, { ...source, title }, theme)).catch(refuse);
@@ -76,16 +76,20 @@ export async function diagram(name: string, options: DiagramOptions): Promise<vo
   await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
 }
 
-function marked(source: DiagramSource, { role, active, coverage }: DiagramOptions): Chart {
-  const counted = coverage === undefined ? source.chart : diagramCoverage(source, coverage);
-  const part = role === undefined ? counted : known('--role', () => partOf(counted, role));
-  return active === undefined ? part : known('--active', () => withActive(part, active));
+function transformedChart(
+  source: DiagramSource,
+  { role, active, coverage }: DiagramOptions,
+): Chart {
+  const counted = coverage === undefined ? source.chart : withCoverageFile(source, coverage);
+  const part =
+    role === undefined ? counted : withOptionErrors('--role', () => partOf(counted, role));
+  return active === undefined ? part : withOptionErrors('--active', () => withActive(part, active));
 }
 
 /** Reports an unknown state name as bad input for `option`. */
-function known(option: string, mark: () => Chart): Chart {
+function withOptionErrors(option: string, transform: () => Chart): Chart {
   try {
-    return mark();
+    return transform();
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     throw badInput(`${option}: ${error.message}`, error);
@@ -94,7 +98,7 @@ function known(option: string, mark: () => Chart): Chart {
 
 function formatOf(out: string | undefined): DiagramFormat {
   if (out === undefined) return 'svg';
-  const format = extensions[path.extname(out).toLowerCase()];
+  const format = formatsByExtension[path.extname(out).toLowerCase()];
   if (format !== undefined) return format;
   throw badInput(`${out}: cannot infer the format from the extension; add --format`);
 }
@@ -104,7 +108,7 @@ function writeOut(out: string, text: string): void {
     writeFileSync(out, text);
   } catch (error) {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
-    const why = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
-    throw new Refusal(`${out}: ${why}; name a file that can be written`, { cause: error });
+    const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
+    throw new Refusal(`${out}: ${reason}; name a file that can be written`, { cause: error });
   }
 }

@@ -4,11 +4,11 @@ import type { Actions } from '../actions.js';
 import { program } from '../program.js';
 
 /** Returns the arguments passed to the action, or the usage error that was printed. */
-async function given(...words: string[]): Promise<unknown> {
-  let done: unknown[] = [];
+async function parse(...args: string[]): Promise<unknown> {
+  let received: unknown[] = [];
   const actions = {
-    diagram: async (...all: unknown[]) => {
-      done = all.slice(0, 2);
+    diagram: async (...callArgs: unknown[]) => {
+      received = callArgs.slice(0, 2);
     },
   };
   const raftchart = program('1.2.3', actions as unknown as Actions);
@@ -16,28 +16,28 @@ async function given(...words: string[]): Promise<unknown> {
   const writeErr = (text: string) => void (printed += text);
   for (const command of [raftchart, ...raftchart.commands]) command.configureOutput({ writeErr });
   try {
-    await raftchart.parseAsync(['diagram', ...words], { from: 'user' });
+    await raftchart.parseAsync(['diagram', ...args], { from: 'user' });
   } catch (error) {
     expect(error).toBeInstanceOf(CommanderError);
     return printed;
   }
-  return done;
+  return received;
 }
 
 describe('the diagram command', () => {
   it('defaults to standard output and the auto theme', async () => {
-    expect(await given('leader')).toEqual(['leader', { theme: 'auto' }]);
+    expect(await parse('leader')).toEqual(['leader', { theme: 'auto' }]);
   });
 
   it('parses all options', async () => {
-    const words = '--format dot --role leader --active a,b.c --coverage f --theme dark --out o';
+    const args = '--format dot --role leader --active a,b.c --coverage f --theme dark --out o';
     const options = { format: 'dot', role: 'leader', active: ['a', 'b.c'] };
     const rest = { coverage: 'f', theme: 'dark', out: 'o' };
-    expect(await given('server', ...words.split(' '))).toEqual(['server', { ...options, ...rest }]);
+    expect(await parse('server', ...args.split(' '))).toEqual(['server', { ...options, ...rest }]);
   });
 
   it('rejects an unknown format and a missing machine', async () => {
-    expect(await given('leader', '--format', 'png')).toContain('svg, mermaid, dot, json, scxml');
-    expect(await given()).toContain("missing required argument 'machine'");
+    expect(await parse('leader', '--format', 'png')).toContain('svg, mermaid, dot, json, scxml');
+    expect(await parse()).toContain("missing required argument 'machine'");
   });
 });

@@ -14,7 +14,11 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
       ),
     )
     .option('--role <state>', 'draw only this top-level state, such as leader')
-    .option('--active <states>', 'mark these states as active, such as leader.serving', statesValue)
+    .option(
+      '--active <states>',
+      'mark these states as active, such as leader.serving',
+      parseStateList,
+    )
     .option(
       '--coverage <file>',
       'show transition coverage from this file: simulate --json output, or counts',
@@ -29,6 +33,6 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
     .action((machine: string, options: DiagramOptions) => actions.diagram(machine, options));
 }
 
-function statesValue(text: string): readonly string[] {
+function parseStateList(text: string): readonly string[] {
   return text.split(',').map((name) => name.trim());
 }

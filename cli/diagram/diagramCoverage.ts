@@ -20,12 +20,12 @@ const countsSchema: Schema = {
  * Annotates a chart with the coverage in `file`: the output of `simulate --json`, or counts by
  * transition name. Throws a usage error (exit code 2) for bad input.
  */
-export function diagramCoverage({ chart, isSimulated }: DiagramSource, file: string): Chart {
+export function withCoverageFile({ chart, isSimulated }: DiagramSource, file: string): Chart {
   const text = inputText(file);
   const name = inputName(file);
-  if (!isResult(text)) {
-    const counts = countsIn(text, name);
-    assertAbout(chart, counts, name);
+  if (!isSimulationResult(text)) {
+    const counts = parseCounts(text, name);
+    assertCountsMatch(chart, counts, name);
     return withCoverage(chart, counts);
   }
   const result = understood(() => parseJson(text, resultSchema, name)) as CampaignResult;
@@ -35,7 +35,7 @@ export function diagramCoverage({ chart, isSimulated }: DiagramSource, file: str
   );
 }
 
-function countsIn(text: string, name: string): Coverage {
+function parseCounts(text: string, name: string): Coverage {
   try {
     return parseJson(text, countsSchema, name) as Coverage;
   } catch (error) {
@@ -45,15 +45,19 @@ function countsIn(text: string, name: string): Coverage {
 }
 
 /** Rejects counts that name no transition of this chart. They may name others as well. */
-function assertAbout(chart: Chart, counts: Coverage, name: string): void {
-  const lines = statesOf(chart).flatMap(({ transitions }) => transitions.map(({ line }) => line));
-  const isEmpty = lines.length === 0 || Object.keys(counts).length === 0;
-  if (isEmpty || lines.some((line) => Object.hasOwn(counts, line))) return;
-  throw badInput(`${name}: no transition of ${chart.id} is listed; names look like "${lines[0]}"`);
+function assertCountsMatch(chart: Chart, counts: Coverage, name: string): void {
+  const transitionNames = statesOf(chart).flatMap(({ transitions }) =>
+    transitions.map(({ line }) => line),
+  );
+  const isEmpty = transitionNames.length === 0 || Object.keys(counts).length === 0;
+  if (isEmpty || transitionNames.some((line) => Object.hasOwn(counts, line))) return;
+  throw badInput(
+    `${name}: no transition of ${chart.id} is listed; names look like "${transitionNames[0]}"`,
+  );
 }
 
 /** Whether the text looks like the output of `simulate --json`. */
-function isResult(text: string): boolean {
+function isSimulationResult(text: string): boolean {
   try {
     return typeof JSON.parse(text).transitions === 'object';
   } catch {

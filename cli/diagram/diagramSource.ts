@@ -20,35 +20,35 @@ export interface DiagramSource {
   readonly isSimulated: boolean;
 }
 
-const modules = /\.([cm]?[jt]s)$/iu;
+const modulePattern = /\.([cm]?[jt]s)$/iu;
 
 /** Loads a built-in chart, `FILE` or `FILE#name`. Throws a usage error for bad input. */
 export async function diagramSource(source: string): Promise<DiagramSource> {
   if (Object.hasOwn(ownCharts, source)) return ownCharts[source as OwnChartName];
   const [, file = source, name] = /^(.+?)#([^#]*)$/u.exec(source) ?? [];
-  if (!existsSync(file) && !modules.test(file)) throw unknownName(source);
-  const machine = chosen(await machinesOf(file), file, name);
+  if (!existsSync(file) && !modulePattern.test(file)) throw unknownName(source);
+  const machine = selectMachine(await loadExports(file), file, name);
   return { chart: chartOf(machine), isSimulated: false };
 }
 
 /** Creates a usage error with the exit code for bad input. */
-export function badInput(line: string, cause?: unknown): Refusal {
-  return new Refusal(line, { exitCode: verdictCodes.badInput, cause });
+export function badInput(message: string, cause?: unknown): Refusal {
+  return new Refusal(message, { exitCode: verdictCodes.badInput, cause });
 }
 
 function unknownName(source: string): Refusal {
   const nearest = nearestName(source, ownChartNames);
-  const what =
+  const hint =
     nearest === undefined ? `name one of ${ownChartNames.join(', ')}` : `did you mean ${nearest}?`;
-  return badInput(`${source}: there is no such machine here, and no such file; ${what}`);
+  return badInput(`${source}: there is no such machine here, and no such file; ${hint}`);
 }
 
 /** Imports a module, and returns its exports. */
-async function machinesOf(file: string): Promise<Readonly<Record<string, unknown>>> {
+async function loadExports(file: string): Promise<Readonly<Record<string, unknown>>> {
   if (!existsSync(file))
     throw badInput(`${file}: there is no such file; name a file that can be read`);
   if (statSync(file).isDirectory()) throw badInput(`${file}: it is a folder; name a file in it`);
-  if (!modules.test(file)) {
+  if (!modulePattern.test(file)) {
     throw badInput(
       `${file}: not a module; name a .js, .mjs, .cjs or .ts file that exports a machine`,
     );
@@ -69,30 +69,32 @@ async function machinesOf(file: string): Promise<Readonly<Record<string, unknown
 }
 
 /** Returns the export with this name or, without a name, the default export or the only machine. */
-function chosen(
+function selectMachine(
   exported: Readonly<Record<string, unknown>>,
   file: string,
   name: string | undefined,
 ): AnyStateMachine {
   const machines = new Map(Object.entries(exported).filter(isMachineEntry));
   const names = [...machines.keys()];
-  const there =
+  const available =
     names.length === 0 ? 'it exports no XState 5 machine' : `it has ${names.join(', ')}`;
   if (name !== undefined) {
     const machine = machines.get(name);
     if (machine !== undefined) return machine;
-    const isThere = Object.hasOwn(exported, name);
+    const isExported = Object.hasOwn(exported, name);
     throw badInput(
-      `${file}: ${name} ${isThere ? 'is not an XState 5 machine' : 'is not exported'}; ` +
-        `${there}`,
+      `${file}: ${name} ${isExported ? 'is not an XState 5 machine' : 'is not exported'}; ` +
+        `${available}`,
     );
   }
   const machine = machines.get('default') ?? [...machines.values()][0];
   if (machine === undefined) {
-    throw badInput(`${file}: ${there}; export what createMachine or setup().createMachine made`);
+    throw badInput(
+      `${file}: ${available}; export what createMachine or setup().createMachine made`,
+    );
   }
   if (machines.has('default') || new Set(machines.values()).size === 1) return machine;
-  const choice = names.map((one) => `${file}#${one}`).join(', ');
+  const choice = names.map((exportName) => `${file}#${exportName}`).join(', ');
   throw badInput(`${file}: it exports several machines; choose one of ${choice}`);
 }
 

@@ -30,68 +30,71 @@ export interface OwnChart {
   readonly isSimulated: boolean;
 }
 
-const whole = chartOf(server as AnyStateMachine);
+const serverChart = chartOf(server as AnyStateMachine);
 
 /** All built-in charts, in the order of the manual. */
 export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
   overview: {
-    chart: whole,
+    chart: serverChart,
     title: 'A Raft server: from follower through pre-candidate and candidate to leader',
     isOverview: true,
     isSimulated: true,
   },
-  server: simulated(whole, 'A Raft server: what it does with each message, in every role'),
-  follower: role('follower', 'The follower: what it does with each message'),
-  preCandidate: role('preCandidate', 'The pre-candidate: what it does with each message'),
-  candidate: role(
+  server: simulatedChart(
+    serverChart,
+    'A Raft server: what it does with each message, in every role',
+  ),
+  follower: roleChart('follower', 'The follower: what it does with each message'),
+  preCandidate: roleChart('preCandidate', 'The pre-candidate: what it does with each message'),
+  candidate: roleChart(
     'candidate',
     'The candidate: what it does with each message, campaigning or lost',
   ),
-  leader: role(
+  leader: roleChart(
     'leader',
     'The leader: what it does with each message, establishing itself, serving, handing over',
   ),
-  change: simulated(
+  change: simulatedChart(
     chartOf(changeMachine),
     'A membership change: settled, learners catching up, and joint consensus',
   ),
-  progress: simulated(
+  progress: simulatedChart(
     chartOf(progressMachine),
     'What a leader knows of one follower: probing, replicating, or getting a snapshot',
   ),
-  installation: simulated(
+  installation: simulatedChart(
     chartOf(installationMachine),
     'Snapshot installation: received chunk by chunk, then installed',
   ),
-  client: simulated(
+  client: simulatedChart(
     chartOf(clientMachine),
     'A client with its session: every command once, or its outcome unknown',
   ),
-  lock: replicated(lock, 'A lock: one client holds it, the others wait in order'),
-  queue: replicated(queue, 'A work queue: each item has one consumer at a time'),
-  cron: replicated(cron, 'A recurring job with one runner at a time'),
-  map: replicated(map, 'A map: keys with versioned values'),
-  counter: replicated(counter, 'A counter: every addition counts once'),
-  shards: replicated(shards(), 'The shard plan: which group is to own which shards'),
-  giving: replicated(givingMachine, 'Migrating shards to a group in batches, while it responds'),
-  move: replicated(moveMachine, 'A shard move, as seen by the leader of the source group'),
-  transaction: replicated(
+  lock: serviceChart(lock, 'A lock: one client holds it, the others wait in order'),
+  queue: serviceChart(queue, 'A work queue: each item has one consumer at a time'),
+  cron: serviceChart(cron, 'A recurring job with one runner at a time'),
+  map: serviceChart(map, 'A map: keys with versioned values'),
+  counter: serviceChart(counter, 'A counter: every addition counts once'),
+  shards: serviceChart(shards(), 'The shard plan: which group is to own which shards'),
+  giving: serviceChart(givingMachine, 'Migrating shards to a group in batches, while it responds'),
+  move: serviceChart(moveMachine, 'A shard move, as seen by the leader of the source group'),
+  transaction: serviceChart(
     transactionMachine,
     'A cross-group transaction, as seen by its coordinator',
   ),
-  job: replicated(job, 'A MapReduce job: all maps, then all reduces, then publishing the output'),
-  board: replicated(board, 'The job board, on which workers find jobs'),
+  job: serviceChart(job, 'A MapReduce job: all maps, then all reduces, then publishing the output'),
+  board: serviceChart(board, 'The job board, on which workers find jobs'),
 };
 
-function role(name: string, title: string): OwnChart {
-  return simulated(partOf(whole, name), title);
+function roleChart(name: string, title: string): OwnChart {
+  return simulatedChart(partOf(serverChart, name), title);
 }
 
-function simulated(chart: Chart, title: string): OwnChart {
+function simulatedChart(chart: Chart, title: string): OwnChart {
   return { chart, title, isSimulated: true };
 }
 
 /** Describes a chart that is not part of the Raft server, so `simulate` has no coverage for it. */
-function replicated(machine: AnyStateMachine, title: string): OwnChart {
+function serviceChart(machine: AnyStateMachine, title: string): OwnChart {
   return { chart: chartOf(machine), title, isSimulated: false };
 }

@@ -1,6 +1,6 @@
 /** Draws a chart next to its source code, with the same names in the same colours in both. */
 import { type Chart, statesOf } from '../chart.js';
-import { xmlText } from '../xmlText.js';
+import { escapeXml } from '../xmlText.js';
 
 const lineHeight = 16;
 const fontSize = 11.5;
@@ -24,69 +24,70 @@ export interface BesideSourceOptions {
  */
 export function besideSource({ title, source, chart, svg }: BesideSourceOptions): string {
   const lines = source.trimEnd().split('\n');
-  const { inner, width, height } = partsOf(svg);
+  const { inner, width, height } = parseSvg(svg);
   const sourceHeight = lines.length * lineHeight;
   const scale = Math.min(1, sourceHeight / height);
   const sourceWidth = Math.ceil(Math.max(...lines.map(({ length }) => length)) * letterWidth);
   const left = margin + sourceWidth + margin;
-  const wholeWidth = Math.ceil(left + width * scale + margin);
-  const wholeHeight = Math.ceil(Math.max(sourceHeight, height * scale) + 2 * margin);
-  const words = wordsOf(chart);
-  const text = lines.map((line, place) => lineOf(line, place, words));
-  const place = `x="${left}" y="${margin}" width="${width * scale}" height="${height * scale}"`;
-  const whole = `width="${wholeWidth}" height="${wholeHeight}"`;
-  const size = `viewBox="0 0 ${wholeWidth} ${wholeHeight}" ${whole}`;
+  const totalWidth = Math.ceil(left + width * scale + margin);
+  const totalHeight = Math.ceil(Math.max(sourceHeight, height * scale) + 2 * margin);
+  const classes = classesOf(chart);
+  const text = lines.map((line, index) => highlightLine(line, index, classes));
+  const position = `x="${left}" y="${margin}" width="${width * scale}" height="${height * scale}"`;
+  const dimensions = `width="${totalWidth}" height="${totalHeight}"`;
+  const size = `viewBox="0 0 ${totalWidth} ${totalHeight}" ${dimensions}`;
   return `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img">
-<title>${xmlText(title)}</title>
+<title>${escapeXml(title)}</title>
 <rect class="paper" width="100%" height="100%"/>
 <g font-size="${fontSize}">
 ${text.join('\n')}
 </g>
-<svg ${place} viewBox="0 0 ${width} ${height}">${inner}</svg>
+<svg ${position} viewBox="0 0 ${width} ${height}">${inner}</svg>
 </svg>
 `;
 }
 
 /** Returns the content and size of an SVG. */
-function partsOf(svg: string) {
+function parseSvg(svg: string) {
   const match = /^<svg [^>]*viewBox="0 0 ([\d.]+) ([\d.]+)"[^>]*>([^]*)<\/svg>\s*$/u.exec(svg);
   if (match === null) throw new Error('not an SVG of a chart');
   const [, width, height, inner] = match as unknown as readonly string[];
   return { inner: inner!, width: Number(width), height: Number(height) };
 }
 
-type Words = ReadonlyMap<string, string>;
+type ClassesByName = ReadonlyMap<string, string>;
 
 /** Maps each name in the chart to its CSS class in the picture. */
-function wordsOf(chart: Chart): Words {
-  const words = new Map<string, string>();
+function classesOf(chart: Chart): ClassesByName {
+  const classes = new Map<string, string>();
   const states = statesOf(chart);
   for (const { name, entry, exit } of states.slice(1)) {
-    words.set(name, 'event');
-    for (const rule of [...entry, ...exit]) words.set(rule, 'rule');
+    classes.set(name, 'event');
+    for (const rule of [...entry, ...exit]) classes.set(rule, 'rule');
   }
-  const lines = states.flatMap(({ transitions }) => transitions);
-  for (const { event, guard, rules } of lines) {
-    for (const rule of rules) words.set(rule, 'rule');
-    if (guard !== undefined) words.set(guard, 'guard');
-    words.set(event, 'event');
+  const transitions = states.flatMap(({ transitions }) => transitions);
+  for (const { event, guard, rules } of transitions) {
+    for (const rule of rules) classes.set(rule, 'rule');
+    if (guard !== undefined) classes.set(guard, 'guard');
+    classes.set(event, 'event');
   }
   // States are coloured as targets, because that is how the source mostly mentions them.
-  for (const target of lines.flatMap(({ targets }) => targets)) {
-    words.set(target.split('.').at(-1)!, 'target');
+  for (const target of transitions.flatMap(({ targets }) => targets)) {
+    classes.set(target.split('.').at(-1)!, 'target');
   }
-  return words;
+  return classes;
 }
 
-function lineOf(line: string, place: number, words: Words): string {
-  const y = margin + (place + 1) * lineHeight - 5;
+function highlightLine(line: string, index: number, classes: ClassesByName): string {
+  const y = margin + (index + 1) * lineHeight - 5;
   const comment = /^\s*(?:\/?\*)|\/\/ .*$/u.exec(line);
   const code = comment === null ? line : line.slice(0, comment.index);
-  const rest = line.slice(code.length);
+  const commentText = line.slice(code.length);
   const parts = code.split(/([\w.]+)/u).map((part) => {
-    const kind = words.get(part) ?? words.get(part.replace(/^raft\./u, '')) ?? 'hint';
-    return part === '' ? '' : `<tspan class="${kind}">${xmlText(part)}</tspan>`;
+    const cssClass = classes.get(part) ?? classes.get(part.replace(/^raft\./u, '')) ?? 'hint';
+    return part === '' ? '' : `<tspan class="${cssClass}">${escapeXml(part)}</tspan>`;
   });
-  if (rest !== '') parts.push(`<tspan class="hint" font-style="italic">${xmlText(rest)}</tspan>`);
+  if (commentText !== '')
+    parts.push(`<tspan class="hint" font-style="italic">${escapeXml(commentText)}</tspan>`);
   return `<text x="${margin}" y="${y}" xml:space="preserve">${parts.join('')}</text>`;
 }

@@ -3,12 +3,12 @@
  * order.
  */
 import type { ChartState, ChartTransition } from '../chart.js';
-import { notesOf, takenLengthMax, takenText, wordsOf } from '../words.js';
+import { notesOf, propertiesOf, takenLengthMax, takenText } from '../words.js';
 import { type Card, lineHeight, nameFontSize, type PlacedLine, textFontSize } from './drawing.js';
 import {
   charactersWidth,
-  type Line,
-  type Span,
+  type TextLine,
+  type TextSpan,
   type Tone,
   widthOf,
   widthOfAll,
@@ -16,7 +16,7 @@ import {
 } from './lines.js';
 
 const padding = 14;
-const headHeight = 32;
+const headerHeight = 32;
 const columnGap = 16;
 const groupGap = 6;
 const plainFontSize = 10.5;
@@ -29,38 +29,38 @@ const takenWidth = charactersWidth(takenLengthMax, textFontSize);
 /** One transition in the table. */
 interface Row {
   /** The coverage count, event, guard, actions and target. A cell may wrap over several lines. */
-  readonly cells: readonly (readonly Line[])[];
+  readonly cells: readonly (readonly TextLine[])[];
   readonly isFirstOfEvent: boolean;
   readonly isNeverTaken: boolean;
 }
 
 /** Returns the full card of a state. `nameOf` maps a state id to its name. */
 export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
-  const kind: Line = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
-  const name: Line = [{ text: state.name, tone: 'name' }, ...kind];
-  const deeds = deedsOf(state);
+  const kind: TextLine = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
+  const name: TextLine = [{ text: state.name, tone: 'name' }, ...kind];
+  const properties = propertyLines(state);
   const rows = rowsOf(state, nameOf);
   const columns = columnsOf(rows);
   const width = Math.max(
     widthMin,
     widthOf(name, nameFontSize) + 2 * padding,
-    widthOfAll(deeds, textFontSize) + 2 * padding,
+    widthOfAll(properties, textFontSize) + 2 * padding,
     columns.end,
   );
-  if (deeds.length + rows.length + state.states.length === 0) {
+  if (properties.length + rows.length + state.states.length === 0) {
     const texts = [centred(name, width / 2, 21, nameFontSize)];
-    return { width, height: headHeight, texts, rulers: [], neverTaken: [] };
+    return { width, height: headerHeight, texts, rulers: [], neverTaken: [] };
   }
-  const head = [
-    placed(name, padding, 21, nameFontSize),
-    ...deeds.map((line, i) => placed(line, padding, headHeight + 11 + i * lineHeight)),
+  const header = [
+    leftAligned(name, padding, 21, nameFontSize),
+    ...properties.map((line, i) => leftAligned(line, padding, headerHeight + 11 + i * lineHeight)),
   ];
-  const headEnd = headHeight + deeds.length * lineHeight + (deeds.length > 0 ? 5 : 0);
-  const { end: height, texts, rulers, neverTaken } = tableOf(rows, columns.starts, headEnd);
+  const headerEnd = headerHeight + properties.length * lineHeight + (properties.length > 0 ? 5 : 0);
+  const { end: height, texts, rulers, neverTaken } = tableOf(rows, columns.starts, headerEnd);
   // A ruler separates the card from the child states below it.
-  const floor = state.states.length > 0 ? [height] : [];
-  const all = [...head, ...texts];
-  return { width, height, texts: all, rulers: [...rulers, ...floor], neverTaken };
+  const bottomRuler = state.states.length > 0 ? [height] : [];
+  const all = [...header, ...texts];
+  return { width, height, texts: all, rulers: [...rulers, ...bottomRuler], neverTaken };
 }
 
 /** Places the rows from `top` down, with a ruler above each event and padding at the end. */
@@ -77,7 +77,7 @@ function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
     }
     cells.forEach((lines, column) => {
       lines.forEach((line, i) => {
-        texts.push(placed(line, starts[column]!, y + 11 + i * lineHeight));
+        texts.push(leftAligned(line, starts[column]!, y + 11 + i * lineHeight));
       });
     });
     const height = lineHeight * Math.max(...cells.map((lines) => lines.length));
@@ -89,32 +89,32 @@ function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
 
 /** Returns a card with only the name and the entry actions, centred, at least `width` wide. */
 export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
-  const nameLine: Line = [{ text: name, tone: 'name' }];
+  const nameLine: TextLine = [{ text: name, tone: 'name' }];
   const rules = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));
   const textWidth = Math.max(widthOf(nameLine, nameFontSize), widthOfAll(rules, plainFontSize));
-  const widest = Math.max(width, textWidth + 2 * plainPadding);
-  const middle = widest / 2;
+  const cardWidth = Math.max(width, textWidth + 2 * plainPadding);
+  const middle = cardWidth / 2;
   const texts = [
     centred(nameLine, middle, 28, nameFontSize),
     ...rules.map((line, i) => centred(line, middle, 48 + i * lineHeight, plainFontSize)),
   ];
   const height = 44 + rules.length * lineHeight;
-  return { width: widest, height, texts, rulers: [], neverTaken: [] };
+  return { width: cardWidth, height, texts, rulers: [], neverTaken: [] };
 }
 
-function placed(line: Line, x: number, y: number, fontSize = textFontSize): PlacedLine {
+function leftAligned(line: TextLine, x: number, y: number, fontSize = textFontSize): PlacedLine {
   return { line, x, y, fontSize, anchor: 'start' };
 }
 
-function centred(line: Line, x: number, y: number, fontSize: number): PlacedLine {
+function centred(line: TextLine, x: number, y: number, fontSize: number): PlacedLine {
   return { line, x, y, fontSize, anchor: 'middle' };
 }
 
 /** Formats the properties of a state as wrapped lines. */
-function deedsOf(state: ChartState): readonly Line[] {
-  return wordsOf(state).flatMap(({ word, texts, isRule }) =>
+function propertyLines(state: ChartState): readonly TextLine[] {
+  return propertiesOf(state).flatMap(({ label: word, texts, isAction: isRule }) =>
     wrap(
-      [{ text: word, tone: 'hint' }, ...spans(texts, isRule ? 'rule' : 'hint')],
+      [{ text: word, tone: 'hint' }, ...commaSeparated(texts, isRule ? 'rule' : 'hint')],
       2 * cellLengthMax,
     ),
   );
@@ -130,35 +130,35 @@ function rowsOf({ transitions }: ChartState, nameOf: (id: string) => string): re
         : cell([{ text: takenText(taken), tone: taken === 0 ? 'never' : 'hint' }]),
       isFirstOfEvent ? cell([{ text: event, tone: 'event' }]) : [],
       guard === undefined ? [] : cell([{ text: `[${guard}]`, tone: 'guard' }]),
-      cell(rulesOf(transition)),
-      cell(targetOf(transition, nameOf)),
+      cell(actionSpans(transition)),
+      cell(targetSpans(transition, nameOf)),
     ];
     return { cells, isFirstOfEvent, isNeverTaken: taken === 0 };
   });
 }
 
 /** Returns the actions of a transition, followed by its annotations. */
-function rulesOf(transition: ChartTransition): readonly Span[] {
-  const notes = notesOf(transition).map((note): Span => {
+function actionSpans(transition: ChartTransition): readonly TextSpan[] {
+  const notes = notesOf(transition).map((note): TextSpan => {
     return { text: transition.rules.length === 0 ? note : `(${note})`, tone: 'hint' };
   });
-  return [...spans(transition.rules, 'rule'), ...notes];
+  return [...commaSeparated(transition.rules, 'rule'), ...notes];
 }
 
-function targetOf(
+function targetSpans(
   { isInternal, targets }: ChartTransition,
   nameOf: (id: string) => string,
-): readonly Span[] {
+): readonly TextSpan[] {
   if (isInternal) return [];
-  return [{ text: '→', tone: 'target' }, ...spans(targets.map(nameOf), 'target')];
+  return [{ text: '→', tone: 'target' }, ...commaSeparated(targets.map(nameOf), 'target')];
 }
 
-function cell(line: Line): readonly Line[] {
+function cell(line: TextLine): readonly TextLine[] {
   return wrap(line, cellLengthMax);
 }
 
 /** Returns one span per name, separated by commas. */
-function spans(names: readonly string[], tone: Tone): readonly Span[] {
+function commaSeparated(names: readonly string[], tone: Tone): readonly TextSpan[] {
   return names.map((name, i) => ({ text: i < names.length - 1 ? `${name},` : name, tone }));
 }
 

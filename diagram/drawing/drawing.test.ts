@@ -31,8 +31,8 @@ charts.push(withActive(withCoverage(chartOf(server), {}), ['leader.serving']));
 
 describe('a drawing', () => {
   it.each(charts)('of $id ($initial.targets) has no overlaps', async (chart) => {
-    expect(faultsOf(await layeredLayout(chart))).toEqual([]);
-    expect(faultsOf(rowLayout(chart))).toEqual([]);
+    expect(layoutProblems(await layeredLayout(chart))).toEqual([]);
+    expect(layoutProblems(rowLayout(chart))).toEqual([]);
   });
 
   it.each(charts)('of $id ($initial.targets) shows each state', async (chart) => {
@@ -68,7 +68,7 @@ describe('a drawing', () => {
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         const drawing = rowLayout(chartOf(machineOf(steps)));
         // Partly overlapping edges must cross somewhere, but labels must stay clear.
-        expect(faultsOf(drawing).filter((fault) => fault.includes('label'))).toEqual([]);
+        expect(layoutProblems(drawing).filter((fault) => fault.includes('label'))).toEqual([]);
       }),
       { seed: 1, numRuns: 200 },
     );
@@ -76,26 +76,27 @@ describe('a drawing', () => {
 });
 
 /** Describes every overlap and overflow in a drawing. */
-function faultsOf({ states, edges, width, height }: Drawing): readonly string[] {
+function layoutProblems({ states, edges, width, height }: Drawing): readonly string[] {
   const labels = edges
     .filter(({ lines }) => lines.length > 0)
     .map(({ label, from, to, lines }) => ({ box: label, lines, name: `label ${from} > ${to}` }));
   const sheet = { x: 0, y: 0, width, height };
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const { name, box, lines } of labels) {
-    if (!isInside(box, sheet)) faults.push(`${name} leaves the sheet`);
-    if (lines.some((line) => widthOf(line, 11.5) > box.width + 0.01)) faults.push(`${name} is cut`);
+    if (!isInside(box, sheet)) problems.push(`${name} leaves the sheet`);
+    if (lines.some((line) => widthOf(line, 11.5) > box.width + 0.01))
+      problems.push(`${name} is cut`);
     for (const other of labels) {
       if (other.box !== box && overlap(box, other.box))
-        faults.push(`${name} is over ${other.name}`);
+        problems.push(`${name} is over ${other.name}`);
     }
     for (const { state, ...placed } of states) {
-      const isAround = isInside(box, placed.box) && !overlap(box, writtenOn(placed));
-      if (!isAround && overlap(box, placed.box)) faults.push(`${name} is over ${state.id}`);
+      const isAround = isInside(box, placed.box) && !overlap(box, cardArea(placed));
+      if (!isAround && overlap(box, placed.box)) problems.push(`${name} is over ${state.id}`);
     }
     for (const edge of edges) {
       if (segmentsOf(edge.route).some((segment) => overlap(segment, shrunk(box)))) {
-        faults.push(`${edge.from} > ${edge.to} runs through ${name}`);
+        problems.push(`${edge.from} > ${edge.to} runs through ${name}`);
       }
     }
   }
@@ -103,37 +104,37 @@ function faultsOf({ states, edges, width, height }: Drawing): readonly string[] 
     for (const { state, box } of states) {
       const isEnd = statesOf(state).some(({ id }) => id === from || id === to);
       const crosses = segmentsOf(route).some((segment) => overlap(segment, shrunk(box)));
-      if (crosses && !isEnd) faults.push(`${from} > ${to} runs through ${state.id}`);
+      if (crosses && !isEnd) problems.push(`${from} > ${to} runs through ${state.id}`);
     }
   }
-  return [...faults, ...states.flatMap((state) => faultsOfState(state, states, sheet))];
+  return [...problems, ...states.flatMap((state) => stateProblems(state, states, sheet))];
 }
 
-function faultsOfState(
+function stateProblems(
   { state, box, card }: PlacedState,
   states: readonly PlacedState[],
   sheet: Box,
 ): readonly string[] {
-  const faults = isInside(box, sheet) ? [] : [`${state.id} leaves the sheet`];
+  const problems = isInside(box, sheet) ? [] : [`${state.id} leaves the sheet`];
   for (const { line, x, y, fontSize, anchor } of card.texts) {
     const width = widthOf(line, fontSize);
     const left = anchor === 'middle' ? x - width / 2 : x;
     const place = { x: left, y: y - fontSize, width, height: fontSize };
     if (!isInside(place, { ...box, x: 0, y: 0 }))
-      faults.push(`${line[0]?.text} leaves ${state.id}`);
+      problems.push(`${line[0]?.text} leaves ${state.id}`);
   }
   const inside = new Set(statesOf(state));
   for (const other of states) {
     if (other.state === state || inside.has(other.state)) continue;
     if (statesOf(other.state).includes(state)) {
-      if (overlap(box, writtenOn(other))) faults.push(`${state.id} covers ${other.state.id}`);
-    } else if (overlap(box, other.box)) faults.push(`${state.id} is over ${other.state.id}`);
+      if (overlap(box, cardArea(other))) problems.push(`${state.id} covers ${other.state.id}`);
+    } else if (overlap(box, other.box)) problems.push(`${state.id} is over ${other.state.id}`);
   }
-  return faults;
+  return problems;
 }
 
 /** The upper part of a state's box, which holds its card. */
-function writtenOn({ box, card }: Pick<PlacedState, 'box' | 'card'>): Box {
+function cardArea({ box, card }: Pick<PlacedState, 'box' | 'card'>): Box {
   return { ...box, height: card.height };
 }
 
@@ -165,14 +166,14 @@ function isInside(a: Box, b: Box): boolean {
 /** Builds a machine of five states with the given transitions. */
 function machineOf(steps: readonly { from: number; to: number; hasGuard: boolean }[]) {
   const states = Object.fromEntries(
-    [0, 1, 2, 3, 4].map((place) => [`state${place}`, { on: eventsOf(place) }]),
+    [0, 1, 2, 3, 4].map((index) => [`state${index}`, { on: eventsOf(index) }]),
   );
   return createMachine({ id: 'row', initial: 'state2', states } as never);
 
-  function eventsOf(place: number) {
-    const own = steps.filter(({ from }) => from === place);
+  function eventsOf(index: number) {
+    const outgoing = steps.filter(({ from }) => from === index);
     return Object.fromEntries(
-      own.map(({ to, hasGuard }, i) => {
+      outgoing.map(({ to, hasGuard }, i) => {
         const guard = hasGuard ? { guard: 'isAllowedToGoThere' } : {};
         return [`event${i}`, { target: `state${to}`, reenter: true, ...guard }];
       }),

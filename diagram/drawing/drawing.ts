@@ -3,7 +3,7 @@
  * Units are pixels at natural size; x grows to the right and y downwards.
  */
 import type { ChartState } from '../chart.js';
-import type { Line } from './lines.js';
+import type { TextLine } from './lines.js';
 
 export interface Point {
   readonly x: number;
@@ -17,7 +17,7 @@ export interface Box extends Point {
 
 /** A positioned line of text. `y` is its baseline, and `x` its start or middle (see `anchor`). */
 export interface PlacedLine extends Point {
-  readonly line: Line;
+  readonly line: TextLine;
   readonly fontSize: number;
   readonly anchor: 'start' | 'middle';
 }
@@ -54,7 +54,7 @@ export interface PlacedEdge {
   /** The points of the polyline, at least two. */
   readonly route: readonly Point[];
   readonly label: Box;
-  readonly lines: readonly Line[];
+  readonly lines: readonly TextLine[];
   /**
    * Whether the edge is on the main path, from a state to its next sibling, which is emphasized.
    */

@@ -3,7 +3,7 @@
  * counts the events if many share a guard; the states' tables list them all.
  */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
-import type { Line } from './lines.js';
+import type { TextLine } from './lines.js';
 
 export interface Edge {
   /** State ids. */
@@ -18,12 +18,12 @@ export const eventsNamedMax = 2;
 
 /** Returns one edge per pair of source and target state, in source order. */
 export function edgesOf(chart: Chart): readonly Edge[] {
-  const singles = statesOf(chart).flatMap((state) =>
-    leadingAway(state).flatMap((transition) =>
+  const unmerged = statesOf(chart).flatMap((state) =>
+    externalTransitions(state).flatMap((transition) =>
       transition.targets.map((to) => ({ from: state.id, to, transitions: [transition] })),
     ),
   );
-  return merged(singles);
+  return mergeEdges(unmerged);
 }
 
 /**
@@ -40,7 +40,7 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
     const isInside = outerFrom === outerTo && (from !== outerFrom || to !== outerTo);
     return isInside ? [] : [{ from: outerFrom, to: outerTo, transitions }];
   });
-  return merged(lifted);
+  return mergeEdges(lifted);
 }
 
 /**
@@ -53,10 +53,10 @@ export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edg
   for (const { states } of statesOf(chart)) {
     for (const [i, next] of states.slice(1).entries()) {
       const state = states[i]!;
-      const inside = new Set(statesOf(state).map(({ id }) => id));
-      const there = edges.filter(({ from, to }) => to === next.id && inside.has(from));
-      const own = there.filter(({ from }) => from === state.id);
-      for (const edge of own.length > 0 ? own : there) {
+      const descendantIds = new Set(statesOf(state).map(({ id }) => id));
+      const toNext = edges.filter(({ from, to }) => to === next.id && descendantIds.has(from));
+      const direct = toNext.filter(({ from }) => from === state.id);
+      for (const edge of direct.length > 0 ? direct : toNext) {
         if (!main.has(edge.from)) main.set(edge.from, edge);
       }
     }
@@ -82,17 +82,17 @@ export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolea
  */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
-  freeMax = Number.POSITIVE_INFINITY,
-): readonly Line[] {
-  return groupsOf(transitions, ({ guard }) => guard).flatMap((alike) => {
-    const { guard } = alike[0]!;
-    const events = [...new Set(alike.map(({ event }) => event))];
-    const condition: Line = guard === undefined ? [] : [{ text: `[${guard}]`, tone: 'guard' }];
-    if (events.length > (guard === undefined ? freeMax : eventsNamedMax)) {
+  unguardedMax = Number.POSITIVE_INFINITY,
+): readonly TextLine[] {
+  return groupBy(transitions, ({ guard }) => guard).flatMap((group) => {
+    const { guard } = group[0]!;
+    const events = [...new Set(group.map(({ event }) => event))];
+    const condition: TextLine = guard === undefined ? [] : [{ text: `[${guard}]`, tone: 'guard' }];
+    if (events.length > (guard === undefined ? unguardedMax : eventsNamedMax)) {
       return [[{ text: `${events.length} events`, tone: 'hint' }, ...condition]];
     }
     return events.map(
-      (text): Line =>
+      (text): TextLine =>
         text === 'always' && guard !== undefined
           ? condition
           : [{ text, tone: 'event' }, ...condition],
@@ -100,19 +100,19 @@ export function labelOf(
   });
 }
 
-function leadingAway(state: ChartState): readonly ChartTransition[] {
+function externalTransitions(state: ChartState): readonly ChartTransition[] {
   return state.transitions.filter(({ isInternal }) => !isInternal);
 }
 
-function merged(edges: readonly Edge[]): readonly Edge[] {
-  return groupsOf(edges, ({ from, to }) => JSON.stringify([from, to])).map((alike) => ({
-    ...alike[0]!,
-    transitions: alike.flatMap(({ transitions }) => transitions),
+function mergeEdges(edges: readonly Edge[]): readonly Edge[] {
+  return groupBy(edges, ({ from, to }) => JSON.stringify([from, to])).map((group) => ({
+    ...group[0]!,
+    transitions: group.flatMap(({ transitions }) => transitions),
   }));
 }
 
 /** Groups items by key, in the order of each key's first occurrence. */
-function groupsOf<T>(items: readonly T[], keyOf: (item: T) => unknown): readonly (readonly T[])[] {
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => unknown): readonly (readonly T[])[] {
   const groups = new Map<unknown, T[]>();
   for (const item of items) {
     const key = keyOf(item);

@@ -1,9 +1,9 @@
 /** Routes edges in lanes below a row of states. */
 import { lineHeight, type PlacedEdge, type PlacedState, textFontSize } from './drawing.js';
 import { type Edge, isNeverTaken, labelOf } from './edges.js';
-import { charactersIn, type Line, widthOfAll, wrap } from './lines.js';
+import { charactersIn, type TextLine, widthOfAll, wrap } from './lines.js';
 
-const labelGap = 5;
+const laneLabelGap = 5;
 const laneGap = 12;
 const sidePadding = 8;
 
@@ -18,28 +18,33 @@ interface Lane {
  * Routes edges below a row of states: down, across and up again. Longer edges run lower, and ports
  * are ordered so that nested edges do not cross. There must be no self-loops.
  */
-export function placedLanes(
+export function placeLanes(
   edges: readonly Edge[],
   row: readonly PlacedState[],
 ): readonly PlacedEdge[] {
   const lanes = edges.map((edge) => laneOf(edge, row)).sort((a, b) => spanOf(a) - spanOf(b));
   const portOf = portsOf(lanes, row);
-  const floors = new Map<Lane, number>();
+  const laneBottoms = new Map<Lane, number>();
   return lanes.map((lane, i) => {
-    const above = [...floors].filter(([other]) => areOverlapping(lane, other)).map(([, y]) => y);
-    const top = Math.max(lowerEdge(row), ...above) + laneGap;
-    const deeper = lanes.slice(i + 1);
-    const passing = deeper.flatMap((other) => [portOf(other, 'left'), portOf(other, 'right')]);
+    const above = [...laneBottoms]
+      .filter(([other]) => areOverlapping(lane, other))
+      .map(([, y]) => y);
+    const top = Math.max(rowBottom(row), ...above) + laneGap;
+    const lowerLanes = lanes.slice(i + 1);
+    const crossingXs = lowerLanes.flatMap((other) => [
+      portOf(other, 'left'),
+      portOf(other, 'right'),
+    ]);
     const ends = [portOf(lane, 'left'), portOf(lane, 'right')] as const;
-    const placed = placedLane(lane, ends, gapBetween(ends, passing), top, row);
-    floors.set(lane, placed.label.y + placed.label.height + labelGap);
+    const placed = placeLane(lane, ends, widestGap(ends, crossingXs), top, row);
+    laneBottoms.set(lane, placed.label.y + placed.label.height + laneLabelGap);
     return placed;
   });
 }
 
 function laneOf(edge: Edge, row: readonly PlacedState[]): Lane {
-  const places = [edge.from, edge.to].map((id) => row.findIndex(({ state }) => state.id === id));
-  return { edge, left: Math.min(...places), right: Math.max(...places) };
+  const indexes = [edge.from, edge.to].map((id) => row.findIndex(({ state }) => state.id === id));
+  return { edge, left: Math.min(...indexes), right: Math.max(...indexes) };
 }
 
 function spanOf({ left, right }: Lane): number {
@@ -50,7 +55,7 @@ function areOverlapping(a: Lane, b: Lane): boolean {
   return a.left < b.right && b.left < a.right;
 }
 
-function lowerEdge(row: readonly PlacedState[]): number {
+function rowBottom(row: readonly PlacedState[]): number {
   return Math.max(...row.map(({ box }) => box.y + box.height));
 }
 
@@ -60,39 +65,39 @@ function lowerEdge(row: readonly PlacedState[]): number {
  */
 function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   return (lane: Lane, side: 'left' | 'right'): number => {
-    const place = lane[side];
-    const toLeft = lanes.filter(({ right }) => right === place);
-    const toRight = lanes.filter(({ left }) => left === place).toReversed();
+    const stateIndex = lane[side];
+    const toLeft = lanes.filter(({ right }) => right === stateIndex);
+    const toRight = lanes.filter(({ left }) => left === stateIndex).toReversed();
     const ends = [...toLeft, ...toRight];
-    const { x, width } = row[place]!.box;
+    const { x, width } = row[stateIndex]!.box;
     return x + (width * (ends.indexOf(lane) + 1)) / (ends.length + 1);
   };
 }
 
 /** Returns the widest span between the ends that no lower lane crosses. The label goes there. */
-function gapBetween(ends: readonly [number, number], passing: readonly number[]) {
+function widestGap(ends: readonly [number, number], crossingXs: readonly number[]) {
   const [from, to] = ends;
-  const bounds = [from, ...passing.filter((x) => from < x && x < to), to].sort((a, b) => a - b);
+  const bounds = [from, ...crossingXs.filter((x) => from < x && x < to), to].sort((a, b) => a - b);
   const gaps = bounds.slice(1).map((end, i) => [bounds[i]!, end] as const);
   return gaps.reduce((widest, gap) => (gap[1] - gap[0] > widest[1] - widest[0] ? gap : widest));
 }
 
 /** Places one lane, with its label above the horizontal segment. */
-function placedLane(
+function placeLane(
   { edge, left }: Lane,
   [from, to]: readonly [number, number],
   [gapStart, gapEnd]: readonly [number, number],
   top: number,
   row: readonly PlacedState[],
 ): PlacedEdge {
-  const room = charactersIn(gapEnd - gapStart - 2 * sidePadding, textFontSize);
-  const lines: readonly Line[] = labelOf(edge).flatMap((line) => wrap(line, room));
+  const charactersMax = charactersIn(gapEnd - gapStart - 2 * sidePadding, textFontSize);
+  const lines: readonly TextLine[] = labelOf(edge).flatMap((line) => wrap(line, charactersMax));
   const [width, height] = [widthOfAll(lines, textFontSize), lines.length * lineHeight];
-  const [start, floor] = [lowerEdge(row), top + height + labelGap];
+  const [start, laneY] = [rowBottom(row), top + height + laneLabelGap];
   const route = [
     { x: from, y: start },
-    { x: from, y: floor },
-    { x: to, y: floor },
+    { x: from, y: laneY },
+    { x: to, y: laneY },
     { x: to, y: start },
   ];
   return {

@@ -17,15 +17,15 @@ import {
   textFontSize,
 } from './drawing.js';
 import { type Edge, edgesOf, eventsNamedMax, isNeverTaken, labelOf, mainEdges } from './edges.js';
-import { type Line, widthOfAll, wrap } from './lines.js';
-import { layoutKey, type PackedLayout, packed, unpacked } from './packedLayout.js';
-import { straightened } from './straighten.js';
+import { type TextLine, widthOfAll, wrap } from './lines.js';
+import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packedLayout.js';
+import { straightenRoute } from './straighten.js';
 
 const dotSize = 10;
 const startPrefix = 'start of ';
 const margin = 14;
 /** Added to the position of states off the main path. Larger than any chart's number of states. */
-const sideways = 1e6;
+const offPathOffset = 1e6;
 
 const layoutOptions = {
   'elk.algorithm': 'layered',
@@ -47,16 +47,16 @@ const layoutOptions = {
 };
 
 /** Tighter spacing, for states drawn without tables. */
-const narrow = {
+const compactOptions = {
   'elk.spacing.nodeNode': '16',
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
 };
 
 /** An edge to lay out, with its label. `from` may be an initial dot. */
-interface Wanted {
+interface EdgeToPlace {
   readonly from: string;
   readonly to: string;
-  readonly lines: readonly Line[];
+  readonly lines: readonly TextLine[];
   readonly isMain: boolean;
   readonly isNeverTaken: boolean;
 }
@@ -66,23 +66,23 @@ interface Wanted {
  * `elkjs` is not installed. Without `hasTables`, states are drawn without their transitions.
  */
 export async function layeredLayout(chart: Chart, hasTables = true): Promise<Drawing> {
-  const plan = planOf(chart, hasTables);
-  const graph = graphOf(chart, plan);
+  const input = layoutInputOf(chart, hasTables);
+  const graph = graphOf(chart, input);
   const { ownLayouts } = await import('./ownLayouts.js');
-  return drawingOf(chart, plan, graph, ownLayouts[layoutKey(graph)] ?? (await laidOut(graph)));
+  return drawingOf(chart, input, graph, ownLayouts[layoutKey(graph)] ?? (await runElk(graph)));
 }
 
 /**
  * Computes a chart's layout with `elkjs`, ignoring shipped layouts, and returns it with its key.
  */
-export async function newLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
-  const graph = graphOf(chart, planOf(chart));
-  return [layoutKey(graph), await laidOut(graph)];
+export async function computeLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
+  const graph = graphOf(chart, layoutInputOf(chart));
+  return [layoutKey(graph), await runElk(graph)];
 }
 
-async function laidOut(graph: ElkNode): Promise<PackedLayout> {
+async function runElk(graph: ElkNode): Promise<PackedLayout> {
   const Elk = await loadElk();
-  return packed(await new Elk().layout<ElkNode>(graph));
+  return packLayout(await new Elk().layout<ElkNode>(graph));
 }
 
 async function loadElk() {
@@ -92,59 +92,66 @@ async function loadElk() {
   return elkjs.default;
 }
 
-type Options = Readonly<Record<string, string>>;
+type ElkOptions = Readonly<Record<string, string>>;
 
 /** The measured input of a layout. */
-interface Plan {
-  readonly options: Options;
+interface LayoutInput {
+  readonly options: ElkOptions;
   readonly cards: ReadonlyMap<string, Card>;
-  readonly edges: readonly Wanted[];
+  readonly edges: readonly EdgeToPlace[];
   /** ELK options for the position of each state among its siblings, by id. */
-  readonly sides: ReadonlyMap<string, Options>;
+  readonly positionOptions: ReadonlyMap<string, ElkOptions>;
 }
 
-function planOf(chart: Chart, hasTables = true): Plan {
+function layoutInputOf(chart: Chart, hasTables = true): LayoutInput {
   const states = new Map(statesOf(chart).map((state) => [state.id, state]));
   const nameOf = (id: string) => states.get(id)!.name;
   const shown = (state: ChartState) => (hasTables ? state : { ...state, transitions: [] });
-  const edges = wantedEdges(chart, (edge) =>
+  const edges = edgesToPlace(chart, (edge) =>
     hasTables
       ? labelOf(edge).flatMap((line) => wrap(line, labelLengthMax))
       : labelOf(edge, eventsNamedMax).flatMap((line) => line.map((part) => [part])),
   );
   return {
-    options: hasTables ? layoutOptions : { ...layoutOptions, ...narrow },
+    options: hasTables ? layoutOptions : { ...layoutOptions, ...compactOptions },
     cards: new Map([...states].map(([id, state]) => [id, cardOf(shown(state), nameOf)])),
     edges,
-    sides: new Map([...states.values()].flatMap((state) => sidesOf(state, hasTables ? edges : []))),
+    positionOptions: new Map(
+      [...states.values()].flatMap((state) => siblingOptionsOf(state, hasTables ? edges : [])),
+    ),
   };
 }
 
 /**
  * Orders siblings from the left: states on the main path, then the others, each in source order.
  */
-function sidesOf(state: ChartState, edges: readonly Wanted[]) {
+function siblingOptionsOf(state: ChartState, edges: readonly EdgeToPlace[]) {
   const regions = regionsOf(state);
-  return state.states.map((child, place) => {
+  return state.states.map((child, index) => {
     const isOnPath = edges.some(({ to, isMain }) => isMain && to === child.id);
-    const x = isOnPath || state.initial?.targets.includes(child.id) ? place : place + sideways;
-    const alignment: Options = regions.includes(child) ? { 'elk.alignment': 'TOP' } : {};
+    const x = isOnPath || state.initial?.targets.includes(child.id) ? index : index + offPathOffset;
+    const alignment: ElkOptions = regions.includes(child) ? { 'elk.alignment': 'TOP' } : {};
     return [child.id, { 'elk.position': `(${x}, 0)`, ...alignment }] as const;
   });
 }
 
-function graphOf(chart: Chart, plan: Plan): ElkNode {
+function graphOf(chart: Chart, input: LayoutInput): ElkNode {
   return {
     id: '',
-    layoutOptions: plan.options,
-    children: hasFrame(chart) ? [nodeOf(chart, plan)] : childrenOf(chart, plan),
-    edges: plan.edges.map(elkEdgeOf),
+    layoutOptions: input.options,
+    children: hasFrame(chart) ? [nodeOf(chart, input)] : childrenOf(chart, input),
+    edges: input.edges.map(elkEdgeOf),
   };
 }
 
-function drawingOf(chart: Chart, plan: Plan, graph: ElkNode, numbers: PackedLayout): Drawing {
-  const { cards } = plan;
-  const { boxes, edges } = unpacked(graph, numbers);
+function drawingOf(
+  chart: Chart,
+  input: LayoutInput,
+  graph: ElkNode,
+  layout: PackedLayout,
+): Drawing {
+  const { cards } = input;
+  const { boxes, edges } = unpackLayout(graph, layout);
   const { width, height } = boxes.get('')!;
   const regions = new Set(statesOf(chart).flatMap(regionsOf));
   return {
@@ -159,49 +166,50 @@ function drawingOf(chart: Chart, plan: Plan, graph: ElkNode, numbers: PackedLayo
     dots: [...boxes]
       .filter(([id]) => id.startsWith(startPrefix))
       .map(([, { x, y }]) => ({ x: x + dotSize / 2, y: y + dotSize / 2 })),
-    edges: plan.edges.map((wanted, i) => {
+    edges: input.edges.map((edge, i) => {
       const { route, label } = edges[i]!;
-      const [from, to] = [boxes.get(wanted.from)!, boxes.get(wanted.to)!];
-      const straight = straightened(route, { from, to, label });
-      return { ...wanted, route: belowCard(straight, from, cards.get(wanted.from)), label };
+      const [from, to] = [boxes.get(edge.from)!, boxes.get(edge.to)!];
+      const straight = straightenRoute(route, { from, to, label });
+      return { ...edge, route: belowCard(straight, from, cards.get(edge.from)), label };
     }),
   };
 }
 
-function nodeOf(state: ChartState, plan: Plan): ElkNode {
-  const { width, height } = plan.cards.get(state.id)!;
-  const side = plan.sides.get(state.id);
-  if (state.states.length === 0) return { id: state.id, width, height, layoutOptions: { ...side } };
+function nodeOf(state: ChartState, input: LayoutInput): ElkNode {
+  const { width, height } = input.cards.get(state.id)!;
+  const position = input.positionOptions.get(state.id);
+  if (state.states.length === 0)
+    return { id: state.id, width, height, layoutOptions: { ...position } };
   return {
     id: state.id,
     layoutOptions: {
-      ...plan.options,
-      ...side,
+      ...input.options,
+      ...position,
       'elk.padding': paddingOf(margin, height + margin),
       'elk.nodeSize.constraints': 'MINIMUM_SIZE',
       'elk.nodeSize.minimum': `(0, ${width})`, // elkjs swaps the two for direction DOWN
     },
-    children: childrenOf(state, plan),
+    children: childrenOf(state, input),
   };
 }
 
-function childrenOf(state: ChartState, plan: Plan): ElkNode[] {
-  const dot = { id: startOf(state.id), width: dotSize, height: dotSize };
-  const children = state.states.map((child) => nodeOf(child, plan));
+function childrenOf(state: ChartState, input: LayoutInput): ElkNode[] {
+  const dot = { id: initialDotId(state.id), width: dotSize, height: dotSize };
+  const children = state.states.map((child) => nodeOf(child, input));
   return state.initial === undefined ? children : [dot, ...children];
 }
 
 /** Starts an edge from a state to one of its descendants below the state's card. */
 function belowCard(route: readonly Point[], from: Box, card: Card | undefined): readonly Point[] {
   const [start, next, ...rest] = route;
-  const floor = from.y + (card?.height ?? 0);
-  const isDown = start?.x === next?.x && start?.y === from.y && next!.y > floor;
-  return isDown ? [{ x: start!.x, y: floor }, next!, ...rest] : route;
+  const cardBottom = from.y + (card?.height ?? 0);
+  const isDown = start?.x === next?.x && start?.y === from.y && next!.y > cardBottom;
+  return isDown ? [{ x: start!.x, y: cardBottom }, next!, ...rest] : route;
 }
 
 /** Returns the regions of a parallel state, and nothing for other states. */
 function regionsOf({ type, states }: ChartState): readonly ChartState[] {
-  return type === 'parallel' ? states.filter((one) => one.type !== 'history') : [];
+  return type === 'parallel' ? states.filter((child) => child.type !== 'history') : [];
 }
 
 function kindOf({ states, type }: ChartState) {
@@ -209,18 +217,21 @@ function kindOf({ states, type }: ChartState) {
   return states.length > 0 ? 'around' : 'state';
 }
 
-function paddingOf(around: number, top = around): string {
-  return `[top=${top},left=${around},bottom=${around},right=${around}]`;
+function paddingOf(padding: number, top = padding): string {
+  return `[top=${top},left=${padding},bottom=${padding},right=${padding}]`;
 }
 
-function startOf(id: string): string {
+function initialDotId(id: string): string {
   return startPrefix + id;
 }
 
 /**
  * Returns all edges, sorted by the source order of their targets, which the layout then preserves.
  */
-function wantedEdges(chart: Chart, linesOf: (edge: Edge) => readonly Line[]): readonly Wanted[] {
+function edgesToPlace(
+  chart: Chart,
+  linesOf: (edge: Edge) => readonly TextLine[],
+): readonly EdgeToPlace[] {
   const order = statesOf(chart).map(({ id }) => id);
   const all = edgesOf(chart);
   const main = mainEdges(chart, all);
@@ -232,21 +243,21 @@ function wantedEdges(chart: Chart, linesOf: (edge: Edge) => readonly Line[]): re
     isMain: main.has(edge),
     isNeverTaken: isNeverTaken(edge),
   }));
-  return [...statesOf(chart).flatMap(startsOf), ...edges];
+  return [...statesOf(chart).flatMap(initialEdgesOf), ...edges];
 }
 
 /**
  * Returns the edges from a compound state's initial dot, or from a history state to its default.
  */
-function startsOf(state: ChartState): readonly Wanted[] {
+function initialEdgesOf(state: ChartState): readonly EdgeToPlace[] {
   const { id, initial, type } = state;
   if (initial === undefined) return [];
-  const from = type === 'history' ? id : startOf(id);
-  const lines: readonly Line[] = initial.rules.map((text) => [{ text, tone: 'rule' }]);
+  const from = type === 'history' ? id : initialDotId(id);
+  const lines: readonly TextLine[] = initial.rules.map((text) => [{ text, tone: 'rule' }]);
   return initial.targets.map((to) => ({ from, to, lines, isMain: false, isNeverTaken: false }));
 }
 
-function elkEdgeOf({ from, to, lines, isMain: main }: Wanted, index: number): ElkExtendedEdge {
+function elkEdgeOf({ from, to, lines, isMain: main }: EdgeToPlace, index: number): ElkExtendedEdge {
   const label = {
     text: ' ', // ELK skips a label without text
     width: widthOfAll(lines, textFontSize),

@@ -1,10 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { charactersIn, type Line, widthOf, wrap } from './lines.js';
+import { charactersIn, type TextLine, widthOf, wrap } from './lines.js';
 
-const line = (...texts: readonly string[]): Line =>
+const line = (...texts: readonly string[]): TextLine =>
   texts.map((text) => ({ text, tone: 'event' as const }));
-const texts = (lines: readonly Line[]) => lines.map((one) => one.map(({ text }) => text).join(' '));
+const texts = (lines: readonly TextLine[]) =>
+  lines.map((item) => item.map(({ text }) => text).join(' '));
 
 describe('wrapping a line', () => {
   it('keeps a line that fits', () => {
@@ -25,10 +26,10 @@ describe('wrapping a line', () => {
 
   it('loses no character, and keeps every line within the limit', () => {
     fc.assert(
-      fc.property(fc.array(fc.string({ unit: 'grapheme-ascii' })), fc.nat(30), (words, more) => {
-        const lines = texts(wrap(line(...words), more + 1));
+      fc.property(fc.array(fc.string({ unit: 'grapheme-ascii' })), fc.nat(30), (words, extra) => {
+        const lines = texts(wrap(line(...words), extra + 1));
         expect(lines.join('').replaceAll(' ', '')).toBe(words.join('').replaceAll(' ', ''));
-        for (const one of lines) expect(one.length).toBeLessThanOrEqual(more + 1);
+        for (const item of lines) expect(item.length).toBeLessThanOrEqual(extra + 1);
       }),
       { seed: 1, numRuns: 300 },
     );

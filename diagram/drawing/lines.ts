@@ -8,74 +8,74 @@
 /** The role of a span of text. The theme gives each a colour. */
 export type Tone = 'name' | 'event' | 'guard' | 'rule' | 'target' | 'hint' | 'never';
 
-export interface Span {
+export interface TextSpan {
   readonly text: string;
   readonly tone: Tone;
 }
 
 /** A line of text: spans separated by single spaces. */
-export type Line = readonly Span[];
+export type TextLine = readonly TextSpan[];
 
 /** The character width of the widest common monospace font, relative to the font size. */
 const characterWidth = 0.62;
 /** The average and the maximum character width of the bold proportional font for state names. */
 const nameCharacterWidth = 0.68;
-const wideWidth = 1.1;
+const wideCharacterWidth = 1.1;
 
-function widthOfSpan({ text, tone }: Span, fontSize: number): number {
-  const usual = tone === 'name' ? nameCharacterWidth : characterWidth;
-  const wide = tone === 'name' ? /[mwMW\u2e80-\u{10ffff}]/u : /[\u2e80-\u{10ffff}]/u;
+function widthOfSpan({ text, tone }: TextSpan, fontSize: number): number {
+  const usualWidth = tone === 'name' ? nameCharacterWidth : characterWidth;
+  const widePattern = tone === 'name' ? /[mwMW\u2e80-\u{10ffff}]/u : /[\u2e80-\u{10ffff}]/u;
   return Array.from(text).reduce(
-    (sum, c) => sum + (wide.test(c) ? wideWidth : usual) * fontSize,
+    (sum, c) => sum + (widePattern.test(c) ? wideCharacterWidth : usualWidth) * fontSize,
     0,
   );
 }
 
 /** Returns the width of a line, in the unit of `fontSize`. */
-export function widthOf(line: Line, fontSize: number): number {
+export function widthOf(line: TextLine, fontSize: number): number {
   const spaces = Math.max(0, line.length - 1) * characterWidth * fontSize;
   return line.reduce((width, span) => width + widthOfSpan(span, fontSize), spaces);
 }
 
 /** Returns the width of the widest line, or 0 if there is none. */
-export function widthOfAll(lines: readonly Line[], fontSize: number): number {
+export function widthOfAll(lines: readonly TextLine[], fontSize: number): number {
   return Math.max(0, ...lines.map((line) => widthOf(line, fontSize)));
 }
 
 /** Wraps a line at `lengthMax` characters: between spans, or inside a span that is too long. */
-export function wrap(line: Line, lengthMax: number): readonly Line[] {
-  const lines: Span[][] = [];
+export function wrap(line: TextLine, lengthMax: number): readonly TextLine[] {
+  const lines: TextSpan[][] = [];
   let length = Number.POSITIVE_INFINITY;
-  for (const span of line.flatMap((whole) => piecesOf(whole, lengthMax))) {
-    const more = span.text.length + 1;
-    if (length + more > lengthMax) {
+  for (const span of line.flatMap((unsplit) => splitSpan(unsplit, lengthMax))) {
+    const addedLength = span.text.length + 1;
+    if (length + addedLength > lengthMax) {
       lines.push([]);
       length = -1;
     }
     lines.at(-1)!.push(span);
-    length += more;
+    length += addedLength;
   }
   return lines;
 }
 
-function piecesOf({ text, tone }: Span, lengthMax: number): readonly Span[] {
-  const pieces: Span[] = [];
+function splitSpan({ text, tone }: TextSpan, lengthMax: number): readonly TextSpan[] {
+  const fragments: TextSpan[] = [];
   for (let rest = text; rest !== ''; ) {
-    const piece = rest.slice(0, breakIn(rest, lengthMax));
-    pieces.push({ text: piece.trimEnd(), tone });
-    rest = rest.slice(piece.length);
+    const fragment = rest.slice(0, breakPosition(rest, lengthMax));
+    fragments.push({ text: fragment.trimEnd(), tone });
+    rest = rest.slice(fragment.length);
   }
-  return pieces;
+  return fragments;
 }
 
 /**
  * Returns where to break: after the last separator or before the last capital, or else at the
  * limit.
  */
-function breakIn(text: string, lengthMax: number): number {
+function breakPosition(text: string, lengthMax: number): number {
   if (text.length <= lengthMax) return text.length;
-  const found = /^.+(?:[\s.\-_,]|(?=\p{Lu}))/u.exec(text.slice(0, lengthMax + 1));
-  return found === null ? lengthMax : Math.min(found[0].length, lengthMax);
+  const match = /^.+(?:[\s.\-_,]|(?=\p{Lu}))/u.exec(text.slice(0, lengthMax + 1));
+  return match === null ? lengthMax : Math.min(match[0].length, lengthMax);
 }
 
 /** Returns the width of `length` monospace characters. */

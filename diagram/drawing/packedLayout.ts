@@ -17,7 +17,7 @@ export interface Layout {
 }
 
 /** Encodes a graph that ELK has laid out. */
-export function packed(graph: ElkNode): PackedLayout {
+export function packLayout(graph: ElkNode): PackedLayout {
   const boxes = nodesIn(graph).flatMap(({ x = 0, y = 0, width = 0, height = 0 }) => [
     x,
     y,
@@ -37,22 +37,22 @@ export function packed(graph: ElkNode): PackedLayout {
 }
 
 /** Decodes a layout, given the graph that it was computed for. */
-export function unpacked(graph: ElkNode, numbers: PackedLayout): Layout {
-  let place = 0;
-  const count = () => numbers[place++]!;
-  const next = () => count() / 10;
-  const point = (): Point => ({ x: next(), y: next() });
+export function unpackLayout(graph: ElkNode, numbers: PackedLayout): Layout {
+  let offset = 0;
+  const readInteger = () => numbers[offset++]!;
+  const readPixels = () => readInteger() / 10;
+  const readPoint = (): Point => ({ x: readPixels(), y: readPixels() });
   const boxes = new Map(
     nodesIn(graph).map(({ id }): [string, Box] => [
       id,
-      { ...point(), width: next(), height: next() },
+      { ...readPoint(), width: readPixels(), height: readPixels() },
     ]),
   );
   const edges = graph.edges!.map(({ labels = [] }: ElkExtendedEdge) => {
-    const route = Array.from({ length: count() }, point);
+    const route = Array.from({ length: readInteger() }, readPoint);
     const [{ width = 0, height = 0 } = {}] = labels;
-    const at = labels.length === 0 ? { x: 0, y: 0 } : point();
-    return { route, label: { ...at, width, height } };
+    const labelPosition = labels.length === 0 ? { x: 0, y: 0 } : readPoint();
+    return { route, label: { ...labelPosition, width, height } };
   });
   return { boxes, edges };
 }
@@ -68,8 +68,8 @@ export function layoutKey(graph: ElkNode): string {
 }
 
 /** FNV-1a of the text's UTF-16 code units, as eight hexadecimal digits. */
-function checksum(text: string, start: number): string {
-  let sum = start;
+function checksum(text: string, seed: number): string {
+  let sum = seed;
   for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x1000193);
   return (sum >>> 0).toString(16).padStart(8, '0');
 }

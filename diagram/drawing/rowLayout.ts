@@ -15,13 +15,13 @@ import {
   textFontSize,
 } from './drawing.js';
 import { type Edge, isNeverTaken, labelOf, mainEdges, outerEdgesOf } from './edges.js';
-import { placedLanes } from './lanes.js';
-import { charactersIn, type Line, widthOfAll, wrap } from './lines.js';
+import { placeLanes } from './lanes.js';
+import { charactersIn, type TextLine, widthOfAll, wrap } from './lines.js';
 
 const margin = 14;
 const gapMin = 90;
 /** The horizontal space that an arrow between two states needs in addition to its label. */
-const arrowRoom = 13;
+const arrowPadding = 13;
 const loopHeight = 28;
 const startHeight = 30;
 const labelGap = 6;
@@ -35,23 +35,25 @@ export function rowLayout(chart: Chart): Drawing {
   const loops = edges.filter(({ from, to }) => from === to);
   const others = edges.filter((edge) => !steps.includes(edge) && !loops.includes(edge));
   const width = Math.max(0, ...chart.states.map((state) => plainCardOf(state).width));
-  const loopRoom = loops.map((edge) => loopHeight + linesOfLoop(edge, width).length * lineHeight);
-  const stepRoom = steps.map((edge) => linesOfStep(edge).length * lineHeight);
-  const top = margin + Math.max(startHeight, ...loopRoom, ...stepRoom);
+  const loopHeights = loops.map(
+    (edge) => loopHeight + linesOfLoop(edge, width).length * lineHeight,
+  );
+  const stepHeights = steps.map((edge) => linesOfStep(edge).length * lineHeight);
+  const top = margin + Math.max(startHeight, ...loopHeights, ...stepHeights);
   const states = rowOf(chart, steps, width, top);
   const boxOf = (id: string) => states.find(({ state }) => state.id === id)!.box;
-  const start = startOf(chart, boxOf);
+  const start = initialEdgesOf(chart, boxOf);
   const placed = [
     ...start,
-    ...steps.map((edge) => placedStep(edge, boxOf(edge.from), boxOf(edge.to))),
-    ...loops.map((edge) => placedLoop(edge, boxOf(edge.from))),
-    ...placedLanes(others, states),
+    ...steps.map((edge) => placeStep(edge, boxOf(edge.from), boxOf(edge.to))),
+    ...loops.map((edge) => placeLoop(edge, boxOf(edge.from))),
+    ...placeLanes(others, states),
   ];
-  const lowest = [...states.map(({ box }) => box.y + box.height), ...placed.map(bottomOf)];
-  const all = [...states, ...everywhereOf(chart, Math.max(0, ...lowest) + margin)];
+  const bottoms = [...states.map(({ box }) => box.y + box.height), ...placed.map(bottomOf)];
+  const all = [...states, ...rootBoxOf(chart, Math.max(0, ...bottoms) + margin)];
   return {
     width: Math.max(0, ...all.map(({ box }) => box.x + box.width)) + margin,
-    height: Math.max(0, ...lowest, ...all.map(({ box }) => box.y + box.height)) + margin,
+    height: Math.max(0, ...bottoms, ...all.map(({ box }) => box.y + box.height)) + margin,
     states: all,
     dots: start.map(({ route }) => route[0]!),
     edges: placed,
@@ -67,15 +69,15 @@ function rowOf(
   const cards = chart.states.map((state) => plainCardOf(state, width));
   const height = Math.max(0, ...cards.map((card) => card.height));
   const labelWidth = widthOfAll(steps.flatMap(linesOfStep), textFontSize);
-  const pitch = width + Math.max(gapMin, labelWidth + arrowRoom);
-  return chart.states.map((state, place) => {
-    const box = { x: margin + place * pitch, y: top, width, height };
-    return { state, kind: 'step', box, card: cards[place]! };
+  const pitch = width + Math.max(gapMin, labelWidth + arrowPadding);
+  return chart.states.map((state, index) => {
+    const box = { x: margin + index * pitch, y: top, width, height };
+    return { state, kind: 'step', box, card: cards[index]! };
   });
 }
 
 /** Returns a box for the root's own actions and transitions, if it has any. */
-function everywhereOf(chart: Chart, y: number): readonly PlacedState[] {
+function rootBoxOf(chart: Chart, y: number): readonly PlacedState[] {
   const { entry, exit, invokes, transitions } = chart;
   if (entry.length + exit.length + invokes.length + transitions.length === 0) return [];
   const names = new Map(statesOf(chart).map(({ id, name }) => [id, name]));
@@ -86,17 +88,17 @@ function everywhereOf(chart: Chart, y: number): readonly PlacedState[] {
 }
 
 /** Puts each span of the label on its own line, which keeps the states close together. */
-function linesOfStep(edge: Edge): readonly Line[] {
+function linesOfStep(edge: Edge): readonly TextLine[] {
   const parts = labelOf(edge).flatMap((line) => line.map((span) => [span]));
   return parts.flatMap((part) => wrap(part, stepLengthMax));
 }
 
 /** Wraps a loop's label to the width of its state, to leave space for its neighbours' labels. */
-function linesOfLoop(edge: Edge, width: number): readonly Line[] {
+function linesOfLoop(edge: Edge, width: number): readonly TextLine[] {
   return labelOf(edge).flatMap((line) => wrap(line, charactersIn(width, textFontSize)));
 }
 
-function placedStep(edge: Edge, from: Box, to: Box): PlacedEdge {
+function placeStep(edge: Edge, from: Box, to: Box): PlacedEdge {
   const y = from.y + from.height / 2;
   const [left, right] = [from.x + from.width, to.x];
   const lines = linesOfStep(edge);
@@ -108,7 +110,7 @@ function placedStep(edge: Edge, from: Box, to: Box): PlacedEdge {
 }
 
 /** Draws a self-transition as a loop above its state. */
-function placedLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
+function placeLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
   const middle = x + stateWidth / 2;
   const [left, right] = [middle - 22, middle + 22];
   const top = y - loopHeight;
@@ -125,10 +127,10 @@ function placedLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
 }
 
 /** Returns the arrow from the initial dot to the initial state. */
-function startOf(chart: Chart, boxOf: (id: string) => Box): readonly PlacedEdge[] {
+function initialEdgesOf(chart: Chart, boxOf: (id: string) => Box): readonly PlacedEdge[] {
   return (chart.initial?.targets ?? []).map((to) => {
     const { x, y } = boxOf(to);
-    const route = [y - startHeight + 5, y].map((at) => ({ x: x + 20, y: at }));
+    const route = [y - startHeight + 5, y].map((pointY) => ({ x: x + 20, y: pointY }));
     const label = { x, y, width: 0, height: 0 };
     const edge = { from: `start of ${chart.id}`, to, lines: [], label, route };
     return { ...edge, isMain: false, isNeverTaken: false };

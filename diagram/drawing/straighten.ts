@@ -4,10 +4,10 @@ import type { Box, Point } from './drawing.js';
 /** The longest sideways segment that counts as a kink. */
 const kinkMax = 16;
 /** The minimum distance between the end of an edge and a corner of its state. */
-const cornerRoom = 10;
+const cornerClearance = 10;
 
 /** The boxes at both ends of a route, and its label, which the route must not cross. */
-interface Surroundings {
+interface RouteContext {
   readonly from: Box;
   readonly to: Box;
   readonly label: Box;
@@ -17,9 +17,9 @@ interface Surroundings {
  * Removes a kink at either end of a route. ELK often puts a port a few pixels beside the line that
  * leads to it, and a straight line reads better.
  */
-export function straightened(
+export function straightenRoute(
   route: readonly Point[],
-  { from, to, label }: Surroundings,
+  { from, to, label }: RouteContext,
 ): readonly Point[] {
   const fromStart = withoutFirstKink(route, from, label);
   return withoutFirstKink(fromStart.toReversed(), to, label).toReversed();
@@ -37,7 +37,8 @@ function withoutFirstKink(route: readonly Point[], box: Box, label: Box): readon
     second.x === next.x &&
     Math.abs(second.x - first.x) <= kinkMax &&
     Math.abs(first.y - start.y) < Math.abs(next.y - second.y);
-  const isAtState = second.x > box.x + cornerRoom && second.x < box.x + box.width - cornerRoom;
+  const isAtState =
+    second.x > box.x + cornerClearance && second.x < box.x + box.width - cornerClearance;
   const isInLabel = second.x > label.x && second.x < label.x + label.width;
   if (!isSidestep || !isAtState || isInLabel) return route;
   return [{ x: second.x, y: start.y }, ...route.slice(3)];

@@ -1,24 +1,24 @@
 import { describe, expect, it } from 'vitest';
-import { dark, light, type Palette, styleOf } from './theme.js';
+import { type ChartPalette, darkPalette, lightPalette, styleOf } from './theme.js';
 
 describe('a palette', () => {
-  const palettes: readonly (readonly [string, Palette])[] = [
-    ['light', light],
-    ['dark', dark],
+  const palettes: readonly (readonly [string, ChartPalette])[] = [
+    ['light', lightPalette],
+    ['dark', darkPalette],
   ];
 
   it.each(palettes)('%s has a text contrast of at least 4.5 to 1', (_, palette) => {
-    const { paper, state, around, end, step } = palette;
+    const { background: paper, state, compound: around, final: end, overviewState: step } = palette;
     for (const text of Object.values(palette.tones)) {
-      for (const ground of [paper, state, around, end, step]) {
-        expect(contrast(text, ground), `${text} on ${ground}`).toBeGreaterThanOrEqual(4.5);
+      for (const fill of [paper, state, around, end, step]) {
+        expect(contrast(text, fill), `${text} on ${fill}`).toBeGreaterThanOrEqual(4.5);
       }
     }
   });
 
   it.each(palettes)('%s has a line contrast of at least 3 to 1', (_, palette) => {
     for (const line of [palette.border, palette.edge, palette.mainEdge]) {
-      expect(contrast(line, palette.paper), line).toBeGreaterThanOrEqual(3);
+      expect(contrast(line, palette.background), line).toBeGreaterThanOrEqual(3);
     }
   });
 });
@@ -26,13 +26,13 @@ describe('a palette', () => {
 describe('a style sheet', () => {
   it('has both palettes in `auto`, the dark one behind a media query', () => {
     const [before, after] = styleOf('auto').split('@media (prefers-color-scheme:dark)');
-    expect(before).toContain(light.paper);
-    expect(after).toContain(dark.paper);
+    expect(before).toContain(lightPalette.background);
+    expect(after).toContain(darkPalette.background);
   });
 
   it('has one palette in `light` and in `dark`', () => {
-    expect(styleOf('light')).not.toContain(dark.paper);
-    expect(styleOf('dark')).not.toContain(light.mainEdge);
+    expect(styleOf('light')).not.toContain(darkPalette.background);
+    expect(styleOf('dark')).not.toContain(lightPalette.mainEdge);
   });
 
   it('loads nothing, and uses no CSS variables', () => {
@@ -47,9 +47,9 @@ function contrast(a: string, b: string): number {
 }
 
 function luminance(colour: string): number {
-  const [red, green, blue] = [1, 3, 5].map((at) => {
-    const part = Number.parseInt(colour.slice(at, at + 2), 16) / 255;
-    return part <= 0.04045 ? part / 12.92 : ((part + 0.055) / 1.055) ** 2.4;
+  const [red, green, blue] = [1, 3, 5].map((offset) => {
+    const channel = Number.parseInt(colour.slice(offset, offset + 2), 16) / 255;
+    return channel <= 0.04045 ? channel / 12.92 : ((channel + 0.055) / 1.055) ** 2.4;
   });
   return 0.2126 * red! + 0.7152 * green! + 0.0722 * blue!;
 }

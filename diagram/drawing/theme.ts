@@ -11,16 +11,16 @@ import type { Tone } from './lines.js';
 export type Theme = 'light' | 'dark' | 'auto';
 
 /** The colours of one theme. */
-export interface Palette {
+export interface ChartPalette {
   /** The background. */
-  readonly paper: string;
+  readonly background: string;
   /**
    * The fills of a leaf state, a state with children, a final state, and a state in an overview.
    */
   readonly state: string;
-  readonly around: string;
-  readonly end: string;
-  readonly step: string;
+  readonly compound: string;
+  readonly final: string;
+  readonly overviewState: string;
   readonly border: string;
   readonly ruler: string;
   readonly edge: string;
@@ -33,12 +33,12 @@ export interface Palette {
   readonly tones: Readonly<Record<Tone, string>>;
 }
 
-export const light: Palette = {
-  paper: '#ffffff',
+export const lightPalette: ChartPalette = {
+  background: '#ffffff',
   state: '#ffffff',
-  around: '#f6f8fb',
-  end: '#eef1f6',
-  step: '#eef0ff',
+  compound: '#f6f8fb',
+  final: '#eef1f6',
+  overviewState: '#eef0ff',
   border: '#8592a6',
   ruler: '#e3e8ef',
   edge: '#8592a6',
@@ -57,12 +57,12 @@ export const light: Palette = {
   },
 };
 
-export const dark: Palette = {
-  paper: '#0d1117',
+export const darkPalette: ChartPalette = {
+  background: '#0d1117',
   state: '#161b22',
-  around: '#11161d',
-  end: '#1c222b',
-  step: '#1b1d3a',
+  compound: '#11161d',
+  final: '#1c222b',
+  overviewState: '#1b1d3a',
   border: '#566173',
   ruler: '#272e38',
   edge: '#6b7789',
@@ -81,16 +81,16 @@ export const dark: Palette = {
   },
 };
 
-const fixedWidth =
+const monospaceFonts =
   "ui-monospace,SFMono-Regular,Menlo,Consolas,'Liberation Mono','DejaVu Sans Mono',monospace";
-const proportional =
+const proportionalFonts =
   "-apple-system,'Segoe UI',Helvetica,Arial,'Liberation Sans','DejaVu Sans',sans-serif";
 
 /** Returns the style sheet of a theme. */
 export function styleOf(theme: Theme): string {
   const shapes = [
-    `text{font-family:${fixedWidth}}`,
-    `.name{font-family:${proportional};font-weight:700}`,
+    `text{font-family:${monospaceFonts}}`,
+    `.name{font-family:${proportionalFonts};font-weight:700}`,
     `.name+.hint{font-size:${textFontSize}px}`,
     '.event{font-weight:600}',
     '.label .event{font-weight:400}',
@@ -104,19 +104,20 @@ export function styleOf(theme: Theme): string {
     '.region{stroke-dasharray:7 5}',
     '.glass{opacity:.85}',
   ].join('\n');
-  if (theme !== 'auto') return [shapes, coloursOf(theme === 'dark' ? dark : light)].join('\n');
-  const onDark = ['@media (prefers-color-scheme:dark){', coloursOf(dark), '}'];
-  return [shapes, coloursOf(light), ...onDark].join('\n');
+  if (theme !== 'auto')
+    return [shapes, coloursOf(theme === 'dark' ? darkPalette : lightPalette)].join('\n');
+  const onDark = ['@media (prefers-color-scheme:dark){', coloursOf(darkPalette), '}'];
+  return [shapes, coloursOf(lightPalette), ...onDark].join('\n');
 }
 
-function coloursOf(palette: Palette): string {
+function coloursOf(palette: ChartPalette): string {
   const tones = Object.entries(palette.tones).map(([tone, colour]) => `.${tone}{fill:${colour}}`);
   return [
-    `.paper{fill:${palette.paper}}`,
+    `.paper{fill:${palette.background}}`,
     `.state{fill:${palette.state};stroke:${palette.border}}`,
-    `.around{fill:${palette.around};stroke:${palette.border}}`,
-    `.end{fill:${palette.end};stroke:${palette.border}}`,
-    `.step{fill:${palette.step};stroke:${palette.mainEdge}}`,
+    `.around{fill:${palette.compound};stroke:${palette.border}}`,
+    `.end{fill:${palette.final};stroke:${palette.border}}`,
+    `.step{fill:${palette.overviewState};stroke:${palette.mainEdge}}`,
     `.ruler{stroke:${palette.ruler}}`,
     `.edge{stroke:${palette.edge}}`,
     `.head,.dot{fill:${palette.edge}}`,
@@ -126,7 +127,7 @@ function coloursOf(palette: Palette): string {
     `.head.untaken{fill:${palette.neverEdge}}`,
     `.gap{fill:${palette.neverTaken}}`,
     `.active{stroke:${palette.mainEdge}}`,
-    `.glass{fill:${palette.around}}`,
+    `.glass{fill:${palette.compound}}`,
     `.state.active,.end.active,.step.active{fill:${palette.active}}`,
     ...tones,
   ].join('\n');

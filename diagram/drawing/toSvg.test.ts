@@ -46,11 +46,11 @@ describe('the SVG of a chart', () => {
 describe('the box around states', () => {
   it('is drawn for the root only if the root has properties of its own', async () => {
     const states = { a: {} };
-    const said = { description: 'counts sheep', tags: ['night'], meta: 7, output: 9 };
-    const textsWith = async (more: object) =>
-      textsOf(await toSvg(chartOf(createMachine({ id: 'm', initial: 'a', states, ...more }))));
+    const properties = { description: 'counts sheep', tags: ['night'], meta: 7, output: 9 };
+    const textsWith = async (overrides: object) =>
+      textsOf(await toSvg(chartOf(createMachine({ id: 'm', initial: 'a', states, ...overrides }))));
     const shown = ['m', 'about', 'counts sheep', 'tags', 'night', 'meta', '7'];
-    expect(await textsWith(said)).toEqual(['a', ...shown, 'output', '9']);
+    expect(await textsWith(properties)).toEqual(['a', ...shown, 'output', '9']);
     expect(await textsWith({})).toEqual(['a']);
   });
 
@@ -65,11 +65,11 @@ describe('the box around states', () => {
     const b = { initial: 'c', states: { c: {} }, on: { aWordInTheWay: {} } };
     const machine = createMachine({ initial: 'a', states: { a: { on: { go: 'b.c' } }, b } });
     const svg = await toSvg(chartOf(machine));
-    const [way, glass, word] = ['class="edge"', 'class="glass"', 'aWordInTheWay'].map((text) =>
+    const [edge, glass, word] = ['class="edge"', 'class="glass"', 'aWordInTheWay'].map((text) =>
       svg.lastIndexOf(text),
     );
-    expect(way).toBeGreaterThan(0);
-    expect(glass).toBeGreaterThan(way!);
+    expect(edge).toBeGreaterThan(0);
+    expect(glass).toBeGreaterThan(edge!);
     expect(word).toBeGreaterThan(glass!);
   });
 });

@@ -5,18 +5,18 @@ import { type Chart, statesOf } from '../chart.js';
  * Maps each state id to a unique identifier: characters that match `invalid` become underscores,
  * and `reserved` words are avoided in any letter case.
  */
-export function plainNames(
+export function safeIdentifiers(
   chart: Chart,
   reserved: readonly string[] = [],
-  unfit = /\W/g,
+  invalid = /\W/g,
 ): ReadonlyMap<string, string> {
-  const taken = new Set<string>();
-  const words = new Set(reserved.map((word) => word.toLowerCase()));
+  const used = new Set<string>();
+  const reservedWords = new Set(reserved.map((word) => word.toLowerCase()));
   return new Map(
     statesOf(chart).map(({ id }) => {
-      let name = id.replace(unfit, '_').replace(/^(?=\d)/, '_');
-      while (taken.has(name) || words.has(name.toLowerCase())) name += '_';
-      taken.add(name);
+      let name = id.replace(invalid, '_').replace(/^(?=\d)/, '_');
+      while (used.has(name) || reservedWords.has(name.toLowerCase())) name += '_';
+      used.add(name);
       return [id, name];
     }),
   );
@@ -30,4 +30,4 @@ export function withoutControls(text: string): string {
 }
 
 /** Matches the `&` of what a renderer would read as an HTML entity, as in `c&beta;`. */
-export const entityBegin = /&(?=#?\w+;)/gu;
+export const entityStart = /&(?=#?\w+;)/gu;

@@ -1,20 +1,20 @@
 /** Converts the names of states, events and guards to valid SCXML. */
 import { ownEvent } from '../../machines/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
-import type { Condition } from '../names.js';
-import { plainNames } from './plainNames.js';
+import type { GuardCondition } from '../names.js';
+import { safeIdentifiers } from './plainNames.js';
 
 /** Matches characters that an XML id may not contain. */
-const unfitForId = /[^\p{L}\p{N}._-]/gu;
+const invalidIdCharacters = /[^\p{L}\p{N}._-]/gu;
 
 /** Maps the id of each chart state to its SCXML id. */
 export function scxmlIds(chart: Chart): ReadonlyMap<string, string> {
-  return plainNames(chart, [], unfitForId);
+  return safeIdentifiers(chart, [], invalidIdCharacters);
 }
 
 /** Sanitizes the id of a timer or an invocation. */
 export function scxmlId(id: string): string {
-  return id.replace(unfitForId, '_').replace(/^(?=\d)/, '_');
+  return id.replace(invalidIdCharacters, '_').replace(/^(?=\d)/, '_');
 }
 
 /**
@@ -31,7 +31,7 @@ export function scxmlEvent(
     case 'always':
       return undefined;
     case 'after':
-      return `after.${String(delay).replace(unfitForId, '_')}.${id}`;
+      return `after.${String(delay).replace(invalidIdCharacters, '_')}.${id}`;
     case 'done':
       if (event === 'done') return `done.state.${id}`;
       return `done.invoke.${scxmlId(ownEvent(type)!.about)}`;
@@ -45,13 +45,13 @@ export function scxmlEvent(
 }
 
 /** Formats a condition as an ECMAScript expression, with a variable for each named guard. */
-export function scxmlCondition(condition: Condition, chart: Chart): string {
+export function scxmlCondition(condition: GuardCondition, chart: Chart): string {
   if ('name' in condition) return variableOf(condition.name);
-  if ('in' in condition) return `In('${inId(condition.in, chart)}')`;
-  if ('not' in condition) return `!${partOfCondition(condition.not, chart)}`;
-  const [sign, parts] =
+  if ('in' in condition) return `In('${resolveStateIn(condition.in, chart)}')`;
+  if ('not' in condition) return `!${scxmlOperand(condition.not, chart)}`;
+  const [operator, parts] =
     'or' in condition ? (['||', condition.or] as const) : (['&&', condition.and] as const);
-  return parts.map((part) => partOfCondition(part, chart)).join(` ${sign} `);
+  return parts.map((part) => scxmlOperand(part, chart)).join(` ${operator} `);
 }
 
 /** Converts a guard's name to a variable name, dropping its parameters. */
@@ -60,14 +60,14 @@ function variableOf(name: string): string {
   return variable.replace(/^(?=\d)/, '_');
 }
 
-function partOfCondition(part: Condition, chart: Chart): string {
+function scxmlOperand(part: GuardCondition, chart: Chart): string {
   const text = scxmlCondition(part, chart);
   return 'and' in part || 'or' in part ? `(${text})` : text;
 }
 
 /** Resolves the argument of `stateIn`: `#id` is absolute, anything else is relative to the root. */
-function inId(value: string, chart: Chart): string {
+function resolveStateIn(value: string, chart: Chart): string {
   const id = value.startsWith('#') ? value.slice(1) : `${chart.id}.${value}`;
-  const found = statesOf(chart).find((state) => state.id === id);
-  return scxmlIds(chart).get(found?.id ?? '') ?? scxmlId(value);
+  const target = statesOf(chart).find((state) => state.id === id);
+  return scxmlIds(chart).get(target?.id ?? '') ?? scxmlId(value);
 }

@@ -5,14 +5,14 @@
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { edgesOf, isNeverTaken, mainEdges } from '../drawing/edges.js';
 import { stateLines, transitionTexts } from '../words.js';
-import { entityBegin, withoutControls } from './plainNames.js';
+import { entityStart, withoutControls } from './plainNames.js';
 
 const font = 'fontname="Helvetica,Arial,sans-serif"';
 const activeFill = 'fillcolor="#fff3c4", penwidth=2.6';
 
 /** Returns the DOT text of a chart, with a final newline. */
 export function toDot(chart: Chart): string {
-  const places = new Map(statesOf(chart).map((state) => [state.id, state]));
+  const statesById = new Map(statesOf(chart).map((state) => [state.id, state]));
   const edges = edgesOf(chart);
   const main = mainEdges(chart, edges);
   return [
@@ -21,14 +21,14 @@ export function toDot(chart: Chart): string {
     `  node [shape=box, style="rounded,filled", fillcolor="#ffffff", ${font}, fontsize=11]`,
     `  edge [${font}, fontsize=10, color="#8592a6"]`,
     ...linesOf(chart).map((line) => `  ${line}`),
-    ...statesOf(chart).flatMap((state) => beginningsOf(state, places)),
+    ...statesOf(chart).flatMap((state) => initialEdgesOf(state, statesById)),
     ...edges.flatMap((edge) => {
-      const look = [
+      const style = [
         ...(main.has(edge) ? ['color="#4338ca", penwidth=2'] : []),
         ...(isNeverTaken(edge) ? ['color="#c2410c", style=dashed'] : []),
       ];
       const label = transitionTexts(edge.transitions);
-      return arrow(places.get(edge.from)!, places.get(edge.to)!, label, look);
+      return arrow(statesById.get(edge.from)!, statesById.get(edge.to)!, label, style);
     }),
     '}',
     '',
@@ -37,13 +37,15 @@ export function toDot(chart: Chart): string {
 
 function linesOf(state: ChartState): readonly string[] {
   const name = [state.name, ...(state.type === 'parallel' ? ['(parallel)'] : [])].join(' ');
-  const label = `label=${text([name, ...stateLines(state)])}`;
+  const label = `label=${formatLabel([name, ...stateLines(state)])}`;
   const active = state.isActive === true;
   if (state.states.length === 0) {
-    const looks = { final: ['peripheries=2'], history: ['style="rounded,dotted"'] };
-    const shape = looks[state.type as keyof typeof looks] as readonly string[] | undefined;
-    const look = [label, ...(shape ?? []), ...(active ? [activeFill] : [])];
-    return [`${quoted(state.id)} ${attributes(look)}`];
+    const shapesByType = { final: ['peripheries=2'], history: ['style="rounded,dotted"'] };
+    const shape = shapesByType[state.type as keyof typeof shapesByType] as
+      | readonly string[]
+      | undefined;
+    const style = [label, ...(shape ?? []), ...(active ? [activeFill] : [])];
+    return [`${quoted(state.id)} ${formatAttributes(style)}`];
   }
   // A parallel state has no initial dot, but its arrows need an invisible one as their anchor.
   const colour = state.type === 'parallel' ? 'style=invis' : 'fillcolor="#8592a6"';
@@ -62,17 +64,17 @@ function linesOf(state: ChartState): readonly string[] {
 /**
  * Returns the edges from a compound state's initial dot, or from a history state to its default.
  */
-function beginningsOf(
+function initialEdgesOf(
   state: ChartState,
-  places: ReadonlyMap<string, ChartState>,
+  statesById: ReadonlyMap<string, ChartState>,
 ): readonly string[] {
   const { initial, type } = state;
   return (initial?.targets ?? []).flatMap((to) => {
-    const target = places.get(to)!;
+    const target = statesById.get(to)!;
     if (type === 'history') return arrow(state, target, initial!.rules, ['style=dotted']);
-    const label = initial!.rules.length > 0 ? [`label=${text(initial!.rules)}`] : [];
-    const look = attributes([...label, ...headOf(target)]);
-    return `  ${quoted(anchorOf(state))} -> ${quoted(anchorOf(target))} ${look}`;
+    const label = initial!.rules.length > 0 ? [`label=${formatLabel(initial!.rules)}`] : [];
+    const style = formatAttributes([...label, ...headOf(target)]);
+    return `  ${quoted(anchorOf(state))} -> ${quoted(anchorOf(target))} ${style}`;
   });
 }
 
@@ -80,16 +82,21 @@ function arrow(
   from: ChartState,
   to: ChartState,
   label: readonly string[],
-  look: readonly string[],
+  style: readonly string[],
 ): readonly string[] {
   const tail = from.states.length > 0 && !statesOf(from).includes(to) ? [tailOf(from)] : [];
   const head = statesOf(to).includes(from) ? [] : headOf(to);
-  const all = [...(label.length > 0 ? [`label=${text(label)}`] : []), ...tail, ...head, ...look];
-  return [`  ${quoted(anchorOf(from))} -> ${quoted(anchorOf(to))} ${attributes(all)}`];
+  const items = [
+    ...(label.length > 0 ? [`label=${formatLabel(label)}`] : []),
+    ...tail,
+    ...head,
+    ...style,
+  ];
+  return [`  ${quoted(anchorOf(from))} -> ${quoted(anchorOf(to))} ${formatAttributes(items)}`];
 }
 
-function attributes(all: readonly string[]): string {
-  return all.length === 0 ? '' : `[${all.join(', ')}]`;
+function formatAttributes(items: readonly string[]): string {
+  return items.length === 0 ? '' : `[${items.join(', ')}]`;
 }
 
 /** Graphviz recognizes a cluster by the prefix of its name. */
@@ -111,22 +118,22 @@ function anchorOf({ id, states }: ChartState): string {
 }
 
 /** Formats a multi-line label: the first line centred, the others left-aligned. */
-function text([first = '', ...lines]: readonly string[]): string {
-  if (lines.length === 0) return `"${shown(first)}"`;
-  const rest = lines.map((line) => `${shown(line)}\\l`).join('');
-  return `"${shown(first)}\\n${rest}"`;
+function formatLabel([first = '', ...lines]: readonly string[]): string {
+  if (lines.length === 0) return `"${escapeLabel(first)}"`;
+  const rest = lines.map((line) => `${escapeLabel(line)}\\l`).join('');
+  return `"${escapeLabel(first)}\\n${rest}"`;
 }
 
 /** Escapes a label, in which Graphviz would otherwise decode HTML entities. */
-function shown(line: string): string {
-  return escaped(line).replace(entityBegin, '&amp;');
+function escapeLabel(line: string): string {
+  return escapeString(line).replace(entityStart, '&amp;');
 }
 
 function quoted(name: string): string {
-  return `"${escaped(name)}"`;
+  return `"${escapeString(name)}"`;
 }
 
 /** Escapes a quoted DOT string, in which only quotes and backslashes are special. */
-function escaped(line: string): string {
+function escapeString(line: string): string {
   return withoutControls(line).replace(/["\\]/g, '\\$&');
 }

@@ -6,7 +6,7 @@
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { hasFrame, stateLines, transitionTexts } from '../words.js';
-import { plainNames, withoutControls } from './plainNames.js';
+import { safeIdentifiers, withoutControls } from './plainNames.js';
 
 /** Mermaid's keywords, which cannot be state ids. */
 const reserved = [
@@ -16,11 +16,11 @@ const reserved = [
 
 /** Returns the Mermaid text of a chart, with a final newline. */
 export function toMermaid(chart: Chart): string {
-  const names = plainNames(chart, reserved);
-  const body = hasFrame(chart) ? linesOf(chart, names) : insideLines(chart, names);
+  const names = safeIdentifiers(chart, reserved);
+  const body = hasFrame(chart) ? linesOf(chart, names) : childLines(chart, names);
   const edges = edgesOf(chart).flatMap(({ from, to, transitions }) =>
     transitionTexts(transitions).map(
-      (label) => `${names.get(from)} --> ${names.get(to)} : ${escaped(label)}`,
+      (label) => `${names.get(from)} --> ${names.get(to)} : ${escapeText(label)}`,
     ),
   );
   const defaults = historyDefaults(chart).map(
@@ -32,19 +32,19 @@ export function toMermaid(chart: Chart): string {
 
 function linesOf(state: ChartState, names: ReadonlyMap<string, string>): readonly string[] {
   const id = names.get(state.id)!;
-  const named = `state "${escaped(state.name)}" as ${id}`;
-  const lines = stateLines(state).map(escaped);
+  const declaration = `state "${escapeText(state.name)}" as ${id}`;
+  const lines = stateLines(state).map(escapeText);
   const end = state.type === 'final' ? [`${id} --> [*]`] : [];
   if (state.states.length === 0) {
-    return [named, ...lines.map((line) => `${id} : ${line}`), ...end];
+    return [declaration, ...lines.map((line) => `${id} : ${line}`), ...end];
   }
   const note = [`note right of ${id}`, ...lines.map(indented), 'end note'];
-  const inside = insideLines(state, names).map(indented);
-  return [`${named} {`, ...inside, '}', ...(lines.length > 0 ? note : [])];
+  const inside = childLines(state, names).map(indented);
+  return [`${declaration} {`, ...inside, '}', ...(lines.length > 0 ? note : [])];
 }
 
-function insideLines(state: ChartState, names: ReadonlyMap<string, string>): readonly string[] {
-  const linesIn = (states: readonly ChartState[]) => states.map((one) => linesOf(one, names));
+function childLines(state: ChartState, names: ReadonlyMap<string, string>): readonly string[] {
+  const linesIn = (states: readonly ChartState[]) => states.map((child) => linesOf(child, names));
   if (state.type === 'parallel') {
     const histories = state.states.filter(({ type }) => type === 'history');
     const regions = linesIn(state.states.filter(({ type }) => type !== 'history'));
@@ -54,10 +54,10 @@ function insideLines(state: ChartState, names: ReadonlyMap<string, string>): rea
     ];
   }
   const rules = state.initial?.rules.join(', ') ?? '';
-  const label = rules === '' ? '' : ` : ${escaped(rules)}`;
+  const label = rules === '' ? '' : ` : ${escapeText(rules)}`;
   const targets = state.initial?.targets ?? [];
-  const begin = targets.map((to) => `[*] --> ${names.get(to)}${label}`);
-  return [...begin, ...linesIn(state.states).flat()];
+  const initialArrows = targets.map((to) => `[*] --> ${names.get(to)}${label}`);
+  return [...initialArrows, ...linesIn(state.states).flat()];
 }
 
 /** Highlights the active leaf states. Mermaid cannot colour a state with children. */
@@ -75,7 +75,7 @@ function indented(line: string): string {
 }
 
 /** Escapes the characters that are syntax in Mermaid. */
-function escaped(text: string): string {
+function escapeText(text: string): string {
   return withoutControls(text).replace(/[#&:;"<>{}\\]/g, (character) => {
     return `#${character.codePointAt(0)};`;
   });

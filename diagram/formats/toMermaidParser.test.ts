@@ -9,7 +9,7 @@ import { withCoverage } from '../withCoverage.js';
 import { toMermaid } from './toMermaid.js';
 
 /** Loads Mermaid's parser, with a stub for its sanitizer, which needs a DOM. */
-async function parser() {
+async function loadMermaid() {
   const { default: purify } = await import('dompurify' as string);
   Object.assign(purify, { addHook: () => {}, sanitize: (text: string) => text });
   return (await import('mermaid')).default;
@@ -17,7 +17,7 @@ async function parser() {
 
 describe('the Mermaid text of a chart', () => {
   it("is accepted by Mermaid's parser", async () => {
-    const mermaid = await parser();
+    const mermaid = await loadMermaid();
     const marked = withActive(withCoverage(chartOf(server), {}), ['leader.serving']);
     for (const chart of [chartOf(everything), chartOf(hostile), chartOf(server), marked]) {
       expect(await mermaid.parse(toMermaid(chart))).toMatchObject({ diagramType: 'stateDiagram' });
@@ -26,14 +26,14 @@ describe('the Mermaid text of a chart', () => {
   });
 
   it('is accepted for any state ids, including keywords in any letter case', async () => {
-    const mermaid = await parser();
+    const mermaid = await loadMermaid();
     const words = [
       ['Note', 'default', 'scale', 'href', 'as', 'classDef', 'stateDiagram', 'end', 'state'],
       ['click', 'class', 'style', 'direction', 'accTitle', 'accDescr', 'title', 'fork', 'TB'],
     ].flat();
     const name = fc.oneof(
-      fc.tuple(fc.constantFrom(...words), fc.nat(2)).map(([word, letters]) => {
-        return [word, word.toUpperCase(), word.toLowerCase()][letters]!;
+      fc.tuple(fc.constantFrom(...words), fc.nat(2)).map(([word, casing]) => {
+        return [word, word.toUpperCase(), word.toLowerCase()][casing]!;
       }),
       fc.string({ unit: 'binary', minLength: 1, maxLength: 5 }).filter((id) => !/[.#]/u.test(id)),
     );

@@ -6,7 +6,7 @@
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { hasFrame, stateLines, transitionTexts } from '../words.js';
-import { plainNames, withoutControls } from './plainNames.js';
+import { safeIdentifiers, withoutControls } from './plainNames.js';
 
 /** PlantUML's keywords, which cannot be state ids. */
 const reserved = [
@@ -22,9 +22,9 @@ interface Arrow {
 }
 
 /** Lookup tables for writing one chart. */
-interface Writing {
+interface WriteContext {
   readonly names: ReadonlyMap<string, string>;
-  readonly texts: ReadonlyMap<string, string>;
+  readonly displayNames: ReadonlyMap<string, string>;
   readonly arrows: readonly Arrow[];
   /** The innermost region that contains each state, if any. */
   readonly regions: ReadonlyMap<string, string | undefined>;
@@ -32,17 +32,17 @@ interface Writing {
 
 /** Returns the PlantUML text of a chart, with a final newline. */
 export function toPlantUml(chart: Chart): string {
-  const writing: Writing = {
-    names: plainNames(chart, reserved),
-    texts: new Map(statesOf(chart).map(({ id, name }) => [id, name])),
+  const context: WriteContext = {
+    names: safeIdentifiers(chart, reserved),
+    displayNames: new Map(statesOf(chart).map(({ id, name }) => [id, name])),
     arrows: arrowsOf(chart),
     regions: new Map(regionsOf(chart, undefined)),
   };
   return [
     '@startuml',
     'hide empty description',
-    ...(hasFrame(chart) ? linesOf(chart, writing) : insideLines(chart, writing)),
-    ...arrowLines(undefined, writing),
+    ...(hasFrame(chart) ? linesOf(chart, context) : childLines(chart, context)),
+    ...arrowLines(undefined, context),
     '@enduml',
     '',
   ].join('\n');
@@ -65,16 +65,16 @@ function regionsOf(state: ChartState, region: string | undefined): [string, stri
   return [[state.id, region], ...inside];
 }
 
-function linesOf(state: ChartState, writing: Writing): readonly string[] {
-  const id = writing.names.get(state.id)!;
-  const texts = [...stateLines(state), ...textsOfArrows(state, writing)].map(escaped);
+function linesOf(state: ChartState, context: WriteContext): readonly string[] {
+  const id = context.names.get(state.id)!;
+  const texts = [...stateLines(state), ...textsOfArrows(state, context)].map(escapeText);
   const end = state.type === 'final' ? [`${id} --> [*]`] : [];
-  const named = `state "${escaped(state.name)}" as ${id}${lookOf(state)}`;
+  const declaration = `state "${escapeText(state.name)}" as ${id}${styleOf(state)}`;
   if (state.states.length > 0) {
     // PlantUML accepts a region's arrows only inside the region's braces.
-    const inside = [...insideLines(state, writing), ...arrowLines(state.id, writing)];
+    const inside = [...childLines(state, context), ...arrowLines(state.id, context)];
     return [
-      `${named} {`,
+      `${declaration} {`,
       ...inside.map((line) => `  ${line}`),
       '}',
       ...texts.map((text) => `${id} : ${text}`),
@@ -83,61 +83,61 @@ function linesOf(state: ChartState, writing: Writing): readonly string[] {
   // The circle of a history state cannot hold text.
   const isHistory = state.type === 'history';
   return [
-    named,
+    declaration,
     ...texts.map((text) => (isHistory ? `note right of ${id} : ${text}` : `${id} : ${text}`)),
     ...end,
   ];
 }
 
-function insideLines(state: ChartState, writing: Writing): readonly string[] {
+function childLines(state: ChartState, context: WriteContext): readonly string[] {
   if (state.type === 'parallel') {
     const histories = state.states.filter(({ type }) => type === 'history');
     const regions = state.states.filter(({ type }) => type !== 'history');
     return regions.flatMap((region, i) => [
-      ...(i === 0 ? histories.flatMap((history) => linesOf(history, writing)) : ['--']),
-      ...linesOf(region, writing),
-      ...(region.states.length === 0 ? arrowLines(region.id, writing) : []),
+      ...(i === 0 ? histories.flatMap((history) => linesOf(history, context)) : ['--']),
+      ...linesOf(region, context),
+      ...(region.states.length === 0 ? arrowLines(region.id, context) : []),
     ]);
   }
   const rules = state.initial?.rules.join(', ') ?? '';
-  const label = rules === '' ? '' : ` : ${escaped(rules)}`;
+  const label = rules === '' ? '' : ` : ${escapeText(rules)}`;
   const targets = state.initial?.targets ?? [];
   return [
-    ...targets.map((to) => `[*] --> ${writing.names.get(to)}${label}`),
-    ...state.states.flatMap((child) => linesOf(child, writing)),
+    ...targets.map((to) => `[*] --> ${context.names.get(to)}${label}`),
+    ...state.states.flatMap((child) => linesOf(child, context)),
   ];
 }
 
 /** Returns the arrows within a region, or outside all regions if `region` is undefined. */
-function arrowLines(region: string | undefined, writing: Writing): readonly string[] {
-  const { arrows, names, regions } = writing;
+function arrowLines(region: string | undefined, context: WriteContext): readonly string[] {
+  const { arrows, names, regions } = context;
   return arrows
-    .filter((arrow) => isDrawn(arrow, writing) && regions.get(arrow.from) === region)
+    .filter((arrow) => isDrawn(arrow, context) && regions.get(arrow.from) === region)
     .map(({ from, to, text }) => {
-      const label = text === '' ? '' : ` : ${escaped(text)}`;
+      const label = text === '' ? '' : ` : ${escapeText(text)}`;
       return `${names.get(from)} --> ${names.get(to)}${label}`;
     });
 }
 
 /** Describes as text the arrows that cross a region's border. */
-function textsOfArrows(state: ChartState, writing: Writing): readonly string[] {
-  return writing.arrows
-    .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, writing))
-    .map(({ to, text }) => [text, '\u2192', writing.texts.get(to)].join(' ').trim());
+function textsOfArrows(state: ChartState, context: WriteContext): readonly string[] {
+  return context.arrows
+    .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, context))
+    .map(({ to, text }) => [text, '\u2192', context.displayNames.get(to)].join(' ').trim());
 }
 
-function isDrawn({ from, to }: Arrow, { regions }: Writing): boolean {
+function isDrawn({ from, to }: Arrow, { regions }: WriteContext): boolean {
   return regions.get(from) === regions.get(to);
 }
 
-function lookOf({ history, isActive }: ChartState): string {
+function styleOf({ history, isActive }: ChartState): string {
   const stereotypes = { shallow: ' <<history>>', deep: ' <<history*>>' };
   const stereotype = history === undefined ? '' : stereotypes[history];
   return stereotype + (isActive === true ? ' #fff3c4' : '');
 }
 
 /** Escapes the characters that are syntax in PlantUML as code points. */
-function escaped(text: string): string {
+function escapeText(text: string): string {
   return withoutControls(text).replace(/[\\"<>~|#{}*&]|([_/-])(?=\1)/g, (character) => {
     return `<U+${character.codePointAt(0)!.toString(16).padStart(4, '0')}>`;
   });

@@ -13,7 +13,7 @@ import { toScxml } from './toScxml.js';
 interface Element {
   readonly tag: string;
   readonly attributes: Readonly<Record<string, string>>;
-  readonly inside: Element[];
+  readonly children: Element[];
 }
 
 describe('the SCXML of a chart', () => {
@@ -21,7 +21,7 @@ describe('the SCXML of a chart', () => {
     'round-trips the chart of $id',
     (machine) => {
       const chart = chartOf(machine);
-      const states = readXml(toScxml(chart)).inside.filter(isState);
+      const states = readXml(toScxml(chart)).children.filter(isState);
       const idOf = idsIn(states);
       const isFramed = states.some(({ attributes }) => idOf(attributes['id']!) === chart.id);
       expect(states.map((state) => stateOf(state, idOf))).toEqual(
@@ -64,10 +64,10 @@ describe('the SCXML of a chart', () => {
   });
 
   it('marks a transition to a child as internal unless it re-enters', () => {
-    const inside = { initial: 'd', states: { d: {} } };
-    expect(textOf({ ...inside, on: { go: '.d' } })).toContain('target="m.a.d" type="internal"');
-    const anew = { target: '.d', reenter: true };
-    expect(textOf({ ...inside, on: { go: anew } })).not.toContain('internal');
+    const children = { initial: 'd', states: { d: {} } };
+    expect(textOf({ ...children, on: { go: '.d' } })).toContain('target="m.a.d" type="internal"');
+    const reentering = { target: '.d', reenter: true };
+    expect(textOf({ ...children, on: { go: reentering } })).not.toContain('internal');
   });
 
   it('omits computed output, and sanitizes ids', () => {
@@ -87,9 +87,9 @@ describe('the SCXML of a chart', () => {
 
 /** A minimal XML parser for the output of `toScxml`. */
 function readXml(text: string): Element {
-  const root: Element = { tag: '', attributes: {}, inside: [] };
+  const root: Element = { tag: '', attributes: {}, children: [] };
   const open = [root];
-  for (const [, closing, tag = '', words = '', empty] of text.matchAll(
+  for (const [, closing, tag = '', attributeText = '', empty] of text.matchAll(
     /<(\/?)([\w:]+)((?: [\w:]+="[^"]*")*)(\/?)>/g,
   )) {
     if (closing === '/') {
@@ -97,17 +97,20 @@ function readXml(text: string): Element {
       continue;
     }
     const attributes = Object.fromEntries(
-      [...words.matchAll(/ ([\w:]+)="([^"]*)"/g)].map(([, name, value]) => [name, plain(value!)]),
+      [...attributeText.matchAll(/ ([\w:]+)="([^"]*)"/g)].map(([, name, value]) => [
+        name,
+        unescapeXml(value!),
+      ]),
     );
-    const element: Element = { tag, attributes, inside: [] };
-    open.at(-1)!.inside.push(element);
+    const element: Element = { tag, attributes, children: [] };
+    open.at(-1)!.children.push(element);
     if (empty === '') open.push(element);
   }
   expect(open).toEqual([root]);
-  return root.inside[0]!;
+  return root.children[0]!;
 }
 
-function plain(text: string): string {
+function unescapeXml(text: string): string {
   return text.replaceAll('&lt;', '<').replaceAll('&quot;', '"').replaceAll('&amp;', '&');
 }
 
@@ -117,37 +120,41 @@ function isState({ tag }: Element): boolean {
 
 /** Maps sanitized SCXML ids back to the chart's ids. */
 function idsIn(states: readonly Element[]): (id: string) => string {
-  const all = (state: Element): Element[] => [state, ...state.inside.flatMap(all)];
+  const all = (state: Element): Element[] => [state, ...state.children.flatMap(all)];
   const ids = new Map(
     states.flatMap(all).map(({ attributes }) => [attributes['id'], attributes['raftchart:id']]),
   );
   return (id) => ids.get(id) ?? id;
 }
 
-function stateOf({ tag, attributes, inside }: Element, idOf: (id: string) => string): object {
+function stateOf({ tag, attributes, children }: Element, idOf: (id: string) => string): object {
   const actions = (name: string) =>
-    inside.filter((one) => one.tag === name).flatMap((one) => rulesOf(one.inside));
+    children.filter((child) => child.tag === name).flatMap((child) => rulesOf(child.children));
   const isHistory = tag === 'history';
   return {
     id: idOf(attributes['id']!),
     kind: tag,
     entry: actions('onentry'),
     exit: actions('onexit'),
-    invokes: inside.filter((one) => one.tag === 'invoke').map((one) => one.attributes['src']),
+    invokes: children
+      .filter((child) => child.tag === 'invoke')
+      .map((child) => child.attributes['src']),
     transitions: isHistory
       ? []
-      : inside.filter((one) => one.tag === 'transition').map((one) => lineOf(one, idOf)),
-    states: inside.filter(isState).map((one) => stateOf(one, idOf)),
+      : children
+          .filter((child) => child.tag === 'transition')
+          .map((child) => transitionOf(child, idOf)),
+    states: children.filter(isState).map((child) => stateOf(child, idOf)),
   };
 }
 
-function lineOf({ attributes, inside }: Element, idOf: (id: string) => string): object {
+function transitionOf({ attributes, children }: Element, idOf: (id: string) => string): object {
   const { event = 'always', cond, target } = attributes;
   return {
     event: attributes['raftchart:event'] ?? event,
     guard: attributes['raftchart:guard'] ?? cond,
     targets: (attributes['raftchart:target'] ?? target ?? '').split(' ').filter(Boolean).map(idOf),
-    rules: rulesOf(inside),
+    rules: rulesOf(children),
   };
 }
 

@@ -3,44 +3,44 @@
  * tags, coverage) goes into the `raftchart` namespace, which other readers ignore. Guards are
  * variables of the ECMAScript data model.
  */
-import { cancelledBy, raisedBy } from '../actionName.js';
+import { parseCancel, parseRaise } from '../actionName.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import { stateLines } from '../words.js';
-import { xmlText } from '../xmlText.js';
+import { escapeXml } from '../xmlText.js';
 import { scxmlCondition, scxmlEvent, scxmlId, scxmlIds } from './scxmlNames.js';
 
 type Attributes = Readonly<Record<string, string | undefined>>;
 
 /** A chart and the SCXML ids of its states. */
-interface Writing {
+interface WriteContext {
   readonly chart: Chart;
   readonly ids: ReadonlyMap<string, string>;
 }
 
 /** Returns the SCXML text of a chart, with a final newline. */
 export function toScxml(chart: Chart): string {
-  const writing = { chart, ids: scxmlIds(chart) };
+  const context = { chart, ids: scxmlIds(chart) };
   const isFramed = chart.type !== 'compound' || stateLines(chart).length > 0;
-  const begins = isFramed || (chart.initial?.rules.length ?? 0) > 0;
+  const hasRootElement = isFramed || (chart.initial?.rules.length ?? 0) > 0;
   const attributes = {
     xmlns: 'http://www.w3.org/2005/07/scxml',
     'xmlns:raftchart': 'urn:raftchart:chart:1',
     version: '1.0',
     datamodel: 'ecmascript',
     name: chart.name,
-    initial: idsIn(begins ? [chart.id] : chart.initial!.targets, writing),
+    initial: idsIn(hasRootElement ? [chart.id] : chart.initial!.targets, context),
   };
-  const inside = begins
-    ? stateElement(chart, writing)
-    : chart.states.flatMap((state) => stateElement(state, writing));
+  const inside = hasRootElement
+    ? stateElement(chart, context)
+    : chart.states.flatMap((state) => stateElement(state, context));
   const lines = ['<?xml version="1.0" encoding="UTF-8"?>', ...element('scxml', attributes, inside)];
   return `${lines.join('\n')}\n`;
 }
 
-function stateElement(state: ChartState, writing: Writing): readonly string[] {
+function stateElement(state: ChartState, context: WriteContext): readonly string[] {
   const { id, type, initial, output } = state;
-  const targets = idsIn(initial?.targets ?? [], writing);
-  const name = writing.ids.get(id)!;
+  const targets = idsIn(initial?.targets ?? [], context);
+  const name = context.ids.get(id)!;
   const hasActions = (initial?.rules.length ?? 0) > 0;
   const attributes = {
     id: name,
@@ -67,24 +67,24 @@ function stateElement(state: ChartState, writing: Writing): readonly string[] {
       ? element(
           'initial',
           {},
-          element('transition', { target: targets }, initial!.rules.flatMap(action)),
+          element('transition', { target: targets }, initial!.rules.flatMap(actionElement)),
         )
       : [];
-  return element(tag, attributes, [...initialElement, ...insideOf(state, writing)]);
+  return element(tag, attributes, [...initialElement, ...childElements(state, context)]);
 }
 
-function insideOf(state: ChartState, writing: Writing): readonly string[] {
-  const delays = delaysOf(state, writing);
-  const entry = [...state.entry.flatMap(action), ...delays.map((delay) => delay.send)];
-  const exit = [...delays.map((delay) => delay.cancel), ...state.exit.flatMap(action)];
+function childElements(state: ChartState, context: WriteContext): readonly string[] {
+  const delays = delaysOf(state, context);
+  const entry = [...state.entry.flatMap(actionElement), ...delays.map((delay) => delay.send)];
+  const exit = [...delays.map((delay) => delay.cancel), ...state.exit.flatMap(actionElement)];
   return [
     ...(entry.length > 0 ? element('onentry', {}, entry) : []),
     ...(exit.length > 0 ? element('onexit', {}, exit) : []),
     ...state.invokes.flatMap(({ id, name }) =>
       element('invoke', { id: scxmlId(id), type: 'raftchart', src: name }),
     ),
-    ...state.transitions.flatMap((transition) => transitionElement(state, transition, writing)),
-    ...state.states.flatMap((inside) => stateElement(inside, writing)),
+    ...state.transitions.flatMap((transition) => transitionElement(state, transition, context)),
+    ...state.states.flatMap((inside) => stateElement(inside, context)),
     ...(state.type === 'final' && isJson(state.output)
       ? element('donedata', {}, element('content', { expr: state.output }))
       : []),
@@ -94,25 +94,25 @@ function insideOf(state: ChartState, writing: Writing): readonly string[] {
 function transitionElement(
   state: ChartState,
   transition: ChartTransition,
-  writing: Writing,
+  context: WriteContext,
 ): readonly string[] {
   const { guard, condition, targets, taken } = transition;
-  const event = scxmlEvent(state, transition, writing.ids);
-  const cond = condition && scxmlCondition(condition, writing.chart);
-  const isItself = targets.every((target) => target === state.id);
+  const event = scxmlEvent(state, transition, context.ids);
+  const cond = condition && scxmlCondition(condition, context.chart);
+  const isSelfTransition = targets.every((target) => target === state.id);
   const attributes = {
     event,
     cond,
     // Omit the target, because SCXML exits and re-enters a state that targets itself.
-    target: transition.isInternal ? undefined : idsIn(targets, writing),
-    type: isInside(state, transition) ? 'internal' : undefined,
+    target: transition.isInternal ? undefined : idsIn(targets, context),
+    type: targetsDescendants(state, transition) ? 'internal' : undefined,
     'raftchart:event':
       event === undefined || event === transition.event ? undefined : transition.event,
     'raftchart:guard': cond === guard ? undefined : guard,
     'raftchart:target':
-      transition.isInternal && targets.length > 0 ? idsIn(targets, writing) : undefined,
+      transition.isInternal && targets.length > 0 ? idsIn(targets, context) : undefined,
     'raftchart:reenter':
-      !transition.isInternal && isItself
+      !transition.isInternal && isSelfTransition
         ? String(transition.reenters || state.type === 'atomic')
         : undefined,
     'raftchart:forbidden': transition.isForbidden ? 'true' : undefined,
@@ -120,11 +120,14 @@ function transitionElement(
     'raftchart:meta': transition.meta,
     'raftchart:taken': taken === undefined ? undefined : String(taken),
   };
-  return element('transition', attributes, transition.rules.flatMap(action));
+  return element('transition', attributes, transition.rules.flatMap(actionElement));
 }
 
 /** Whether a transition targets descendants of its state without exiting that state. */
-function isInside(state: ChartState, { reenters, isInternal, targets }: ChartTransition): boolean {
+function targetsDescendants(
+  state: ChartState,
+  { reenters, isInternal, targets }: ChartTransition,
+): boolean {
   const inside = new Set(statesOf(state).map(({ id }) => id));
   return (
     !reenters && !isInternal && state.type !== 'atomic' && targets.every((id) => inside.has(id))
@@ -132,11 +135,11 @@ function isInside(state: ChartState, { reenters, isInternal, targets }: ChartTra
 }
 
 /** Expresses each delay as an event that the state sends on entry and cancels on exit. */
-function delaysOf(state: ChartState, { ids }: Writing) {
+function delaysOf(state: ChartState, { ids }: WriteContext) {
   const events = new Map(
     state.transitions
       .filter(({ trigger }) => trigger === 'after')
-      .map((one) => [scxmlEvent(state, one, ids)!, one.delay] as const),
+      .map((transition) => [scxmlEvent(state, transition, ids)!, transition.delay] as const),
   );
   return [...events].map(([event, delay]) => ({
     send: element('send', { id: event, event, ...delayOf(delay) })[0]!,
@@ -150,20 +153,21 @@ function delayOf(delay: number | string | undefined): Attributes {
 }
 
 /** Uses the SCXML element for `raise` and `cancel`, and a namespaced element for other actions. */
-function action(name: string): readonly string[] {
-  const named = { 'raftchart:name': name };
-  const cancelled = cancelledBy(name);
-  if (cancelled !== undefined) return element('cancel', { sendid: scxmlId(cancelled), ...named });
-  const raised = raisedBy(name);
+function actionElement(name: string): readonly string[] {
+  const nameAttribute = { 'raftchart:name': name };
+  const cancelled = parseCancel(name);
+  if (cancelled !== undefined)
+    return element('cancel', { sendid: scxmlId(cancelled), ...nameAttribute });
+  const raised = parseRaise(name);
   if (raised === undefined) return element('raftchart:action', { name });
   const { event, delay, id } = raised;
-  if (delay === undefined) return element('raise', { event, ...named });
+  if (delay === undefined) return element('raise', { event, ...nameAttribute });
   const ms = /^(\d+) ms$/u.exec(delay)?.[1];
   const time = delayOf(ms === undefined ? delay : Number(ms));
-  return element('send', { id: id && scxmlId(id), event, ...time, ...named });
+  return element('send', { id: id && scxmlId(id), event, ...time, ...nameAttribute });
 }
 
-function idsIn(targets: readonly string[], { ids }: Writing): string {
+function idsIn(targets: readonly string[], { ids }: WriteContext): string {
   return targets.map((id) => ids.get(id) ?? scxmlId(id)).join(' ');
 }
 
@@ -178,10 +182,10 @@ function element(
   attributes: Attributes,
   inside: readonly string[] = [],
 ): readonly string[] {
-  const words = Object.entries(attributes).flatMap(([name, value]) =>
-    value === undefined ? [] : ` ${name}="${xmlText(value)}"`,
+  const formatted = Object.entries(attributes).flatMap(([name, value]) =>
+    value === undefined ? [] : ` ${name}="${escapeXml(value)}"`,
   );
-  const open = `<${tag}${words.join('')}`;
+  const open = `<${tag}${formatted.join('')}`;
   if (inside.length === 0) return [`${open}/>`];
   return [`${open}>`, ...inside.map((line) => `  ${line}`), `</${tag}>`];
 }
