@@ -1,4 +1,4 @@
-/** Every entry that runs anywhere is bundled for a browser by Vite, as in a user's application. */
+/** Bundles every portable entry point for a browser with Vite, as a user's application would. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { build, createLogger } from 'vite';
@@ -8,7 +8,7 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const { exports } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as {
   readonly exports: Readonly<Record<string, unknown>>;
 };
-/** Those are for Node alone: files, sockets. */
+/** The entry points that need Node's files or sockets. */
 const forNode = ['./node', './kv', './mapreduce/node', './package.json'];
 const entries = Object.keys(exports).filter((entry) => !forNode.includes(entry));
 
@@ -36,20 +36,20 @@ async function bundled(entry: string) {
       },
     ],
   });
-  if (!('output' in built)) throw new Error('Vite was asked to build once');
+  if (!('output' in built)) throw new Error('expected a single build output from Vite');
   const chunks = built.output.flatMap((one) => (one.type === 'chunk' ? [one] : []));
   return { code: chunks.map(({ code }) => code).join('\n'), chunks, warnings };
 }
 
-describe('an entry that runs anywhere', () => {
-  it.each(entries)('%s is bundled for a browser, with nothing of Node', async (entry) => {
+describe('a portable entry point', () => {
+  it.each(entries)('%s bundles for a browser without Node built-ins', async (entry) => {
     const { code, chunks, warnings } = await bundled(entry);
     sizes.set(entry, code.length);
     expect(warnings).toEqual([]);
     expect(
       chunks.flatMap(({ imports }) => imports.filter((name) => !name.startsWith('assets'))),
     ).toEqual([]);
-    // What is asked for by `process.getBuiltinModule` is for Node alone, and says so there.
+    // `process.getBuiltinModule` is allowed: only Node-specific code paths call it.
     const fromNode =
       /(?:\bfrom|\bimport|\bimport\(|require\()\s*["'`]node:|vite-browser-external/gu;
     expect(code.match(fromNode)).toBeNull();

@@ -1,4 +1,4 @@
-/** A counter on three servers that counts on when its leader goes: `node examples/counter.js`. */
+/** A counter on three servers that survives the loss of its leader: `node examples/counter.js`. */
 import { createCluster, fromReducer } from 'raftchart';
 
 const counter = fromReducer({
@@ -8,10 +8,10 @@ const counter = fromReducer({
 
 const cluster = await createCluster({ servers: 3, stateMachine: counter });
 try {
-  console.log(await cluster.execute(41)); //  41: applied, on a majority
-  await cluster.leader()?.stop(); //          any one of the three may go
-  console.log(await cluster.execute(1)); //   42: exactly once, through the new leader
-  console.log(await cluster.query()); //      42: linearizable
+  console.log(await cluster.execute(41)); // 41: committed on a majority
+  await cluster.leader()?.stop(); // any one server may fail
+  console.log(await cluster.execute(1)); // 42: applied once, by the new leader
+  console.log(await cluster.query()); // 42: a linearizable read
 } finally {
   await cluster.stop();
 }

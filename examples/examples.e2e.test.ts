@@ -1,4 +1,4 @@
-/** The examples, as a user would run them: through the entries of the package. */
+/** Runs the bank example as a user would, through the package's entry points. */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 const folder = fileURLToPath(new URL('.', import.meta.url));
 
 describe('the bank', () => {
-  it('is tried by the test runner of Node', () => {
+  it('passes under the test runner of Node', () => {
     const { NODE_OPTIONS: _, ...env } = process.env;
     const words = ['--test', 'bank/bankUnderNode.test.js'];
     const options = { cwd: folder, env, encoding: 'utf8' } as const;

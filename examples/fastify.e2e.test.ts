@@ -1,4 +1,4 @@
-/** The Fastify app among the examples: three processes, and the leader is told to stop. */
+/** Tests the Fastify example as three processes, including a graceful shutdown of the leader. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { freePorts } from '../actors/transport/nodeFreePorts.fixture.js';
 import { aMoment, eventually } from '../properties/support/eventually.js';
 
 const program = fileURLToPath(new URL('fastify/main.js', import.meta.url));
-/** So long a server that is about to stop goes on answering, ms. */
+/** How long a server keeps serving after SIGTERM. */
 const drainMs = 3_000;
 
 interface Running {
@@ -18,9 +18,9 @@ interface Running {
   readonly url: string;
   readonly child: ChildProcess;
   readonly ended: Promise<number | NodeJS.Signals>;
-  /** Starts it once more, after it has ended. */
+  /** Starts the process again after it has exited. */
   readonly restart: () => Running;
-  /** What it has printed, and complained of. */
+  /** Its stdout and stderr so far. */
   printed: string;
 }
 
@@ -87,17 +87,17 @@ function leader(): Promise<Running> {
     for (const server of running) {
       if ((await metricsOf(server)).includes('raftchart_role{role="leader"} 1')) return server;
     }
-    throw new Error('nobody leads');
+    throw new Error('no leader yet');
   });
 }
 
-/** Tells a server to stop; answers when it has, as it should. */
+/** Sends SIGTERM, and checks that the server becomes unready and exits cleanly. */
 async function stopped(server: Running): Promise<Running> {
   server.child.kill('SIGTERM');
   await eventually(async () => {
     const { status, body } = await ask(server, '/ready');
     expect(status).toBe(503);
-    expect(body).toMatchObject({ ready: false, reason: 'it is about to stop' });
+    expect(body).toMatchObject({ ready: false, reason: 'shutting down' });
   });
   expect(await server.ended, server.printed).toBe(0);
   return server;
@@ -106,7 +106,7 @@ async function stopped(server: Running): Promise<Running> {
 const place = { type: 'place', item: 'tea' };
 
 describe('the order service', () => {
-  it('shows at one server what was ordered at another', async () => {
+  it('serves an order from any server', async () => {
     const [one, other, third] = running as [Running, Running, Running];
     const { status, body } = await ask(one, '/orders/ann/events', place);
     expect(status, JSON.stringify(body)).toBe(200);
@@ -116,7 +116,7 @@ describe('the order service', () => {
     expect((await ask(one, '/orders/ann')).body).toMatchObject({ state: 'cancelled' });
   });
 
-  it('says what cannot be', async () => {
+  it('responds with 404, 400 and 409 to invalid requests', async () => {
     const [one] = running as [Running];
     expect((await ask(one, '/live')).status).toBe(200);
     expect((await ask(one, '/orders/nobody')).status).toBe(404);
@@ -126,7 +126,7 @@ describe('the order service', () => {
     expect(body).toMatchObject({ code: 'RAFT_APPLY_THREW' });
   });
 
-  it('tells Prometheus how it is', async () => {
+  it('exposes Prometheus metrics', async () => {
     const text = await metricsOf(await leader());
     for (const name of ['term', 'commit_index', 'last_applied', 'log_entries', 'sessions']) {
       expect(text).toMatch(new RegExp(`^raftchart_${name} [1-9]\\d*$`, 'mu'));
@@ -136,11 +136,11 @@ describe('the order service', () => {
     expect(text).toMatch(/^# TYPE raftchart_events_total counter$/mu);
   });
 
-  it('loses nobody’s request when its leader is told to stop, and has it back', async () => {
+  it('loses no request when its leader shuts down and restarts', async () => {
     const load = new Load(running);
     await eventually(() => expect(load.placed).toBeGreaterThan(20));
     let leading = await stopped(await leader());
-    // One that was elected only now may have nobody yet who could take over.
+    // A newly elected leader may have no follower that is ready to take over.
     while (!leading.printed.includes(`${leading.id} has handed leadership over`)) {
       const again = leading.restart();
       running[running.indexOf(leading)] = again;
@@ -163,12 +163,12 @@ describe('the order service', () => {
   });
 });
 
-/** Places orders at the servers that are ready, as somebody who balances load would have it. */
+/** Places orders at the servers that are ready, as a load balancer would. */
 class Load {
   readonly keys: string[] = [];
-  /** What was answered otherwise than with 200 or a clean 503, or not at all. */
+  /** Requests that got no response, or one other than 200 or 503. */
   readonly unclean: string[] = [];
-  /** By server that is ready, when that was asked, ms. */
+  /** The ready servers, each with the time of its last readiness check. */
   readonly #ready = new Map<Running, number>();
   readonly #loops: readonly Promise<void>[];
   #isOver = false;
@@ -210,7 +210,7 @@ class Load {
   }
 
   async #isPlaced(key: string, turn: number): Promise<boolean> {
-    // What was known before this process stood still may have ended since.
+    // Ignore old readiness checks: this process may have been stalled since.
     const freshMs = performance.now() - drainMs / 2;
     const ready = [...this.#ready].filter(([, askedMs]) => askedMs > freshMs);
     const [server] = ready[turn % ready.length] ?? [];

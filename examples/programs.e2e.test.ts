@@ -1,4 +1,4 @@
-/** The programs among the examples, as a user would run them: what they print. */
+/** Runs the example programs as a user would, and checks their output. */
 import { spawn } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -6,7 +6,9 @@ import { describe, expect, it } from 'vitest';
 
 const folder = fileURLToPath(new URL('.', import.meta.url));
 
-/** What a program prints until it ends by itself; whatever goes wrong is in it. */
+/**
+ * Runs a program to its end. Returns its stdout and stderr, plus its exit code if that is not 0.
+ */
 function output(program: string): Promise<string> {
   const { NODE_OPTIONS: _, NODE_ENV: __, ...env } = process.env;
   const child = spawn(process.execPath, [program], { cwd: folder, env });
@@ -18,7 +20,7 @@ function output(program: string): Promise<string> {
   });
 }
 
-/** The journal of each order in a table: what happened, and when. */
+/** Parses a table of orders into each order's steps and their times. */
 function journals(text: string): Map<string, readonly (readonly [what: string, atMs: number])[]> {
   const rows = text.matchAll(/^(\w+) +(?:shipped|cancelled) +(placed .*)$/gmu);
   return new Map(
@@ -35,7 +37,7 @@ function journals(text: string): Map<string, readonly (readonly [what: string, a
 const happened = (journal: readonly (readonly [string, number])[] = []) =>
   journal.map(([what]) => what);
 
-/** Never early: between the two are at least `ms`, but for the one by which stamps are rounded. */
+/** Checks that at least `ms` passed between two steps, allowing 1 ms for rounding. */
 function expectWaited(
   journal: readonly (readonly [string, number])[] | undefined,
   from: string,
@@ -47,29 +49,29 @@ function expectWaited(
 }
 
 describe('the counter', () => {
-  it('counts on when its leader goes', async () => {
+  it('keeps counting after its leader stops', async () => {
     expect(await output('counter.js')).toBe('41\n42\n42\n');
   });
 });
 
 describe('the turnstile', () => {
-  it('keeps every promise, and what was paid outlives the leader', async () => {
-    expect(await output('turnstile.js')).toBe('10 clusters kept what they promised\nunlocked\n');
+  it('passes its simulations, and a coin survives the leader', async () => {
+    expect(await output('turnstile.js')).toBe('10 simulated clusters passed\nunlocked\n');
   });
 });
 
 describe('the bank', () => {
-  it('moves money between accounts of two clusters, or leaves it where it is', async () => {
+  it('moves money between accounts of two clusters, or aborts the transfer', async () => {
     const lines = ['ann and zoe have [ 30, 20 ]', 'ann has too little'];
     expect(await output('bank/transfers.js')).toBe(`${lines.join('\n')}\n`);
   });
 });
 
-// They wait for timers most of the time.
+// Run concurrently, because they mostly wait for timers.
 describe.concurrent('the orders', () => {
   it('each see every timer fire once, although the leader dies while all are pending', async () => {
     const text = await output('order/leaderDies.js');
-    expect(text).toMatch(/^s[123] led, and is dead; 4 orders wait for their timers$/mu);
+    expect(text).toMatch(/^leader s[123] has stopped; 4 orders wait for their timers$/mu);
     const table = journals(text);
     expect([...table.keys()]).toEqual(['ann', 'bob', 'cora', 'dave']);
     for (const key of ['ann', 'bob']) {
@@ -88,19 +90,19 @@ describe.concurrent('the orders', () => {
 
   it('see their timers fire after the whole cluster has restarted from its disks', async () => {
     const text = await output('order/wholeClusterRestarts.js');
-    expect(text).toContain('no server runs');
+    expect(text).toContain('all servers have stopped');
     const journal = journals(text).get('ann');
     expect(happened(journal), text).toEqual(['placed', 'reminded', 'given up']);
     expectWaited(journal, 'placed', 'given up', 900);
   });
 });
 
-describe('the job of MapReduce', () => {
-  it('has its outputs, is refused a second time, and can be called off', async () => {
+describe('the MapReduce job', () => {
+  it('writes its outputs, is rejected a second time, and can be cancelled', async () => {
     const text = await output('mapReduce/runJob.js');
     const states = 'mapping, reducing, publishing, done';
     const lines = [states, 'eilv evil live vile', 'opst post spot stop'];
-    const ends = ['refused: outputs exist already', 'called off'];
+    const ends = ['refused: outputs exist already', 'cancelled'];
     expect(text).toBe(`${[...lines, ...ends].join('\n')}\n`);
   });
 });

@@ -1,4 +1,4 @@
-/** The React page among the examples, built by Vite and clicked through in a real browser. */
+/** Builds the React example with Vite, and clicks through it in a real browser. */
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 
 describe('the bundle of the page', () => {
-  it('has the library in it, and nothing of Node', () => {
+  it('contains the library and no Node built-ins', () => {
     expect(built.warnings).toEqual([]);
     expect(built.code).toContain('RAFT_NOT_LEADER');
     expect(built.code).not.toMatch(/(?:from|import|require)\s*\(?\s*["'`]node:/u);
@@ -32,7 +32,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   let page: Page;
 
   beforeAll(async () => {
-    // Its timers are soon over, and still slower than whoever clicks here.
+    // Speed up the timers, but keep them slower than the test's clicks.
     opened = await openPage(built, '?pace=2');
     ({ page } = opened);
     await leads();
@@ -51,14 +51,14 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     itemOf(key)
       .getByText(/^placed/u)
       .waitFor();
-  /** What has happened to an order by the time that it is shipped, or cancelled. */
+  /** Returns the steps of an order once it is shipped or cancelled. */
   const journal = async (key: number, end: 'shipped' | 'cancelled') => {
     await itemOf(key).locator('.state', { hasText: end }).waitFor();
     const steps = await itemOf(key).getByRole('listitem').allTextContents();
     return steps.map((step) => step.replace(/ [\d.]+ s$/u, ''));
   };
 
-  it('shows three servers, and who leads', async () => {
+  it('shows three servers and the leader', async () => {
     expect(await page.locator('.server').count()).toBe(3);
     await page.locator('.server[data-role=leader]').waitFor();
   });
@@ -70,7 +70,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await placed(2);
     await click('Pay order 2');
     await click('Kill the leader');
-    // On a busy machine it may be reminded of before it is paid.
+    // Under CPU contention the reminder may come before the payment.
     const steps = (await journal(2, 'shipped')).filter((step) => step !== 'reminded');
     expect(steps).toEqual(['placed', 'paid', 'shipped']);
     expect(await journal(1, 'cancelled')).toEqual(['placed', 'reminded', 'given up']);
@@ -78,7 +78,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(await page.locator('.server[data-role=stopped]').count()).toBe(1);
   });
 
-  it('takes a restarted server in, and goes on when the next leader dies', async () => {
+  it('lets a restarted server catch up, and continues when the next leader dies', async () => {
     await click(/^Restart s\d$/u);
     await click('Oolong');
     await placed(3);
@@ -91,7 +91,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(await journal(3, 'cancelled')).toContain('cancelled');
   });
 
-  it('promises nothing without a majority, and recovers when there is one again', async () => {
+  it('makes no progress without a majority, and recovers with one', async () => {
     await click('Kill the leader');
     await page.getByRole('status').filter({ hasText: 'no majority' }).waitFor();
     await page
@@ -103,14 +103,14 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await placed(4);
   });
 
-  it('is operated by the keyboard', async () => {
+  it('can be operated by keyboard', async () => {
     const pay = page.getByRole('button', { name: 'Pay order 4' });
     await pay.focus();
     await page.keyboard.press('Enter');
     expect(await journal(4, 'shipped')).toContain('paid');
   });
 
-  it('had nothing to complain of in its console', () => {
+  it('logs no warnings or errors to the console', () => {
     expect(opened.problems).toEqual([]);
   });
 });

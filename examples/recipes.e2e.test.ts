@@ -1,4 +1,4 @@
-/** The examples of the recipes, as a user would run them: through the entries of the package. */
+/** Runs the recipe examples as a user would, through the package's entry points. */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 
 const folder = fileURLToPath(new URL('recipes/', import.meta.url));
 
-/** What a program prints, line by line; it ends by itself, and without a complaint. */
+/** Runs a program, checks that it exits cleanly, and returns the lines of its output. */
 function linesOf(program: string): readonly string[] {
   const { NODE_OPTIONS: _, ...env } = process.env;
   const options = { cwd: folder, env, encoding: 'utf8' } as const;
@@ -16,17 +16,17 @@ function linesOf(program: string): readonly string[] {
 }
 
 describe('the recipes', () => {
-  it('fence a lock: the resource refuses who stood still', () => {
+  it('fence a lock: the resource rejects a stalled holder', () => {
     expect(linesOf('fencedLock.js')).toEqual([
       'printer: page 1 of ann, with token 1',
       'printer: page 1 of bob, with token 2',
       'bob still has the lock',
-      'printer: refused "page 2 of ann", token 1 is older than 2',
+      'printer: rejected "page 2 of ann", token 1 is older than 2',
       'printer: page 2 of bob, with token 2',
     ]);
   });
 
-  it('run a job on one worker, and on the next one when that ends', () => {
+  it('run a job on one worker, and on the next when that one stops', () => {
     const lines = linesOf('electedCron.js');
     const leaders = lines.filter((line) => line.includes(' leads, with token '));
     expect(leaders).toHaveLength(2);
@@ -39,19 +39,19 @@ describe('the recipes', () => {
     });
     expect(reports.length).toBeGreaterThan(0);
     expect(new Set(reports.map(({ tick }) => tick)).size).toBe(reports.length);
-    // They grow, but not by one: a run that is given up before it begins has had a token, too.
+    // Tokens increase, but may skip: a declined run also consumes one.
     const tokens = reports.map(({ token }) => token);
     expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
     const writers = new Set(reports.map(({ writer }) => writer));
-    // On a busy machine a leader may be shut down before it has written any.
+    // Under CPU contention a leader may be shut down before it writes a report.
     expect(leaders.map((line) => line.split(' ')[0])).toEqual(expect.arrayContaining([...writers]));
   });
 
-  it('lose no job with a worker that is lost', () => {
+  it('lose no job when a worker stalls', () => {
     const lines = linesOf('workers.js');
-    expect(lines[0]).toBe('ann takes "fold no. 1" under token 1, and is never heard of again');
+    expect(lines[0]).toBe('ann takes "fold no. 1" under token 1, and stalls');
     expect(lines.find((line) => line.startsWith('bob did "fold no. 1"'))).toMatch(/ token [2-9]$/u);
-    expect(lines.find((line) => line.startsWith('ann is told'))).toContain('under token 1');
+    expect(lines.find((line) => line.startsWith('ann is rejected'))).toContain('under token 1');
     const done = lines.at(-1)!.match(/'[^']+'/gu)!;
     expect(done.sort()).toEqual(["'bind no. 3: 1'", "'fold no. 1: 1'", "'print no. 2: 1'"]);
   });

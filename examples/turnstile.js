@@ -1,7 +1,7 @@
 /**
- * A turnstile, an ordinary XState machine, on three servers: `node examples/turnstile.js`. First
- * simulated clusters are tried with faults of every kind, then a real one loses its leader just
- * when it was paid.
+ * An ordinary XState turnstile on three servers: `node examples/turnstile.js`. It is first tested
+ * on simulated clusters with every kind of fault. Then a real cluster loses its leader just as a
+ * coin is inserted.
  */
 import * as fc from 'fast-check';
 import { createCluster, replicate } from 'raftchart';
@@ -18,7 +18,7 @@ const turnstile = setup({}).createMachine({
 
 const machines = replicate({ turnstile });
 
-// No fault breaks a promise: each coin and each push counts once, in one order, for everybody.
+// Under any fault, each event must be applied exactly once, in one order that all clients see.
 const { runs } = assertLaws({
   stateMachine: machines,
   servers: [3, 5],
@@ -30,9 +30,9 @@ const { runs } = assertLaws({
     event: fc.constantFrom({ type: 'coin' }, { type: 'push' }),
   }),
 });
-console.log(`${runs} clusters kept what they promised`);
+console.log(`${runs} simulated clusters passed`);
 
-// A paid coin outlives the leader that took it.
+// A coin survives the leader that accepted it.
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
 try {
   const leader = cluster.leader();

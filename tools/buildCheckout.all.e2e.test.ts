@@ -30,7 +30,7 @@ const at = (name: string) => path.join(place.folder, name);
 const says = (word: string) =>
   writeFileSync(at('cli/word.ts'), `export const word: string = ${word};\n`);
 
-/** A checkout of a program that prints a word, with the page of a run. */
+/** Creates a minimal checkout: a program that prints a word, and the sources of the run page. */
 beforeEach(() => {
   place = new Workplace();
   mkdirSync(at('cli'));
@@ -39,7 +39,7 @@ beforeEach(() => {
     cpSync(path.join(root, name), at(name), { recursive: true });
   }
   const pageParts = readFileSync(path.join(root, 'tools/pageParts.ts'), 'utf8');
-  // The types of Node would take longer than all the rest.
+  // Skip type checking, because loading Node's types would dominate the test's time.
   writeFileSync(at('tools/pageParts.ts'), `// @ts-nocheck\n${pageParts}`);
   writeFileSync(at('sim/page/toHtml.ts'), 'export const toHtml = true;\n');
   symlinkSync(path.join(root, 'node_modules/typescript'), at('node_modules/typescript'));
@@ -76,7 +76,7 @@ const built = (word: string) => ({
 const unbuilt = (word: string) => ({ exitCode: 0, stdout: `${word}\n`, stderr: '' });
 
 describe('the command in a checkout', () => {
-  it('builds before it runs, says so, and does not where nothing has changed', async () => {
+  it('builds before it runs and reports that, but only if a source has changed', async () => {
     expect(await run()).toEqual(built('one'));
     expect(await run()).toEqual(unbuilt('one'));
     says("'two'");
@@ -84,7 +84,7 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(unbuilt('two'));
   });
 
-  it('runs nothing where the sources do not compile, today and next time', async () => {
+  it('runs nothing while the sources do not compile, on every attempt', async () => {
     await run();
     says('2');
     for (let i = 0; i < 2; i++) {
@@ -98,21 +98,18 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(built('three'));
   });
 
-  it.runIf(triesAll)(
-    'runs nothing that somebody has left in, changed in, or taken out of dist',
-    async () => {
-      await run();
-      rmSync(at('dist'), { recursive: true });
-      expect(await run()).toEqual(built('one'));
-      writeFileSync(at('dist/cli/word.js'), "export const word = 'forged';");
-      expect(await run()).toEqual(built('one'));
-      rmSync(at('dist/cli/word.js'));
-      expect(await run()).toEqual(built('one'));
-      expect(await run()).toEqual(unbuilt('one'));
-    },
-  );
+  it.runIf(triesAll)('rebuilds if a file in dist was changed or removed', async () => {
+    await run();
+    rmSync(at('dist'), { recursive: true });
+    expect(await run()).toEqual(built('one'));
+    writeFileSync(at('dist/cli/word.js'), "export const word = 'forged';");
+    expect(await run()).toEqual(built('one'));
+    rmSync(at('dist/cli/word.js'));
+    expect(await run()).toEqual(built('one'));
+    expect(await run()).toEqual(unbuilt('one'));
+  });
 
-  it.runIf(triesAll)('has the page of a run as its sources are', async () => {
+  it.runIf(triesAll)('rebuilds the run page when its sources change', async () => {
     const style = () => readFileSync(at('dist/sim/page/pageParts.js'), 'utf8');
     await run();
     expect(style()).not.toContain('#changed');
@@ -128,26 +125,23 @@ describe('the command in a checkout', () => {
     expect((await run()).stderr).toContain("Cannot find module './word.js'");
   });
 
-  it.runIf(triesAll)(
-    'builds once for many commands of the same moment, which all run',
-    async () => {
-      const runs = await Promise.all([run(), run(), run()]);
-      expect(runs.map(({ exitCode, stdout }) => [exitCode, stdout])).toEqual([
-        [0, 'one\n'],
-        [0, 'one\n'],
-        [0, 'one\n'],
-      ]);
-      expect(runs.map(({ stderr }) => stderr).join('')).toBe('raftchart: building …\n');
-    },
-  );
+  it.runIf(triesAll)('builds once for concurrent commands, which all run', async () => {
+    const runs = await Promise.all([run(), run(), run()]);
+    expect(runs.map(({ exitCode, stdout }) => [exitCode, stdout])).toEqual([
+      [0, 'one\n'],
+      [0, 'one\n'],
+      [0, 'one\n'],
+    ]);
+    expect(runs.map(({ stderr }) => stderr).join('')).toBe('raftchart: building …\n');
+  });
 
-  it.runIf(triesAll)('is not held up by a build that was killed', async () => {
+  it.runIf(triesAll)('ignores the lock of a build that was killed', async () => {
     writeFileSync(at('node_modules/.raftchart-build'), '4194304');
     expect(await run()).toEqual(built('one'));
     expect(existsSync(at('node_modules/.raftchart-build'))).toBe(false);
   });
 
-  it('says what to do where the compiler is not installed', async () => {
+  it('says what to do if the compiler is not installed', async () => {
     rmSync(at('node_modules/typescript'));
     const { exitCode, stdout, stderr } = await run();
     expect({ exitCode, stdout }).toEqual({ exitCode: 1, stdout: '' });
@@ -155,23 +149,23 @@ describe('the command in a checkout', () => {
   });
 });
 
-describe('what npm runs after an install in a checkout', () => {
+describe('the prepare script in a checkout', () => {
   const prepare = () => place.runScript(at('tools/buildCheckout.js'), '--after-install').ended;
 
-  it.runIf(triesAll)('builds, so that the first command need not', async () => {
+  it.runIf(triesAll)('builds, so that the first command does not have to', async () => {
     expect(await prepare()).toBe(0);
     expect(await run()).toEqual(unbuilt('one'));
   });
 
   it.runIf(triesAll)(
-    'fails where the sources do not compile: a package would have nothing in it',
+    'fails if the sources do not compile, rather than pack an empty package',
     async () => {
       says('2');
       expect(await prepare()).toBe(1);
     },
   );
 
-  it('does nothing where development dependencies are left out', async () => {
+  it('does nothing without development dependencies', async () => {
     rmSync(at('node_modules/typescript'));
     expect(await prepare()).toBe(0);
     expect(existsSync(at('dist'))).toBe(false);
@@ -197,7 +191,7 @@ describe('the command in an installed package', () => {
     expect(await run()).toEqual(unbuilt('one'));
   });
 
-  it.runIf(triesAll)('does so, too, where the sources were installed with it', async () => {
+  it.runIf(triesAll)('also builds nothing if the sources were installed with it', async () => {
     await run();
     const installed = at('node_modules/raftchart');
     for (const name of ['package.json', 'tsconfig.build.json', 'cli', 'dist', 'tools']) {

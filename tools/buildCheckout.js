@@ -1,9 +1,9 @@
 /**
- * Brings `dist` up to date with the sources of a checkout: not at all when nothing has changed,
- * incrementally when sources have, and from nothing when somebody has touched `dist` itself (the
- * compiler would not notice that).
+ * Brings `dist` up to date in a checkout. Does nothing if no source has changed, builds
+ * incrementally if one has, and rebuilds everything if `dist` itself was modified, which the
+ * compiler would not notice.
  *
- * Plain JavaScript, since it runs before anything is built. It is not part of the package.
+ * It is plain JavaScript because it runs before anything is built. It is not part of the package.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -12,21 +12,21 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const dist = path.join(root, 'dist');
-/** Written after each build that succeeded; holds the time at which that build began. */
+/** Written after each successful build. Holds the time at which that build started. */
 const stamp = path.join(dist, '.built');
-/** Held while a build is under way: another command of the same moment waits for it. */
+/** Held during a build, so that concurrent commands wait for it. */
 const lock = path.join(root, 'node_modules', '.raftchart-build');
 const lockWaitMs = 600_000;
 const notSources = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
 
-/** Answers whether `dist` is what the sources say; if not, the compiler's reasons are on stderr. */
+/** Builds if needed. Returns false, with the errors on stderr, if `dist` is not up to date. */
 export function buildCheckout() {
   if (isFresh()) return true;
   if (!hasCompiler()) {
     return complain('the compiler is not installed: run npm ci, then try again');
   }
   if (!takeLock()) {
-    return complain(`another build is under way; if there is none, remove ${lock}`);
+    return complain(`another build is running; if there is none, remove ${lock}`);
   }
   try {
     return isFresh() || build();
@@ -42,7 +42,7 @@ function hasCompiler() {
 function build() {
   console.error('raftchart: building …');
   const startedMs = Date.now();
-  // The compiler believes its own record of what it wrote.
+  // Drop the incremental state, because the compiler trusts it over the files in `dist`.
   if (isTouched()) rmSync(path.join(dist, '.tsbuildinfo'), { force: true });
   rmSync(stamp, { force: true });
   const compiler = 'node_modules/typescript/bin/tsc';
@@ -50,13 +50,15 @@ function build() {
     return complain('the sources do not compile: nothing was built');
   }
   if (!hasRun('dist/tools/pageParts.js')) {
-    return complain('the page of a run could not be put together: nothing was built');
+    return complain('bundling the run page failed: nothing was built');
   }
   writeFileSync(stamp, String(startedMs));
   return true;
 }
 
-/** Runs a program of this checkout; what it has to say is shown only where it fails. */
+/**
+ * Runs a script of this checkout, and returns whether it succeeded. Prints its output on failure.
+ */
 function hasRun(program, ...words) {
   const options = { cwd: root, encoding: 'utf8' };
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...words], options);
@@ -68,7 +70,7 @@ function isFresh() {
   return !isTouched() && newestMs(root, isSource) < Number(readFileSync(stamp, 'utf8'));
 }
 
-/** Whether anything in `dist` has changed since it was built, or was never built. */
+/** Whether `dist` has changed since the last build, or was never built. */
 function isTouched() {
   return !existsSync(stamp) || newestMs(dist, () => true) > statSync(stamp).mtimeMs;
 }
@@ -78,9 +80,9 @@ function isSource(name) {
 }
 
 /**
- * When a wanted file in or below a folder last changed in any way: the time of change, unlike that
- * of modification, cannot be set back by who copies an old file over a new one. A folder with
- * wanted files counts itself, for the sake of those that were removed.
+ * Returns the latest ctime of the matching files under a folder. Unlike mtime, ctime also advances
+ * when an old file is copied over a newer one. A folder with matching files counts too, which
+ * detects removed files.
  */
 function newestMs(folder, isWanted) {
   let newest = 0;
@@ -95,7 +97,7 @@ function newestMs(folder, isWanted) {
       newest = Math.max(newest, statSync(inner).ctimeMs);
     }
   }
-  // The project's own folder changes with every log and lock in it.
+  // Skip the ctime of the project root, which changes with every log and lock file in it.
   return hasWanted && folder !== root ? Math.max(newest, statSync(folder).ctimeMs) : newest;
 }
 
@@ -114,7 +116,7 @@ function takeLock() {
   return false;
 }
 
-/** Whether the process that took the lock lives; one that was killed has left it behind. */
+/** Whether the process that took the lock is alive. A killed process leaves a stale lock. */
 function isHeld() {
   try {
     process.kill(Number(readFileSync(lock, 'utf8')), 0);
@@ -130,8 +132,7 @@ function complain(line) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  // After an install without development dependencies there is nothing to build with, and that is
-  // no reason for the install to fail.
+  // An install without development dependencies has no compiler, and must not fail for that.
   const isLeftOut = process.argv.includes('--after-install') && !hasCompiler();
   process.exitCode = isLeftOut || buildCheckout() ? 0 : 1;
 }

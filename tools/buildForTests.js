@@ -1,8 +1,8 @@
 /**
- * Before tests that start processes: those run what is compiled, so it is brought up to date first.
+ * Vitest's global setup: builds `dist`, because tests that start processes run the compiled code.
  */
 import { buildCheckout } from './buildCheckout.js';
 
 export default function buildForTests() {
-  if (!buildCheckout()) throw new Error('dist is not what the sources say: see above');
+  if (!buildCheckout()) throw new Error('the build failed: see the errors above');
 }

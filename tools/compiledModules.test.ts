@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { compiledModules, compiledModulesPlugin } from './compiledModules.js';
 
-it('puts what was compiled in the place of a source, and leaves everything else', () => {
+it('resolves a source to its compiled module, and leaves other imports alone', () => {
   const project = mkdtempSync(path.join(tmpdir(), 'dist (1)+'));
   onTestFinished(() => rmSync(project, { recursive: true }));
   const compiled = path.join(project, 'dist', 'log', 'entry.js');

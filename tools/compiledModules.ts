@@ -1,17 +1,17 @@
 /**
- * What vitest needs so that tests run what the compiler has made of the sources: that is what
- * ships, and Node loads and runs it faster than what Vite makes of them.
+ * Makes vitest run the compiled modules in `dist` instead of the sources. That is the code that
+ * ships, and Node loads and runs it faster than Vite's output.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-/** Which modules Vite leaves to Node: for `server.deps.external`. */
+/** Matches the modules that Vite must leave to Node, for `server.deps.external`. */
 export function compiledModules(project: string): RegExp {
   const folder = path.join(project, 'dist', path.sep).replaceAll('\\', '/');
   return new RegExp(folder.replaceAll(/[$()*+.?[\]^{|}]/gu, '\\$&'), 'u');
 }
 
-/** A plugin of Vite: what is imported is what was compiled, where it was; tests are not. */
+/** A Vite plugin that resolves a relative import to its compiled module, if there is one. */
 export function compiledModulesPlugin(project: string) {
   return {
     name: 'compiled-modules',

@@ -17,14 +17,14 @@ describe('the pictures of the statecharts', () => {
     expect(readFileSync(new URL(layoutsPath.replaceAll('\\', '/'), project), 'utf8')).toBe(text);
   });
 
-  it('are all explained on the page beside them, and no other picture is there', async () => {
+  it('are all explained in their README, and the folder has no others', async () => {
     const names = [...(await drawDiagrams()).keys()];
     const page = readFileSync(new URL('README.md', folder), 'utf8');
     for (const name of names) expect(page).toContain(`](${name})`);
     expect([...names, 'README.md'].sort()).toEqual(readdirSync(folder).sort());
   });
 
-  it('have only those ends of a role that it leads to', async () => {
+  it('show only the roles that a role can reach', async () => {
     const leader = (await drawDiagrams()).get('leader.svg')!;
     expect(leader).toContain('>follower<');
     expect(leader).not.toContain('>candidate<');

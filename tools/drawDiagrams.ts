@@ -1,7 +1,7 @@
 /**
- * Draws the project's own statecharts into `docs/diagrams`, and writes their layouts into
- * `diagram/drawing/ownLayouts.ts`: `node dist/tools/drawDiagrams.js`, in the project folder. A test
- * fails when what is committed is not what this draws.
+ * Draws the project's statecharts into `docs/diagrams`, and writes their layouts to
+ * `diagram/drawing/ownLayouts.ts`. Run `node dist/tools/drawDiagrams.js` in the project folder. A
+ * test fails if the committed files are out of date.
  */
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -15,13 +15,13 @@ import { toSvg } from '../diagram/drawing/toSvg.js';
 import { withCoverage } from '../diagram/withCoverage.js';
 import { layoutsText } from './layoutsText.js';
 
-/** The whole server in one picture is too large for a page: its roles have one each. */
+/** The whole server is too large for one picture in the manual. Each role has its own. */
 const withoutPage = new Set(['server']);
 
-/** Where the layouts are, from the project folder. */
+/** The path of the layouts file, relative to the project folder. */
 export const layoutsPath = path.join('diagram', 'drawing', 'ownLayouts.ts');
 
-/** All pictures of the page, SVG text by file name. */
+/** Returns the SVG of every picture in `docs/diagrams`, by file name. */
 export async function drawDiagrams(): Promise<ReadonlyMap<string, string>> {
   const pictures = new Map<string, string>();
   for (const [name, { chart, title, isOverview }] of Object.entries(ownCharts)) {
@@ -32,7 +32,7 @@ export async function drawDiagrams(): Promise<ReadonlyMap<string, string>> {
   return pictures;
 }
 
-/** The text of `diagram/drawing/ownLayouts.ts`: each chart's layout, without and with counts. */
+/** Returns the source of `ownLayouts.ts`: the layout of each chart, with and without coverage. */
 export async function ownLayoutsText(): Promise<string> {
   const layouts = new Map<string, readonly [string, PackedLayout]>();
   for (const [name, { chart, isOverview }] of Object.entries(ownCharts)) {

@@ -10,8 +10,8 @@ const committed = readFileSync(path.join(root, figureEightPath), 'utf8');
 const readme = readFileSync(path.join(root, 'README.md'), 'utf8');
 
 describe('the picture of Figure 8', () => {
-  it('is of the run that the README names', () => {
-    const [, run] = /Run (\d+) of a random search broke the law/u.exec(committed)!;
+  it('shows the run that the README names', () => {
+    const [, run] = /Run (\d+) of a random search violated the invariant/u.exec(committed)!;
     expect(readme).toContain(`run ${run} of`);
   });
 

@@ -1,8 +1,8 @@
 /**
- * Draws how the search finds Figure 8 of the paper, for the README; `npm run diagrams` runs it. A
- * leader that commits an entry of an older term because a majority holds it is put back, schedules
- * are drawn at random until a law is broken, and what is left of that schedule is drawn. A test
- * fails when the committed picture is not what this draws.
+ * Draws the README's picture of the search finding the bug of Figure 8 in the Raft paper. The
+ * mutant is a leader that commits an entry of an older term because a majority has it. The search
+ * runs random schedules until an invariant is violated, and the picture shows the shrunk schedule.
+ * `npm run diagrams` runs this, and a test fails if the committed picture is out of date.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -18,20 +18,20 @@ import type { FaultWindow } from '../sim/faults/fault.js';
 import type { Law } from '../sim/law.js';
 import { type LogMark, toSvg } from '../sim/page/toSvg.js';
 
-/** Where it is, from the project folder. */
+/** The path of the picture, relative to the project folder. */
 export const figureEightPath = path.join('docs', 'pictures', 'figure-eight.svg');
 
 const drawn = { servers: [3, 3], faults: ['isolate', 'partition', 'crash'], seed: 2 } as const;
 
 const { machine } = allMutants.find(({ id }) => id === 'B16')!;
 
-/** The picture, and how many runs it took to find. */
+/** Returns the picture, and the number of runs that the search needed. */
 export function figureEight(): { readonly svg: string; readonly runs: number } {
   const { found, runs } = search({ ...drawn, machine: machine!, runs: 1_000, failuresMax: 1 });
   return { svg: pictureOf(found!, runs), runs };
 }
 
-/** What was found in so many runs, with the entry that is lost in red. */
+/** Draws the counterexample, with the lost entry in red. */
 function pictureOf(found: Found, runs: number): string {
   const { violation, case: one } = found;
   const [, index, term] = /without entry (\d+) of term (\d+)/u.exec(violation.detail)!;
@@ -41,7 +41,7 @@ function pictureOf(found: Found, runs: number): string {
   return toSvg(film, undefined, { marks, notes: notesOf(found, runs) });
 }
 
-/** From when to when which servers have an entry. */
+/** Records the intervals in which each server has a given entry. */
 class Holders {
   readonly law: Law;
   readonly #since = new Map<ServerId, number>();
@@ -50,7 +50,7 @@ class Holders {
   constructor(index: number, term: number) {
     this.law = {
       name: 'Holders',
-      sentence: 'It is written down who has an entry.',
+      sentence: 'Records which servers have the entry.',
       watch: () => ({
         sometimes: {},
         step: (server, { event, after }) => {
@@ -78,7 +78,7 @@ function notesOf({ case: { schedule } }: Found, runs: number): readonly string[]
   const requests = load.length === 1 ? 'one request' : `${load.length} requests`;
   const faults = `${windows.length} faults`;
   return [
-    `Run ${runs} of a random search broke the law. This is left of it: ${faults}, ${requests}.`,
+    `Run ${runs} of a random search violated the invariant. Shrunk to ${faults}, ${requests}:`,
     ...[
       ...windows.map((window) => [window.at, windowText(window)] as const),
       ...load.map(({ at }) => [at, 'a client adds a number'] as const),
@@ -88,11 +88,11 @@ function notesOf({ case: { schedule } }: Found, runs: number): readonly string[]
   ];
 }
 
-/** Whom a fault means, in words. */
+/** The descriptions of the targets of faults. */
 const targets: Readonly<Record<string, string>> = {
   leader: 'the leader',
-  elected: 'whoever is elected next',
-  committer: 'whoever commits next',
+  elected: 'the next server to be elected',
+  committer: 'the next server to commit',
 };
 
 function windowText({ when, ...window }: FaultWindow): string {

@@ -1,16 +1,17 @@
 /**
- * The process in which one mutant is hunted: its parent sends an order, it loads the protocol as
- * the mutant has it, and answers what it has found. Nothing of the protocol may be imported before.
+ * The child process that searches for one mutant's bug. It receives a request, loads the mutated
+ * code, and responds with its findings. It must not import the protocol before the loader is
+ * registered.
  */
 import { register } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import type { Hunted, HuntOptions } from '../properties/mutants/hunt.js';
 
-/** What a mutant's process is told. */
+/** The request that the parent sends to a mutant's process. */
 export interface HuntOrder {
   readonly id: string;
-  /** Other sources of built files, by URL. */
+  /** The mutated contents of built files, by URL. */
   readonly sources: Readonly<Record<string, string>>;
   readonly search: Omit<HuntOptions, 'nowMs'>;
 }
@@ -20,11 +21,11 @@ async function huntMutant({ id, sources, search }: HuntOrder): Promise<Hunted> {
   const { allMutants } = await import('../properties/mutants/allMutants.js');
   const { hunt } = await import('../properties/mutants/hunt.js');
   const mutant = allMutants.find((one) => one.id === id);
-  if (mutant === undefined) throw new Error(`no mutant has the number ${id}`);
+  if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
   return hunt(mutant, { ...search, nowMs: () => performance.now() });
 }
 
-// Nobody waits for an answer when the parent has gone.
+// Exit if the parent has gone.
 process.once('disconnect', () => process.exit());
 process.once('message', (order: HuntOrder) => {
   huntMutant(order).then(

@@ -1,4 +1,4 @@
-/** Writes `diagram/drawing/ownLayouts.ts`, as the formatter would. */
+/** Generates the source of `diagram/drawing/ownLayouts.ts`, already formatted. */
 import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
 
 const lineLengthMax = 100;
@@ -11,7 +11,7 @@ import type { PackedLayout } from './packedLayout.js';
 
 export const ownLayouts: Readonly<Record<string, PackedLayout>> = {`;
 
-/** The file's text, of layouts and their keys by what they are of. */
+/** Generates the formatted source of `ownLayouts.ts` from keys and layouts by chart name. */
 export function layoutsText(layouts: ReadonlyMap<string, readonly [string, PackedLayout]>): string {
   const entries = [...layouts].flatMap(([name, [key, numbers]]) => {
     const line = `  ${key}: [${numbers.join(', ')}],`;
@@ -22,7 +22,7 @@ export function layoutsText(layouts: ReadonlyMap<string, readonly [string, Packe
   return [head, ...entries, '};', ''].join('\n');
 }
 
-/** Words on as few lines as there can be. */
+/** Fills lines with words, up to the line length limit. */
 function filled(words: readonly string[]): readonly string[] {
   const lines: string[] = [];
   let line = '   ';

@@ -1,4 +1,4 @@
-/** The table of mutants, as it is printed and published. */
+/** Formats the results of mutation testing as a Markdown table and as `docs/mutants.md`. */
 
 import { countText } from '../cli/terminal/countText.js';
 import { allMutants, mutantTopics } from '../properties/mutants/allMutants.js';
@@ -8,7 +8,7 @@ import { type MutantVerdict, removalTests, type ScheduleSize } from './mutantVer
 
 type Verdicts = ReadonlyMap<string, MutantVerdict>;
 
-/** How long each mutant was searched for. */
+/** The search budget for each mutant. */
 export interface SearchBudget {
   readonly seeds: number;
   readonly runs: number;
@@ -18,13 +18,13 @@ export interface SearchBudget {
 const head = `| id | bug | found by | how | runs | seconds | reduced to |
 | --- | --- | --- | --- | ---: | ---: | --- |`;
 
-/** A row for each mutant that there is a verdict on, as Markdown. */
+/** Returns a Markdown table with one row per mutant. */
 export function mutantTable(mutants: readonly Mutant[], verdicts: Verdicts): string {
   const rows = mutants.map((mutant) => `| ${cells(mutant, verdicts.get(mutant.id)).join(' | ')} |`);
   return [head, ...rows].join('\n');
 }
 
-/** `docs/mutants.md`. */
+/** Returns the content of `docs/mutants.md`. */
 export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
   const topics = Object.entries(mutantTopics).map(
     ([topic, mutants]) => `## ${topic}\n\n${mutantTable(mutants, verdicts)}\n`,
@@ -32,15 +32,15 @@ export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
   return [introduction(verdicts, budget), ...topics, removalSection()].join('\n');
 }
 
-/** The parts of statecharts that make no difference, with the reasons. */
+/** Returns the section on the redundant parts of statecharts, with the reason for each. */
 export function removalSection(): string {
   const rows = Object.entries(notNeeded).flatMap(([role, parts]) =>
     Object.entries(parts).map(([part, why]) => `| ${role} | ${part} | ${why} |`),
   );
   return [
-    '## Parts of statecharts that make no difference\n',
-    'They can be removed without any test failing, and make the charts easier to read.\n',
-    '| role | part | why it changes nothing |',
+    '## Redundant parts of statecharts\n',
+    'They can be removed without failing any test, but they make the charts easier to read.\n',
+    '| role | part | why it is redundant |',
     '| --- | --- | --- |',
     ...rows,
     '',
@@ -52,27 +52,27 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
   const parts = Object.values(notNeeded).flatMap(Object.keys).length;
   const paragraphs = [
     `A search that finds nothing proves something only if it would have found a bug. So known bugs
-    of Raft implementations are put back, one at a time, and the ordinary search must find each of
-    them with its usual schedules and laws; those of shards that move among runs of several groups.
-    A bug that is put back is called a mutant. Ids with a B
-    are common bugs of Raft implementations; the others are specific to this one.`,
+    of Raft implementations are injected, one at a time, and the ordinary search must find each
+    with its usual schedules and invariants; bugs in shard moves are searched for in runs of several
+    groups. An injected bug is called a mutant. Ids that start with B are common bugs of Raft
+    implementations; the others are specific to this one.`,
     counts(verdicts),
     `\`npm run test:mutants -- --write\` writes this page. Each mutant is searched for with
-    ${countText(seeds, 'seed')}: up to ${runs} runs for each, begun within ${seconds} seconds. Runs
-    and seconds are medians over the seeds that found it, and the last column is the size of the
-    smallest schedule after reduction. What random search misses is *pinned* by a fixed schedule, or
-    left to a unit test: either no law about a whole cluster covers it, or no fault makes it matter.
-    A case counts only if the same run without the mutant breaks no law.`,
-    `Each law is a file in \`properties/laws\`, except two that the simulator checks itself.
-    *Recovery*: a server starts again with everything that it had synced. *Readable Messages*: no
-    server sends what no server can read.`,
-    `Mutants are changes of text in the compiled JavaScript, made while Node loads it in a process
-    of its own. Compiling a copy for each mutant would take seconds each. The compiler keeps
-    expressions as they are, so a text without types fits both the source and the compiled code, and
-    must occur exactly once in each.`,
-    `In addition, each part of each statechart (a line, its guard, an action, a change of state,
-    entry and exit actions) is removed in turn, and some unit test must fail: ${files}. ${parts}
-    parts make no difference; they are listed below, with the reasons.`,
+    ${countText(seeds, 'seed')}: up to ${runs} runs for each, started within ${seconds} seconds.
+    Runs and seconds are medians over the seeds that found it, and the last column is the size of
+    the smallest schedule after shrinking. A mutant that random search misses is *pinned* by a fixed
+    schedule, or left to a unit test: either no cluster-wide invariant covers it, or no fault
+    exposes it. A case counts only if the same run without the mutant violates no invariant.`,
+    `Each invariant is a file in \`properties/laws\`, except two that the simulator checks itself.
+    *Recovery*: a server restarts with everything that it had synced. *Readable Messages*: every
+    message that a server sends can be decoded.`,
+    `Mutants are text replacements in the compiled JavaScript, applied while Node loads it in a
+    separate process, because compiling a copy would take seconds per mutant. The compiler preserves
+    expressions, so a pattern without types matches both the source and the compiled code. It must
+    occur exactly once in each.`,
+    `In addition, each part of each statechart (a transition, its guard, an action, its target,
+    entry and exit actions) is removed in turn, and a unit test must fail: ${files}. ${parts}
+    parts are redundant; they are listed below, with the reasons.`,
   ];
   return `# Mutants: does the search find known bugs?\n\n${paragraphs.map(wrapped).join('\n\n')}\n`;
 }
@@ -86,7 +86,7 @@ function counts(verdicts: Verdicts): string {
 
 const columnsMax = 120;
 
-/** The same words, in lines as long as may be. */
+/** Wraps a paragraph at `columnsMax`. */
 function wrapped(text: string): string {
   const lines = [''];
   for (const word of text.split(/\s+/u)) {

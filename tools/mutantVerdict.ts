@@ -1,6 +1,6 @@
 /**
- * What becomes of one mutant: hunted in a process of its own, and where no law can show it, run
- * through the unit test that does.
+ * Tries to kill one mutant: by a search in a child process or, if no invariant can expose it, by
+ * its unit test.
  */
 import { fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -16,9 +16,9 @@ import type { GroupsSchedule } from '../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../sim/schedule.js';
 import type { HuntOrder } from './huntMutant.js';
 
-/** How a mutant was killed, or that it was not. */
+/** How a mutant was killed, or that it survived. */
 export type MutantVerdict =
-  /** By random search: with so many of the seeds, and medians of those. */
+  /** By random search, with `caught` of the seeds. `runs` and `seconds` are medians. */
   | {
       readonly by: 'search';
       readonly laws: readonly string[];
@@ -28,14 +28,14 @@ export type MutantVerdict =
       readonly seconds: number;
       readonly size: ScheduleSize;
     }
-  /** By the schedule that is made for it. */
+  /** By its pinned schedule. */
   | { readonly by: 'pinned'; readonly laws: readonly string[]; readonly size: ScheduleSize }
-  /** By tests: so many failed. */
+  /** By a unit test file, in which `failed` tests failed. */
   | { readonly by: 'unitTest'; readonly file: string; readonly failed: number }
-  /** By nothing. */
+  /** The mutant survived. */
   | { readonly by: undefined; readonly why: string };
 
-/** What is left of a schedule when it is shrunk. */
+/** The size of a schedule after shrinking. */
 export interface ScheduleSize {
   readonly faults: number;
   readonly requests: number;
@@ -43,13 +43,13 @@ export interface ScheduleSize {
 
 const dist = fileURLToPath(new URL('..', import.meta.url));
 const project = path.dirname(path.resolve(dist));
-/** Beyond its time for searching a mutant has so long to shrink what it found, ms. */
+/** The time allowed for shrinking, in addition to the search budget. */
 const extraMs = 120_000;
 const testsMs = 600_000;
 
 /**
- * The built files that a mutant changes, as it has them, by URL. Throws a RangeError that names the
- * mutant if a change does not fit exactly once.
+ * Returns the mutated contents of the built files that a mutant changes, by URL. Throws a
+ * RangeError if a change does not match exactly once.
  */
 export function mutantSources({ id, text = [] }: Mutant): Record<string, string> {
   const sources: Record<string, string> = {};
@@ -65,10 +65,10 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
   return sources;
 }
 
-/** How long a mutant is searched for. */
+/** The search budget for one mutant. */
 export type SearchEffort = Omit<HuntOptions, 'nowMs'>;
 
-/** Kills a mutant, if that can be done: by search, else by its schedule, else by its test. */
+/** Tries to kill a mutant by search, then by its pinned schedule, then by its unit test. */
 export async function judgeMutant(mutant: Mutant, effort: SearchEffort): Promise<MutantVerdict> {
   const verdict = await huntVerdict(mutant, effort);
   const { unitTest } = mutant;
@@ -77,10 +77,12 @@ export async function judgeMutant(mutant: Mutant, effort: SearchEffort): Promise
     : testVerdict(unitTest, mutant);
 }
 
-/** The runs are its end: time only where one never ends, however busy the machine. */
+/** Bounded by runs, so that CPU contention cannot change the result. `msMax` only catches hangs. */
 const quickly: SearchEffort = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
-/** The same in a few seconds, and without search where there is something better. */
+/**
+ * A fast `judgeMutant`: uses the pinned schedule or unit test if there is one, else a short search.
+ */
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   const { pinned, unitTest } = mutant;
   if (pinned !== undefined) return huntVerdict(mutant, { ...quickly, seeds: [] });
@@ -115,11 +117,11 @@ function searched(mutant: Mutant, found: readonly Catch[], seeds: number): Mutan
   };
 }
 
-/** The same case breaks nothing without the mutant: it is the mutant that was found. */
+/** Replays the case without the mutant. If it fails there too, returns a verdict of survival. */
 function healthyFlaw({ ground = oneCluster }: Mutant, found: Found): MutantVerdict | undefined {
   const [violation] = ground.play(found.case).violations;
   if (violation === undefined) return undefined;
-  return { by: undefined, why: `${violation.law} is broken without it as well` };
+  return { by: undefined, why: `${violation.law} is violated without the mutant too` };
 }
 
 function sizeOf({ case: { schedule } }: Found): ScheduleSize {
@@ -136,7 +138,7 @@ function median(numbers: readonly number[]): number {
   return sorted[Math.floor((sorted.length - 1) / 2)]!;
 }
 
-/** Answers in words if the process ends without an answer. */
+/** Runs the search in a child process. Resolves with an error message if that gives no result. */
 function huntApart(order: HuntOrder, timeoutMs: number): Promise<Hunted | string> {
   return new Promise((resolve) => {
     const child = fork(path.join(dist, 'tools', 'huntMutant.js'), {
@@ -144,34 +146,34 @@ function huntApart(order: HuntOrder, timeoutMs: number): Promise<Hunted | string
       serialization: 'advanced',
     });
     const timer = setTimeout(() => {
-      resolve('a run that does not end');
+      resolve('the search timed out');
       child.kill('SIGKILL');
     }, timeoutMs);
     child.once('message', (answer: Hunted) => resolve(answer));
     child.once('error', (error) => resolve(error.message));
     child.once('exit', () => {
       clearTimeout(timer);
-      resolve('its process ended without an answer');
+      resolve('the process exited without a result');
     });
     child.send(order);
   });
 }
 
-/** Where each part of each statechart is taken away in turn, and some case has to fail then. */
+/** The test files that remove each part of each statechart in turn, and expect a failure. */
 export const removalTests = [
   'properties/removal.all.test.ts',
   'machines/progress.test.ts',
   'machines/installation.test.ts',
 ];
 
-/** Whether the removals are all noticed; a line of why not. */
+/** Runs the removal tests. Returns a description of the failure, or undefined if they pass. */
 export async function removalsFlaw(): Promise<string | undefined> {
   const failed = await failedTests(removalTests, []);
   if (failed === 0) return undefined;
   return `${removalTests.join(', ')}: ${failed === undefined ? 'no test ran' : `${failed} failed`}`;
 }
 
-/** Runs a file of unit tests on the sources as the mutant has them. */
+/** Runs a unit test file against the mutated sources. */
 async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantVerdict> {
   const failed = await failedTests([file], text);
   if (failed === undefined) return { by: undefined, why: `${file} did not run` };
@@ -180,7 +182,7 @@ async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantV
     : { by: undefined, why: `missed, and ${file} passes` };
 }
 
-/** How many tests of these files fail with these changes; undefined if none ran. */
+/** Returns how many tests of these files fail with the changes applied; undefined if none ran. */
 async function failedTests(
   files: readonly string[],
   changes: readonly TextChange[],

@@ -1,4 +1,4 @@
-/** The loader and the runner of mutants, with one of each kind. */
+/** Tests the loader and the runner of mutants, with one mutant of each kind. */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -13,19 +13,19 @@ function run(...options: string[]) {
 }
 
 describe('the mutants', () => {
-  it('each fit what was built exactly once', () => {
+  it('each match the built code exactly once', () => {
     const { status, stdout } = run('--check');
-    expect(stdout).toMatch(/^\d+ mutants: each change fits exactly once\.\n$/u);
+    expect(stdout).toMatch(/^\d+ mutants: each change matches exactly once\.\n$/u);
     expect(status).toBe(0);
   });
 
-  it('die by the search, by a schedule, and by a test', () => {
+  it('are killed by the search, by a pinned schedule, and by a unit test', () => {
     const { status, stdout } = run('--fast', '--ids', 'B11,B16,B3,wire-count');
     const verdicts = stdout
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as { id: string });
-    // Several are judged at once: whichever is known first is told first.
+    // Mutants are judged concurrently, so the verdicts arrive in any order.
     expect(verdicts.sort((a, b) => (a.id < b.id ? -1 : 1))).toMatchObject([
       { id: 'B11', by: 'search', laws: ['Progress'] },
       { id: 'B16', by: 'pinned', laws: ['Leader Completeness'] },
@@ -36,10 +36,10 @@ describe('the mutants', () => {
   });
 
   it.each([
-    [['--ids', 'B999'], 'mutants: --ids: no mutant has the number B999\n'],
-    [['--seeds', '0'], 'mutants: --seeds: 0 is no whole number from 1 on\n'],
-    [['--write', '--fast'], /--write: the page is of all mutants/u],
-  ])('are not begun with %j', (options, message) => {
+    [['--ids', 'B999'], 'mutants: --ids: there is no mutant B999\n'],
+    [['--seeds', '0'], 'mutants: --seeds: 0 is not a positive integer\n'],
+    [['--write', '--fast'], /--write needs a full search/u],
+  ])('are not run with %j', (options, message) => {
     const { status, stderr } = run(...options);
     expect(status).toBe(2);
     expect(stderr).toMatch(message);

@@ -1,12 +1,17 @@
 /**
- * `npm run test:mutants`: puts known bugs back, one after another, and looks whether the search
- * finds them. Prints a line of JSON for each, and a table at the end. Then each part of each
- * statechart is taken away in turn, and some unit test has to fail.
+ * `npm run test:mutants`: mutation testing. Injects known bugs one at a time, and checks that the
+ * search finds them. Prints one line of JSON per mutant, and a table at the end. Then removes each
+ * part of each statechart in turn, and checks that a unit test fails.
  *
- * Options: `--fast` (each by its schedule or its test, where it has one), `--ids B8,B16`, `--seeds
- * N` (3), `--runs N` and `--seconds N` of searching for each seed (1,000 and 20), `--at-once N` (2:
- * so many have a process each), `--check` (only whether each change fits), `--write` (the table to
- * docs/mutants.md). Exit codes: 0 all are killed, 1 one is not, 2 bad input.
+ * Options:
+ * - `--fast`: use a mutant's pinned schedule or unit test, if it has one
+ * - `--ids B8,B16`: only these mutants
+ * - `--seeds N` (3); `--runs N` (1,000) and `--seconds N` (20): the search budget per seed
+ * - `--at-once N` (2): the number of concurrent processes
+ * - `--check`: only check that each change matches
+ * - `--write`: write the table to docs/mutants.md
+ *
+ * Exit codes: 0 all were killed, 1 a mutant survived, 2 bad input.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -23,7 +28,7 @@ import {
   removalsFlaw,
 } from './mutantVerdict.js';
 
-/** What is done, as it was asked for. */
+/** The parsed command-line options. */
 export interface MutantsOptions {
   readonly mutants: readonly Mutant[];
   readonly seeds: number;
@@ -33,19 +38,19 @@ export interface MutantsOptions {
   readonly isFast: boolean;
   readonly isCheck: boolean;
   readonly writes: boolean;
-  /** All of them; then parts of statecharts are taken away as well. */
+  /** True if all mutants are selected. The statechart removal tests then run too. */
   readonly isWhole: boolean;
 }
 
 const page = path.join('docs', 'mutants.md');
-/** So many runs may go into shrinking what each seed has found. */
+/** The maximum number of runs for shrinking each seed's counterexample. */
 const shrinkRunsMax = 100;
 
 async function main(options: MutantsOptions): Promise<number> {
   const { mutants, seeds, runs, seconds, isFast } = options;
   for (const mutant of mutants) mutantSources(mutant);
   if (options.isCheck) {
-    process.stdout.write(`${mutants.length} mutants: each change fits exactly once.\n`);
+    process.stdout.write(`${mutants.length} mutants: each change matches exactly once.\n`);
     return 0;
   }
   const effort = {
@@ -60,13 +65,13 @@ async function main(options: MutantsOptions): Promise<number> {
   if (options.writes) writeFileSync(page, mutantPage(verdicts, { seeds, runs, seconds }));
   else process.stderr.write(`\n${mutantTable(mutants, verdicts)}\n`);
   const flaw = options.isWhole ? await removalsFlaw() : undefined;
-  if (flaw !== undefined) process.stderr.write(`Parts of charts that nobody misses: ${flaw}\n`);
+  if (flaw !== undefined) process.stderr.write(`The statechart removal tests failed: ${flaw}\n`);
   if (alive.length === 0) process.stderr.write(`${mutants.length} mutants, all killed.\n`);
   else process.stderr.write(`Not killed: ${alive.join(', ')}\n`);
   return alive.length === 0 && flaw === undefined ? 0 : 1;
 }
 
-/** Judges so many at a time, each in a process of its own; tells of each as soon as it is known. */
+/** Judges up to `concurrency` mutants at a time, and prints each verdict as soon as it is known. */
 async function judgeAll(
   mutants: readonly Mutant[],
   atOnce: number,
@@ -75,7 +80,7 @@ async function judgeAll(
   const verdicts = new Map<string, MutantVerdict>();
   const waiting = mutants.values();
   const judgeNext = async (): Promise<void> => {
-    // All that are at work take from the same row.
+    // All workers share one iterator.
     for (const mutant of waiting) {
       const verdict = await judge(mutant);
       verdicts.set(mutant.id, verdict);
@@ -99,11 +104,11 @@ function verdictWords(verdict: MutantVerdict): string {
     case 'unitTest':
       return `left to ${verdict.file}`;
     default:
-      return `LIVES (${verdict.why})`;
+      return `SURVIVED (${verdict.why})`;
   }
 }
 
-/** Throws an Error that says what cannot be understood. */
+/** Parses the arguments. Throws for invalid ones. */
 function optionsOf(args: string[]): MutantsOptions {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
@@ -122,7 +127,7 @@ function optionsOf(args: string[]): MutantsOptions {
   });
   const mutants = mutantsOf(values.ids);
   if (values.write && (values.fast || values.ids !== undefined)) {
-    throw new RangeError('--write: the page is of all mutants, searched for; leave the rest out');
+    throw new RangeError('--write needs a full search of all mutants; omit --fast and --ids');
   }
   return {
     mutants,
@@ -141,7 +146,7 @@ function mutantsOf(ids: string | undefined): readonly Mutant[] {
   if (ids === undefined) return allMutants;
   return ids.split(',').map((id) => {
     const mutant = allMutants.find((one) => one.id === id);
-    if (mutant === undefined) throw new RangeError(`--ids: no mutant has the number ${id}`);
+    if (mutant === undefined) throw new RangeError(`--ids: there is no mutant ${id}`);
     return mutant;
   });
 }
@@ -149,7 +154,7 @@ function mutantsOf(ids: string | undefined): readonly Mutant[] {
 function numberOf(name: string, given: string | undefined, otherwise: number): number {
   const number = given === undefined ? otherwise : Number(given);
   if (Number.isInteger(number) && number > 0) return number;
-  throw new RangeError(`--${name}: ${given} is no whole number from 1 on`);
+  throw new RangeError(`--${name}: ${given} is not a positive integer`);
 }
 
 function begin(): Promise<number> {

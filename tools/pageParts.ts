@@ -1,16 +1,16 @@
 /**
- * Makes the module `sim/page/pageParts.js`, which holds the browser's part of the page of a run
- * (`sim/page/browser`) as text. A page must be made where no file can be read, and by bundles that
- * rename what functions are made of; so neither the files nor the functions themselves will do.
+ * Generates `sim/page/pageParts.js`, which holds the run page's browser code (`sim/page/browser`)
+ * as strings. The page must be generated where no file can be read, and from minified bundles, so
+ * neither reading the files at run time nor `Function.toString` would work.
  *
- * As a program it writes the module into the `dist` that it is part of: the last step of a build.
+ * Run as a script, it writes the module into its own `dist`. That is the last step of a build.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-/** Each after those that it needs as soon as it is there. */
+/** In dependency order: each script comes after those that it needs at load time. */
 const scripts = [
   'elements',
   'story',
@@ -29,7 +29,7 @@ const scripts = [
 
 const styles = ['page', 'panel'].map((name) => `${name}.css`);
 
-/** The module's code, of the files in the folder `browser`. */
+/** Returns the source of the module, built from the files in the folder `browser`. */
 export function pageParts(browser: string): string {
   const read = (name: string) => readFileSync(path.join(browser, name), 'utf8');
   const script = scripts.map((name) => withoutModule(read(name))).join('\n');
@@ -41,12 +41,14 @@ export function pageParts(browser: string): string {
   ].join('\n');
 }
 
-/** One script has them all: what they give each other has one name in all of them. */
+/**
+ * Strips imports and exports. The files share one scope, so their top-level names must be unique.
+ */
 function withoutModule(code: string): string {
   return code.replaceAll(/^import \{[^}]*\} from '[^']*';\n/gmu, '').replaceAll(/^export /gmu, '');
 }
 
-/** A plugin of Vite, for tests: they run sources, and the module has none. */
+/** A Vite plugin that provides the module to tests, because it has no source file. */
 export function pagePartsPlugin(project: string) {
   const page = path.join(project, 'sim', 'page');
   const browser = path.join(page, 'browser');

@@ -14,7 +14,7 @@ describe('the pictures of runs', () => {
     }
   });
 
-  it('stand in the documents', () => {
+  it('are embedded in the manual', () => {
     const page = readFileSync(new URL('simulator.md', docs), 'utf8');
     for (const name of pictures.keys()) expect(page).toContain(`](pictures/${name})`);
   });

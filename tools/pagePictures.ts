@@ -1,6 +1,6 @@
 /**
- * Draws the pictures of runs in the documents, of the schedules beside them: `node
- * dist/tools/pagePictures.js`. A test fails when the committed pictures are not what this draws.
+ * Draws the manual's pictures of runs from the schedules next to them: `node
+ * dist/tools/pagePictures.js`. A test fails if the committed pictures are out of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +12,7 @@ import { toSvg } from '../sim/page/toSvg.js';
 
 const schedules = ['run-forgotten'];
 
-/** By name, the pictures that belong into a folder, from the schedules there. */
+/** Draws the schedules in a folder, and returns the pictures by file name. */
 export function pagePictures(folder: string): ReadonlyMap<string, string> {
   return new Map(
     schedules.map((name) => {

@@ -9,7 +9,7 @@ const item = (kind: string, name: string, text: string, more: Partial<Item> = {}
 });
 
 describe('a page of the reference', () => {
-  it('has exports by kind and name, with their comments, overloads together', () => {
+  it('lists exports by kind and name, with their comments and with overloads together', () => {
     const page = entryPage('raftchart/x', 'For a test.', [
       item('Function', 'b', 'export declare function b(one: 1): void;'),
       item('Function', 'b', 'export declare function b(two: 2): void;'),
@@ -37,9 +37,9 @@ describe('a page of the reference', () => {
     ]);
   });
 
-  it('forgets nothing that it does not know', () => {
+  it('throws for an unknown kind of export instead of dropping it', () => {
     expect(() => entryPage('raftchart/x', '', [item('Enum', 'E', '')])).toThrow(
-      'Enum E has no place',
+      'Enum E has no section',
     );
   });
 });

@@ -1,6 +1,6 @@
-/** A page of the reference: what an entry exports, as declarations with their doc comments. */
+/** Formats one page of the API reference: an entry point's exports, with their doc comments. */
 
-/** What API Extractor says of an export, or of a member of one; as much as is used here. */
+/** The fields used here of API Extractor's model of an export or a member. */
 export interface Item {
   readonly kind: string;
   readonly name?: string;
@@ -17,18 +17,19 @@ const kinds: Readonly<Record<string, string>> = {
   TypeAlias: 'Types',
 };
 
-/** The page of an entry, in Markdown. */
+/** Returns the Markdown page of an entry point. */
 export function entryPage(entry: string, purpose: string, items: readonly Item[]): string {
   const sections = Object.entries(kinds).flatMap(([kind, title]) => {
     const some = items.filter((item) => item.kind === kind).toSorted(byName);
     return some.length === 0 ? [] : [`## ${title}`, ...groupsOf(some)];
   });
   const unknown = items.find(({ kind }) => kinds[kind] === undefined);
-  if (unknown !== undefined) throw new Error(`${unknown.kind} ${unknown.name} has no place yet`);
+  if (unknown !== undefined)
+    throw new Error(`${unknown.kind} ${unknown.name} has no section in the reference`);
   return `${[`# ${entry}`, purpose, ...sections].join('\n\n')}\n`;
 }
 
-/** Those of one name, as overloads are, belong together. */
+/** Formats one subsection per name, so that overloads stay together. */
 function groupsOf(items: readonly Item[]): readonly string[] {
   const groups = new Map<string, Item[]>();
   for (const item of items) groups.set(item.name!, [...(groups.get(item.name!) ?? []), item]);
@@ -60,7 +61,7 @@ function textOf({ excerptTokens }: Item): string {
   return excerptTokens.map(({ text }) => text).join('');
 }
 
-/** As it stands in the source, on one line where it fits. */
+/** Formats a doc comment as in the source, on one line if it has only one. */
 function commentOf({ docComment = '' }: Item): string {
   const lines = docComment
     .split('\n')

@@ -1,8 +1,8 @@
 /**
- * `npm run search`: looks for schedules that break a law, with fresh seeds, until it has found
- * three or its time is over. Each is shrunk, and the one with the least to read is saved under
- * `properties/counterexamples`, where `npm test` plays it from then on. With `--scenarios` it plays
- * the table of scenarios instead.
+ * `npm run search`: searches with fresh seeds for schedules that violate an invariant, until it has
+ * three or its time is up. It shrinks each, and saves the simplest under
+ * `properties/counterexamples`, where `npm test` replays it. With `--scenarios` it runs the
+ * scenario tables instead.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,19 +34,19 @@ interface SearchOptions {
 
 const folder = join('properties', 'counterexamples');
 
-/** What is required happens within so many runs; fewer prove nothing if it does not. */
+/** Every required event occurs within this many runs. A shorter search may miss some. */
 const runsEnough = 3_000;
 
 const failuresMax = 3;
 
 const sayMs = 5_000;
-/** Signals are heard so often. */
+/** Interval at which the search yields to the event loop, so that signals are handled. */
 const turnMs = 250;
 
 async function search({ minutes, scenarios, seed = clockSeed(), shard }: SearchOptions) {
   const startedMs = performance.now();
   let endsMs = startedMs + minutes * 60_000;
-  // What it has found by then is not to be lost.
+  // On Ctrl-C, finish normally, so that the findings are saved.
   process.once('SIGINT', () => {
     endsMs = 0;
   });
@@ -90,7 +90,7 @@ function ended(campaign: Campaign, wallMs: number): void {
   process.exitCode = campaign.ok && isTried ? verdictCodes.held : verdictCodes.broken;
 }
 
-/** Whether so many runs have seen what they must: all that is required, and every line. */
+/** Whether the search covered every required event and every transition. */
 function wasTried(campaign: Campaign): boolean {
   try {
     assertCampaignCovered(campaign);
@@ -100,7 +100,7 @@ function wasTried(campaign: Campaign): boolean {
     return false;
   }
   if (campaign.missed.length === 0 || campaign.runs < runsEnough) return true;
-  console.log('This campaign has not tried what it must: see "Never seen".');
+  console.log('This search did not cover all required events: see "Never seen".');
   return false;
 }
 
@@ -110,16 +110,16 @@ function save({ run, violation, case: one }: Failure, seed: number): void {
   mkdirSync(folder, { recursive: true });
   writeFileSync(file, scheduleText(one));
   for (const line of violationLines(violation)) console.log(line);
-  console.log(`Saved, shrunk, as ${file}; npm test plays it from now on. To see it:`);
+  console.log(`Saved the shrunk schedule as ${file}; npm test replays it from now on. To view it:`);
   console.log(`  npx raftchart replay ${file}`);
 }
 
 const command = new Command('npm run search --')
-  .description('look for a schedule that breaks a law, with fresh seeds')
-  .option('--minutes <number>', 'for so long', amountValue, 10)
-  .option('--seed <number>', 'from the clock, if not given', seedValue)
-  .option('--scenarios', 'play the table of scenarios instead, on one seed after another')
-  .option('--shard <i/n>', 'play only the ith of n parts, from 0 on', shardValue)
+  .description('search for a schedule that violates an invariant, with fresh seeds')
+  .option('--minutes <number>', 'how long to search', amountValue, 10)
+  .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
+  .option('--scenarios', 'run the scenario tables instead, with one seed after another')
+  .option('--shard <i/n>', 'run only part i of n, counted from 0', shardValue)
   .allowExcessArguments(false)
   .exitOverride()
   .action(search);

@@ -7,7 +7,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-it('scenarios are played on seed after seed, and what fails can be seen again', async () => {
+it('runs scenarios seed after seed, and prints how to reproduce a failure', async () => {
   const printed: string[] = [];
   vi.spyOn(console, 'log').mockImplementation((line: string) => void printed.push(line));
   const [first] = scenarios;

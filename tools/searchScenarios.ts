@@ -1,6 +1,6 @@
 /**
- * `npm run search -- --scenarios`: the table of scenarios, whose figures are asserted, on one fresh
- * seed after another. `npm test` plays it on seed 1.
+ * `npm run search -- --scenarios`: runs the scenario tables with one fresh seed after another. `npm
+ * test` runs them with seed 1.
  */
 
 import type { Shard } from '../cli/simulator/campaignScope.js';
@@ -14,12 +14,12 @@ import { scenarios } from '../sim/scenarios/scenarios.js';
 const laws = [...raftLaws, ...clientLaws];
 const test = 'npx vitest run --project properties properties';
 
-/** A row of either table: how it is played, and by which test. */
+/** A scenario of either table, with its runner and its test file. */
 interface Row {
   readonly row: string;
   readonly name: string;
   readonly file: string;
-  /** Answers what did not hold. */
+  /** Runs the scenario. Returns a description of the failure, if any. */
   readonly play: (seed: number) => string | undefined;
 }
 
@@ -39,20 +39,22 @@ const rows: readonly Row[] = [
 ];
 
 export interface ScenarioSearch {
-  /** The first one; the others follow. */
+  /** The first seed. Later rounds increment it. */
   readonly seed: number;
   readonly shard?: Shard | undefined;
-  /** Asked before each scenario. */
+  /** Checked before each scenario. */
   readonly isOver: () => boolean;
 }
 
-/** Plays until it is over, and tells of each failure at once. Answers whether there was none. */
+/**
+ * Runs scenarios until `isOver`, and prints each failure immediately. Returns true if none failed.
+ */
 export async function searchScenarios(search: ScenarioSearch): Promise<boolean> {
   const { seed, shard = { index: 0, of: 1 }, isOver } = search;
   let [played, failed] = [0, 0];
   for (let each = seed + shard.index; ; each += shard.of) {
     for (const { row, name, file, play } of rows) {
-      // Signals are heard between turns.
+      // Yield to the event loop, so that signals are handled.
       await new Promise(setImmediate);
       if (isOver()) {
         console.log(`Scenarios played, from seed ${seed} on: ${played}; failed: ${failed}.`);

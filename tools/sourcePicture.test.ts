@@ -12,7 +12,7 @@ describe('the picture of a chart beside its source', () => {
     expect(committed).toBe(await sourcePicture(root));
   });
 
-  it('has every word of the chart in the colour that it has in the source', async () => {
+  it('colours the names in the source as in the chart', async () => {
     const svg = await sourcePicture(root);
     for (const word of ['hasMajority', 'isGranted', 'mayGrantPreVote']) {
       expect(svg.split(`<tspan class="guard">${word}</tspan>`).length).toBeGreaterThan(1);

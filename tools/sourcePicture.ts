@@ -1,6 +1,7 @@
 /**
- * Draws the candidate's chart beside its source, for the README: `node dist/tools/sourcePicture.js`
- * in the project folder. A test fails when the committed picture is not what this draws.
+ * Draws the README's picture of the candidate's chart next to its source. Run `node
+ * dist/tools/sourcePicture.js` in the project folder. A test fails if the committed picture is out
+ * of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,22 +14,22 @@ import { svgOf } from '../diagram/drawing/svg.js';
 import { partOf } from '../diagram/partOf.js';
 import { roleMachine } from '../machines/server.js';
 
-/** Where it is, from the project folder. */
+/** The path of the picture, relative to the project folder. */
 export const sourcePicturePath = path.join('docs', 'pictures', 'source.svg');
 
-/** The picture, of the source in this project folder. */
+/** Draws the picture from the sources under `root`. */
 export async function sourcePicture(root: string): Promise<string> {
   const server = partOf(chartOf(roleMachine('candidate')), 'candidate');
-  // What a server hears from its disk stands in another file.
+  // Drop the root's transitions, which are defined in another file.
   const chart = { ...server, transitions: [] };
   const title = 'The candidate: its source, and the chart that is drawn from it';
   const source = readFileSync(path.join(root, 'machines', 'candidate.ts'), 'utf8');
-  // The tables of the states would say what the source beside them says.
+  // Omit the states' tables, which would repeat the source.
   const svg = svgOf(await layeredLayout(chart, false), title);
   return besideSource({ title, source: withoutComments(source), chart, svg });
 }
 
-/** A picture as wide as a page has no room for them. */
+/** Removes comments, which would make the picture wider than the page. */
 function withoutComments(source: string): string {
   return source
     .replace(/^\/\*\*.*?\*\/\n/gsu, '')

@@ -1,7 +1,7 @@
 /**
- * Draws a transaction over three groups whose driver dies, and then the leader that would have gone
- * on, for the manual; `npm run diagrams` runs it. It is a run of the simulator. A test fails when
- * the committed picture is not what this draws.
+ * Draws the manual's picture of a simulated transaction over three groups, in which the coordinator
+ * dies, and then the leader that would have recovered it. `npm run diagrams` runs this, and a test
+ * fails if the committed picture is out of date.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -15,15 +15,15 @@ import { benignGroups } from '../sim/groups/groupsSchedule.js';
 import { svgStyle } from '../sim/page/svgStyle.js';
 import { text } from '../sim/page/svgText.js';
 
-/** Where it is, from the project folder. */
+/** The path of the picture, relative to the project folder. */
 export const transactionPicturePath = path.join('docs', 'pictures', 'transaction.svg');
 
-/** Something that happens, in order. */
+/** One event on the timeline. */
 interface Scene {
   readonly atMs: number;
   readonly group: string;
   readonly said: string;
-  /** What the group answers, where it was asked. */
+  /** The group's response, if the event is a command. */
   readonly answer?: string;
   readonly isFault?: boolean;
 }
@@ -34,7 +34,7 @@ const client = 'client';
 const lanes = [client, ...groups];
 const diesAfter = 4;
 
-/** What happens from the first order on to the last. */
+/** Simulates the transaction, and returns its events from the first command to the last. */
 function scenes(): readonly Scene[] {
   const all: Scene[] = [];
   const applied = new Set<string>();
@@ -78,9 +78,9 @@ function scenes(): readonly Scene[] {
 
 function answerText(verdict: TransactionVerdict<unknown>): string {
   const words: Partial<Record<TransactionVerdict<unknown>['verdict'], string>> = {
-    begun: 'holds',
-    held: 'holds',
-    decided: 'yes; done',
+    begun: 'locked',
+    held: 'locked',
+    decided: 'commit; done',
     ended: 'done',
     closed: 'done',
   };
@@ -92,17 +92,20 @@ const left = 80;
 const top = 92;
 const laneHeight = 62;
 
-const title = 'A transaction whose driver dies, and then the leader that would have gone on';
+const title =
+  'A transaction whose coordinator dies, and then the leader that would have recovered it';
 const notes = [
-  'The client drives: main holds its slots and remembers the whole transaction, then main/2 holds.',
-  'Both die. The next leader of main finds the transaction in its log and goes on; main/3 decides.',
+  'The client coordinates: main locks its slots and stores the transaction record, then ' +
+    'main/2 locks.',
+  'Both die. The next leader of main finds the transaction in its log and resumes it; ' +
+    'main/3 commits.',
 ];
 
 const said = (look: string, at: number, y: number, words: string, rest = '') =>
   `<text class="${look}" x="${at}" y="${y}"${rest}>${text(words)}</text>`;
 const centred = ' text-anchor="middle"';
 
-/** The picture, as SVG. */
+/** Returns the picture as SVG. */
 export function transactionPicture(): string {
   const all = scenes();
   const step = (width - left - 20) / all.length;
@@ -117,8 +120,13 @@ export function transactionPicture(): string {
     `<title>${text(title)}</title>`,
     `<style>${svgStyle()}</style>`,
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
-    said('title', 14, 30, 'One transaction, three groups, two deaths'),
-    said('sentence', 14, 50, 'Thick lines: slots that nobody else can read or write.'),
+    said('title', 14, 30, 'One transaction, three groups, two crashes'),
+    said(
+      'sentence',
+      14,
+      50,
+      'Thick lines: locked slots, which no other command can read or write.',
+    ),
     ...lanes.flatMap((lane) => [
       said('name', 14, y(lane) + 5, lane),
       `<path class="grid" d="M${left} ${y(lane)}H${width - 14}"/>`,
@@ -132,14 +140,14 @@ export function transactionPicture(): string {
   ].join('\n');
 }
 
-/** From the entry by which a group holds its slots to the one by which it serves them again. */
+/** Draws the interval from the entry that locks a group's slots to the one that releases them. */
 function heldShape(
   all: readonly Scene[],
   group: string,
   x: (place: number) => number,
   y: number,
 ): readonly string[] {
-  const begins = all.findIndex((scene) => scene.group === group && scene.answer === 'holds');
+  const begins = all.findIndex((scene) => scene.group === group && scene.answer === 'locked');
   const ends = all.findIndex((scene) => scene.group === group && scene.answer?.endsWith('done'));
   if (begins < 0) return [];
   return [`<path class="role leader" d="M${x(begins)} ${y}H${x(ends)}"/>`];

@@ -1,7 +1,7 @@
 /**
- * Writes the reference of the public surface into `docs/reference`, a page for each entry, from the
- * doc comments of what is built: `node dist/tools/writeReference.js [folder]`. CI fails when the
- * committed pages are not what this writes: who changes the surface sees it, and so do reviewers.
+ * Generates the API reference in `docs/reference`, one page per entry point, from the built
+ * declarations: `node dist/tools/writeReference.js [folder]`. CI fails if the committed pages are
+ * out of date, so every change to the public API shows up in review.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,13 +14,13 @@ import { entryPage, type Item } from './referencePage.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 interface Entry {
-  /** As it is imported. */
+  /** The import specifier. */
   readonly name: string;
-  /** Of its declarations. */
+  /** The path of its declaration file. */
   readonly types: string;
 }
 
-/** All entries that are code. */
+/** Returns the package's entry points that are code. */
 function entries(): readonly Entry[] {
   const { exports } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as {
     readonly exports: Readonly<Record<string, string | { readonly types: string }>>;
@@ -32,7 +32,7 @@ function entries(): readonly Entry[] {
   );
 }
 
-/** All pages, by file name. Throws for what an entry exposes without exporting it. */
+/** Returns all pages by file name. Throws if API Extractor reports an error. */
 export function writeReference(): ReadonlyMap<string, string> {
   const pages = new Map<string, string>();
   const scratch = mkdtempSync(path.join(tmpdir(), 'raftchart-reference-'));
@@ -52,10 +52,10 @@ export function writeReference(): ReadonlyMap<string, string> {
   return pages;
 }
 
-const intro = `What each entry of the package exports, with the doc comments of the source.
-\`npm run reference\` writes these pages; a change of the public surface changes one of them.`;
+const intro = `The exports of each entry point of the package, with their doc comments.
+\`npm run reference\` generates these pages, so every change to the public API changes one of them.`;
 
-/** What the entry is for, as its file says first. */
+/** Returns the opening doc comment of an entry point's source, without its name. */
 function purposeOf(types: string): string {
   const source = types.replace(path.join(root, 'dist'), root).replace('.d.ts', '.ts');
   const [, text = ''] = /\/\*\*([^]*?)\*\//u.exec(readFileSync(source, 'utf8')) ?? [];

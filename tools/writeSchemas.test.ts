@@ -17,7 +17,7 @@ interface Published {
   readonly $defs?: Readonly<Record<string, unknown>>;
 }
 
-/** A schema as it is read, without the definitions to which it refers. */
+/** Inlines the `$ref`s of a schema, and drops its `$defs`. */
 function resolved(value: unknown, $defs: Published['$defs'] = {}): unknown {
   if (Array.isArray(value)) return value.map((item) => resolved(item, $defs));
   if (typeof value !== 'object' || value === null) return value;
@@ -36,7 +36,7 @@ describe('the published schemas', () => {
     expect([...texts.keys()].sort()).toEqual(readdirSync(folder).sort());
   });
 
-  it('are those that files are checked with', () => {
+  it('are equivalent to those that the parsers use', () => {
     for (const [name, text] of writeSchemas()) {
       const { $defs, ...read } = JSON.parse(text) as Published;
       const checkedWith: unknown = JSON.parse(JSON.stringify(publishedSchemas.get(name)));
@@ -44,7 +44,7 @@ describe('the published schemas', () => {
     }
   });
 
-  it('are all on the page about the formats, with every field of a schedule', () => {
+  it('are all linked from docs/formats.md, which names every field of a schedule', () => {
     const page = readFileSync(new URL('../formats.md', folder), 'utf8');
     for (const name of publishedSchemas.keys()) expect(page).toContain(`](schemas/${name})`);
     const fields = Object.keys(scheduleSchema.properties!);
@@ -53,7 +53,7 @@ describe('the published schemas', () => {
 });
 
 describe('the result of a campaign', () => {
-  it('is as its schema says, and so is that of one in which a law broke', () => {
+  it('matches its schema, even with violations', () => {
     const broken = { server: 's1', at: 3, law: 'A law', sentence: 'It holds.', detail: 'not' };
     const steps = campaign({
       schedules: schedules({ servers: [3], forMs: 500 }),

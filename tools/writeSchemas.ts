@@ -1,7 +1,7 @@
 /**
- * Writes the schemas of the simulator's files into `docs/schemas`, or into the folder that is
- * named: `node dist/tools/writeSchemas.js [folder]`. They are the ones that files are checked with;
- * a test fails when the committed ones are not what this writes.
+ * Writes the JSON schemas of the simulator's files to `docs/schemas` or the given folder: `node
+ * dist/tools/writeSchemas.js [folder]`. They are the schemas that the parsers use, and a test fails
+ * if the committed copies are out of date.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -14,7 +14,7 @@ import { scheduleSchema } from '../sim/format/scheduleFormat.js';
 import type { Schema } from '../sim/format/schema.js';
 import { traceSchema } from '../sim/format/traceFormat.js';
 
-/** Every schema by the name of its file. */
+/** The schemas by file name. */
 export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
   ['schedule.json', scheduleSchema],
   ['trace.json', traceSchema],
@@ -25,10 +25,10 @@ export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
   ]),
 ]);
 
-/** Longer lines are broken where they can be. */
+/** Longer lines are broken if possible. */
 const lineLengthMax = 100;
 
-/** All schemas, as JSON for people, by file name. */
+/** Returns each schema as formatted JSON, by file name. */
 export function writeSchemas(): ReadonlyMap<string, string> {
   const texts = [...publishedSchemas].map(([name, schema]): [string, string] => [
     name,
@@ -37,7 +37,7 @@ export function writeSchemas(): ReadonlyMap<string, string> {
   return new Map(texts);
 }
 
-/** The same schema, in which what has a name is written down once, at the end. */
+/** Replaces named subschemas with `$ref`s, and appends their definitions as `$defs`. */
 function withDefinitions(schema: Schema): object {
   const names = new Map(Object.entries(definitions).map(([name, value]) => [value, name]));
   const used = new Set<string>();
@@ -54,12 +54,12 @@ function withDefinitions(schema: Schema): object {
   };
   const document = inside(schema) as object;
   const $defs: Record<string, unknown> = {};
-  // What is added to a set while it is gone through comes up too.
+  // Iterating a Set also visits the names added meanwhile.
   for (const name of used) $defs[name] = inside(definitions[name]);
   return used.size === 0 ? document : { ...document, $defs };
 }
 
-/** A value as JSON: on the rest of one line, which begins with so much else, or on many. */
+/** Formats JSON on one line if it fits after `prefixLength` characters, and else on several. */
 function lines(value: unknown, indent: number, before = indent): string {
   const onOne = oneLine(value);
   const isPlain = typeof value !== 'object' || value === null;

@@ -1,19 +1,21 @@
 /**
- * A bank as a state machine: deposits and transfers between accounts. It knows nothing of Raft; it
- * is replicated by whoever gives it to `createCluster`, `createServer`, or a search for faults.
+ * A bank as a state machine, with deposits and transfers between accounts. It knows nothing about
+ * Raft: pass it to `createCluster`, `createServer` or `assertLaws` to replicate it.
  */
 
 /** @typedef {Readonly<Record<string, number>>} Accounts */
-/** @typedef {{ readonly from?: string, readonly to: string, readonly amount: number }} Order */
+/** @typedef {{ readonly from?: string, readonly to: string, readonly amount: number }} Transfer */
 
-/** What `fromReducer` of raftchart takes; each order answers what is left where it came from. */
+/**
+ * A reducer for `fromReducer`. A transfer returns the source's new balance, a deposit the target's.
+ */
 export const bank = {
   /** @type {Accounts} */
   initial: {},
 
   /**
    * @param {Accounts} accounts
-   * @param {Order} order without `from` it is a deposit
+   * @param {Transfer} transfer a deposit, if it has no `from`
    */
   apply(accounts, { from, to, amount }) {
     const [source, target] = [accounts[from ?? ''] ?? 0, accounts[to] ?? 0];

@@ -1,4 +1,7 @@
-/** The same under the test runner of Node: `node --test examples/bank`. */
+/**
+ * Tests the bank under simulated faults, with Node's test runner: `node --test
+ * examples/bank/bankUnderNode.test.js`.
+ */
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { fromReducer } from 'raftchart';
@@ -9,7 +12,7 @@ import { bank } from './bank.js';
 const name = fc.constantFrom('ann', 'bob', 'cora');
 const command = fc.record({ from: name, to: name, amount: fc.integer({ min: 1, max: 9 }) });
 
-void test('the bank keeps every promise, whatever goes wrong', () => {
+void test('the bank is linearizable under crashes, partitions and message loss', () => {
   assertLaws({
     stateMachine: fromReducer(bank),
     command,

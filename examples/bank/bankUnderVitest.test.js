@@ -1,4 +1,4 @@
-/** The bank under every fault that there is, in ten lines. This one runs under vitest. */
+/** Tests the bank under every kind of simulated fault, with vitest. */
 import * as fc from 'fast-check';
 import { fromReducer } from 'raftchart';
 import { assertLaws } from 'raftchart/properties';
@@ -12,13 +12,13 @@ const command = fc.record(
   { requiredKeys: ['to', 'amount'] },
 );
 
-it('keeps every promise, whatever goes wrong', () => {
+it('the bank is linearizable under every kind of fault', () => {
   const model = reducerModel(bank);
   const { runs } = assertLaws({ stateMachine: fromReducer(bank), command, model, runs: 10 });
   expect(runs).toBe(10);
 });
 
-it('and would be found out if it made money', () => {
+it('the search finds a bank that reports a wrong balance', () => {
   const apply = (accounts, order) => {
     const { state, result } = bank.apply(accounts, order);
     return { state, result: order.amount === 7 ? result + 1 : result };

@@ -1,4 +1,4 @@
-/** Two clusters share the accounts of a bank: money moves between them, or stays where it is. */
+/** Atomic transfers between accounts on two sharded clusters: `node examples/bank/transfers.js`. */
 import { createCluster, fromShardReducer, ShardedClient, sharded } from 'raftchart';
 
 const accounts = fromShardReducer({
@@ -19,9 +19,11 @@ for (const group of ['north', 'south']) {
   const stateMachine = () => sharded(accounts(), { group, isFirst: group === 'north', neighbours });
   groups[group] = await createCluster({ servers: 3, stateMachine });
 }
+// Accounts a to m stay in the north; n to z move to the south.
 const bank = new ShardedClient({ groups, machine: accounts() });
 await bank.move({ first: 13, last: 25, to: 'south' });
 
+// Both steps commit, or neither does.
 const transfer = (from, to, amount) =>
   bank.transaction([
     { account: from, amount: -amount },

@@ -1,12 +1,12 @@
 /**
- * A disk of one's own: files in a map, which lose what was not synced when the machine crashes.
- * With `walStore` over it, it keeps a log as a folder does. A disk over anything else, such as the
- * private files of a browser, has the same shape.
+ * A custom disk: files in a Map, which lose their unsynced writes in a crash. `walStore` stores a
+ * log on it just as on a folder. A disk on any other storage, such as a browser's private file
+ * system, has the same shape.
  */
 import { StoreLocked } from 'raftchart';
 
 /**
- * What the machine has in memory of a file, and what is on the disk.
+ * The cached and the durable content of a file.
  *
  * @typedef {{ written: Uint8Array, durable: Uint8Array }} File
  */
@@ -18,16 +18,16 @@ export class MapDisk {
   place = 'a map';
   /** @type {Map<string, File>} */
   #files = new Map();
-  /** Stands for whoever has claimed the disk. */
+  /** Identifies the holder of the disk's lock, if there is one. */
   #claim;
 
-  /** The machine loses power. */
+  /** Simulates a power failure. */
   crash() {
     this.#claim = undefined;
     for (const file of this.#files.values()) file.written = file.durable;
   }
 
-  /** What a sync is for. */
+  /** The equivalent of fsync. */
   makeDurable(file) {
     file.durable = file.written.slice();
   }
@@ -126,7 +126,7 @@ export class MapDisk {
   }
 }
 
-/** Bytes, read as a file; nobody changes them, as `put` has it. */
+/** Opens bytes as a read-only file. They never change, because `writeAt` copies. */
 function readable(bytes) {
   return {
     length: bytes.length,
@@ -135,7 +135,7 @@ function readable(bytes) {
   };
 }
 
-/** Never in place: what is durable, and what somebody reads, stays as it is. */
+/** Writes to a copy, so that the durable content and open readers are unaffected. */
 function put(file, offset, bytes, done) {
   const written = new Uint8Array(Math.max(file.written.length, offset + bytes.length));
   written.set(file.written);
@@ -144,7 +144,7 @@ function put(file, offset, bytes, done) {
   done();
 }
 
-/** An error of the platform, as a disk answers with. */
+/** Creates an error with a system error code, as a disk must report it. */
 function failure(code, what) {
   return Object.assign(new Error(`${what} in a map`), { code });
 }

@@ -1,6 +1,6 @@
 /**
- * A disk of one's own, and the log store over it, held to their contracts under the test runner of
- * Node: `node --test examples/contracts/mapDiskUnderNode.test.js`.
+ * Runs the contract suites against a custom disk and a log store on it, with Node's test runner:
+ * `node --test examples/contracts/mapDiskUnderNode.test.js`.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -8,14 +8,14 @@ import { walStore } from 'raftchart';
 import { diskContract, logStoreContract } from 'raftchart/testing';
 import { MapDisk } from './mapDisk.js';
 
-/** Claims a disk; answers how to give it up again. */
+/** Locks a disk, and resolves with the function that unlocks it. */
 function claimed(disk) {
   return new Promise((resolve, reject) => {
     disk.prepare((error, release) => (error === undefined ? resolve(release) : reject(error)));
   });
 }
 
-/** A fresh disk for a test, and how it comes back after a crash. */
+/** Prepares a disk for one test, with a function that crashes and reopens it. */
 async function underTest(disk) {
   const reopen = async () => {
     disk.crash();
@@ -25,7 +25,7 @@ async function underTest(disk) {
   return { disk, release: await claimed(disk), reopen };
 }
 
-/** A fresh log store for a test, on segments that are soon full. */
+/** Prepares a log store for one test. Its segments are small, so that they roll over. */
 async function storeUnderTest(disk) {
   const another = () => walStore({ disk, segmentBytes: 4_096 });
   const reopen = async () => {
@@ -43,12 +43,14 @@ void describe('a log store on it', () => {
   logStoreContract(() => storeUnderTest(new MapDisk()), { describe, it });
 });
 
-/** It answers that all is well, and keeps nothing. */
+/** A faulty disk that acknowledges a sync without making anything durable. */
 class ForgetfulDisk extends MapDisk {
   makeDurable() {}
 }
 
-/** The promises that are broken, by name: a runner is whatever has a `describe` and an `it`. */
+/**
+ * Returns the names of a contract's failing tests. Any object with `describe` and `it` is a runner.
+ */
 async function broken(contract, make) {
   const promises = [];
   contract(make, {
@@ -60,8 +62,8 @@ async function broken(contract, make) {
   return names;
 }
 
-void describe('a disk that forgets what was synced', () => {
-  void it('is told so by the contract of disks', async () => {
+void describe('a disk that ignores sync', () => {
+  void it('fails the disk contract', async () => {
     assert.deepEqual(await broken(diskContract, () => underTest(new ForgetfulDisk())), [
       'keeps what was synced',
       'writes over what was there, and leaves what is beside it',
@@ -74,7 +76,7 @@ void describe('a disk that forgets what was synced', () => {
     ]);
   });
 
-  void it('makes a log store that breaks its own', async () => {
+  void it('makes a log store fail its contract', async () => {
     const names = await broken(logStoreContract, () => storeUnderTest(new ForgetfulDisk()));
     assert.ok(names.includes('tells of no write before it is durable'));
     assert.ok(names.includes('keeps a vote without entries'));

@@ -1,6 +1,5 @@
 /**
- * One process of an order service: a Fastify app with one server of the cluster inside. Three of
- * them make the whole:
+ * One process of an order service: a Fastify app with an embedded Raft server. Start three:
  *
  *     servers=s1=127.0.0.1:7101,s2=127.0.0.1:7102,s3=127.0.0.1:7103
  *     node main.js --found --id s1 --servers $servers --http 8001 --folder ./orders/s1 &
@@ -22,20 +21,20 @@ import { orderApp } from './orderApp.js';
 const { values: options } = parseArgs({
   options: {
     id: { type: 'string' },
-    // Where the servers hear each other: id=host:port, with commas in between.
+    // The Raft addresses of all servers: id=host:port, separated by commas.
     servers: { type: 'string' },
     http: { type: 'string' },
     folder: { type: 'string' },
-    // For the first start of a new cluster: a folder that was lost is never founded by accident.
+    // Bootstraps a new cluster. It is explicit, so that a lost folder is never silently recreated.
     found: { type: 'boolean', default: false },
-    // How long whoever balances the load has to notice that this process is about to stop.
+    // How long the load balancer has to notice that this process is shutting down.
     'drain-ms': { type: 'string', default: '1000' },
   },
 });
 const { id, folder, found } = options;
 for (const name of ['id', 'servers', 'http', 'folder']) {
   if (options[name] !== undefined) continue;
-  console.error(`--${name} is missing; the head of this file shows what to give`);
+  console.error(`--${name} is required; see the example at the top of main.js`);
   process.exit(2);
 }
 const servers = Object.fromEntries(options.servers.split(',').map((one) => one.split('=')));
@@ -53,13 +52,13 @@ const server = createServer({
   cluster,
   servers,
   stateMachine: machines,
-  // On several machines: tcpTransport({ tls: tlsFiles({ ca, cert, key }) }).
+  // Across machines, use TLS: tcpTransport({ tls: tlsFiles({ ca, cert, key }) }).
   transport: tcpTransport(),
   store: directoryStore(folder),
 });
 const app = orderApp({ server, machines });
 
-// Its disk has failed, or worse: whoever started this process may start it again.
+// On a fatal error, such as a failed disk, exit so that the supervisor restarts the process.
 server.events$.subscribe((event) => {
   if (event.type !== 'failed') return;
   console.error(`${id} failed: ${event.error.message}`);
@@ -71,7 +70,7 @@ async function stop() {
   app.beginStopping();
   await handOver();
   await wait(Number(options['drain-ms']));
-  await app.close(); // after the requests that are under way
+  await app.close(); // waits for the requests in flight
   await server.stop();
 }
 
@@ -81,7 +80,7 @@ async function handOver() {
     await server.transferLeadership();
     console.log(`${id} has handed leadership over`);
   } catch (error) {
-    // The others elect a leader by themselves, a little later.
+    // The other servers elect a leader after their election timeout.
     console.error(`${id}: ${error.message}`);
   }
 }

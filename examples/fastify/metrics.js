@@ -1,7 +1,7 @@
-/** What Prometheus is told of a server. */
+/** Prometheus metrics for one server. */
 export class Metrics {
   #server;
-  /** How often what befell it, since it started. */
+  /** The number of events of each type since the server started. */
   #events = new Map();
 
   constructor(server) {
@@ -11,22 +11,22 @@ export class Metrics {
     });
   }
 
-  /** In the text format of Prometheus. */
+  /** Returns the metrics in Prometheus's text format. */
   text() {
     const status = this.#server.status();
     const { role, term, commitIndex, lastApplied, lastIndex, baseIndex, sessions, disk } = status;
     const lines = [
-      ...metric('role', 'gauge', 'Its role: 1.', [[`{role="${role}"}`, 1]]),
-      ...metric('term', 'gauge', 'Its current term.', [['', term]]),
-      ...metric('commit_index', 'gauge', 'Known to be on a majority.', [['', commitIndex]]),
-      ...metric('last_applied', 'gauge', 'Applied here.', [['', lastApplied]]),
-      ...metric('log_entries', 'gauge', 'In its log.', [['', lastIndex - baseIndex]]),
+      ...metric('role', 'gauge', 'The role of this server.', [[`{role="${role}"}`, 1]]),
+      ...metric('term', 'gauge', 'The current term.', [['', term]]),
+      ...metric('commit_index', 'gauge', 'The highest committed index.', [['', commitIndex]]),
+      ...metric('last_applied', 'gauge', 'The highest applied index.', [['', lastApplied]]),
+      ...metric('log_entries', 'gauge', 'Entries in the log.', [['', lastIndex - baseIndex]]),
       ...metric('sessions', 'gauge', 'Open client sessions.', [['', sessions]]),
-      ...metric('disk', 'gauge', 'The condition of its disk: 1.', [[`{condition="${disk}"}`, 1]]),
+      ...metric('disk', 'gauge', 'The condition of the disk.', [[`{condition="${disk}"}`, 1]]),
       ...metric(
         'events_total',
         'counter',
-        'What befell it since it started.',
+        'Server events since the start, by type.',
         [...this.#events].map(([type, count]) => [`{type="${type}"}`, count]),
       ),
     ];

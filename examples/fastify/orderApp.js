@@ -1,4 +1,4 @@
-/** Orders over HTTP: events in, states out, and what those who run a service want to know. */
+/** The HTTP API of the order service: orders, health checks and metrics. */
 import fastify from 'fastify';
 import { Metrics } from './metrics.js';
 import { Readiness } from './readiness.js';
@@ -13,7 +13,7 @@ const eventSchema = {
   },
 };
 
-/** The app of one server of the cluster: not listening yet. */
+/** Creates the app for one server of the cluster. The caller starts listening. */
 export function orderApp({ server, machines }) {
   const readiness = new Readiness(server);
   const metrics = new Metrics(server);
@@ -34,11 +34,11 @@ export function orderApp({ server, machines }) {
     return shown(snapshot);
   });
 
-  // The process answers: that is all that a restart could mend.
+  // Liveness: fails only if the process hangs, which is all that a restart could fix.
   app.get('/live', () => ({ live: true }));
 
   app.get('/ready', (_, reply) => {
-    const reason = readiness.objection();
+    const reason = readiness.notReadyReason();
     reply.code(reason === undefined ? 200 : 503);
     return { ready: reason === undefined, reason };
   });
@@ -56,9 +56,9 @@ function shown({ value, context }) {
 }
 
 /**
- * What the machine refused is the caller's to mend. All else that can befall a request to a cluster
- * is answered 503: with *notDone* it can safely be sent again, anywhere; with *unknown* it may have
- * been done, and whoever sent it looks first.
+ * Maps errors to responses. An error from the machine is the caller's fault: 409. Any other cluster
+ * error is a 503. With outcome *notDone* the request is safe to retry on any server; with *unknown*
+ * it may have been applied, so the caller should read the order first.
  */
 function answerError(error, _, reply) {
   const { code = '', outcome, message } = error;

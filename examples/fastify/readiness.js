@@ -1,4 +1,4 @@
-/** Whether a server is ready for requests, and if not, why. */
+/** Tracks whether a server is ready for requests. */
 export class Readiness {
   #server;
   #hasCaughtUp = false;
@@ -8,20 +8,20 @@ export class Readiness {
     this.#server = server;
   }
 
-  /** From here on there is an objection. */
+  /** Makes the server unready for good. */
   beginStopping() {
     this.#isStopping = true;
   }
 
-  /** Undefined if it is ready. */
-  objection() {
+  /** Returns why the server is not ready, or undefined if it is. */
+  notReadyReason() {
     const { role, leaderId, commitIndex, lastApplied } = this.#server.status();
-    if (this.#isStopping || role === 'stopped') return 'it is about to stop';
-    if (leaderId === undefined) return 'it knows of no leader';
-    // Later on it may lag for a moment, as every server does.
+    if (this.#isStopping || role === 'stopped') return 'shutting down';
+    if (leaderId === undefined) return 'no leader is known';
+    // Require catching up only once: every server lags briefly from time to time.
     this.#hasCaughtUp ||= commitIndex > 0 && lastApplied >= commitIndex;
     return this.#hasCaughtUp
       ? undefined
-      : `it has applied ${lastApplied} of ${commitIndex} entries`;
+      : `catching up: ${lastApplied} of ${commitIndex} entries applied`;
   }
 }

@@ -1,6 +1,4 @@
-/**
- * Words that are made of the same letters: an app for `raftchart mapreduce run --app anagrams.js`.
- */
+/** A MapReduce app that finds anagrams: `raftchart mapreduce run --app anagrams.js`. */
 
 /** @type {import('raftchart/mapreduce').MapReduceApp<string>} */
 export const anagrams = {
@@ -11,7 +9,7 @@ export const anagrams = {
   },
   reduce(_, words) {
     const different = [...new Set(words)].sort();
-    // Most words are alone with their letters, and have no line.
+    // Returning undefined writes no line. Most words have no anagram.
     return different.length > 1 ? different.join(' ') : undefined;
   },
 };

@@ -1,6 +1,6 @@
 /**
- * A job of MapReduce out of a program: its progress, its outputs, and how it is called off.
- * `node examples/mapReduce/runJob.js`
+ * Runs a MapReduce job from a program, with progress, outputs and cancellation: `node
+ * examples/mapReduce/runJob.js`.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,16 +30,16 @@ try {
   const text = outputs.map((output) => readFileSync(output, 'utf8')).join('');
   console.log(text.trim().split('\n').sort().join('\n'));
 
-  // The outputs are there now, and are not overwritten.
+  // A second run is rejected, because existing outputs are never overwritten.
   await runMapReduce(job).catch((error) => {
     console.log(error instanceof JobRefused ? 'refused: outputs exist already' : error);
   });
 
-  // A job is cancelled with a signal, as a request of `fetch` is; nothing is left of it.
+  // An AbortSignal cancels a job, as it does a `fetch`. A cancelled job leaves no output.
   const calledOff = new AbortController();
   const outFolder = path.join(folder, 'never');
   const { signal } = calledOff;
-  const onProgress = () => calledOff.abort(new Error('called off'));
+  const onProgress = () => calledOff.abort(new Error('cancelled'));
   await runMapReduce({ ...job, outFolder, signal, onProgress }).catch((error) => {
     console.log(error.message);
   });

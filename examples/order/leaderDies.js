@@ -1,6 +1,6 @@
 /**
- * Three servers, four orders, and a leader that dies while every timer is pending:
- * `node examples/order/leaderDies.js`. Each timer fires all the same, and each fires once.
+ * Three servers, four orders, and a leader that dies while all timers are pending: `node
+ * examples/order/leaderDies.js`. Each timer still fires exactly once.
  */
 import { createCluster, replicate } from 'raftchart';
 import { createActor, waitFor } from 'xstate';
@@ -19,9 +19,9 @@ try {
 
   const leader = cluster.leader();
   await leader.stop();
-  console.log(`${leader.id} led, and is dead; ${orders.length} orders wait for their timers`);
+  console.log(`leader ${leader.id} has stopped; ${orders.length} orders wait for their timers`);
 
-  // Two pay when they are reminded; two never do.
+  // Two customers pay after the reminder; the other two never pay.
   const paying = orders.slice(0, 2).map(async ({ actor, logic }) => {
     await waitFor(actor, (snapshot) => snapshot.matches({ placed: 'reminded' }));
     await logic.execute({ type: 'pay' });

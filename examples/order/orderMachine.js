@@ -1,25 +1,25 @@
 /**
- * An order as real life has it: placed, then paid and shipped; or reminded of, and cancelled when
- * nobody pays. It is an ordinary XState machine, and knows nothing of servers. Its timers are
- * ordinary `after`: replicated, they survive crashes, restarts and new leaders, and fire once.
+ * An order: it is placed, then paid and shipped, or cancelled after a reminder if it stays unpaid.
+ * This is an ordinary XState machine that knows nothing about servers. Once it is replicated, its
+ * `after` timers survive crashes, restarts and leader changes, and fire once.
  */
 import { now } from 'raftchart';
 import { assign, setup } from 'xstate';
 
 /**
- * @typedef {object} Patience how long what takes, in ms
+ * @typedef {object} Delays the delays of an order, in ms
  * @property {number} remindMs until the customer is reminded to pay
  * @property {number} giveUpMs until an unpaid order is cancelled
- * @property {number} packMs until a paid order is on its way
+ * @property {number} packMs until a paid order is shipped
  */
 
-/** @param {Patience} patience */
+/** @param {Delays} delays */
 export function orderMachine({ remindMs, giveUpMs, packMs }) {
   return setup({
     delays: { remind: remindMs, giveUp: giveUpMs, pack: packMs },
     actions: {
       keepItem: assign({ item: ({ event }) => event.item }),
-      // `now()` is the time of the entry in the log: the same on every server, at every replay.
+      // `now()` is the time of the log entry, the same on every server and at every replay.
       note: assign({
         journal: ({ context }, what) => [...context.journal, { what, atMs: now() }],
       }),

@@ -1,7 +1,7 @@
 /** @typedef {import('xstate').AnyMachineSnapshot} Snapshot */
 
 /**
- * What has become of orders, as a table for people.
+ * Formats the state and journal of each order as a table.
  *
  * @param {readonly (readonly [key: string, snapshot: Snapshot])[]} orders
  */
@@ -11,5 +11,5 @@ export function orderTable(orders) {
     const steps = context.journal.map(({ what, atMs }) => `${what} ${atMs - placedMs}`);
     return `${key.padEnd(8)}${String(value).padEnd(12)}${steps.join(', ')}`;
   });
-  return ['order   is now      what happened, and when (ms)', ...rows].join('\n');
+  return ['order   state       steps, with their times (ms)', ...rows].join('\n');
 }

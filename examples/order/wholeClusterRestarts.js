@@ -1,6 +1,6 @@
 /**
- * The whole cluster stops while a timer is pending, and starts again from its disks; then the timer
- * fires: `node examples/order/wholeClusterRestarts.js`.
+ * The whole cluster stops while a timer is pending, restarts from its disks, and then fires the
+ * timer: `node examples/order/wholeClusterRestarts.js`.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ const cluster = 'shop';
 const servers = { s1: 's1', s2: 's2', s3: 's3' };
 const ids = Object.keys(servers);
 
-/** Servers in one process: they talk in memory, and keep what they know in folders. */
+/** Starts all servers in this process, with an in-memory network and one folder each. */
 async function startAll(folder) {
   const network = memoryNetwork(systemClock());
   const started = ids.map((id) => {
@@ -31,14 +31,14 @@ async function startAll(folder) {
 
 const folder = await mkdtemp(path.join(tmpdir(), 'raftchart-order-'));
 try {
-  // Founding happens once in the life of a server, and on purpose.
+  // Bootstrap each server once, before its first start.
   for (const id of ids) {
     await foundServer({ id, cluster, servers, store: directoryStore(path.join(folder, id)) });
   }
   const before = await startAll(folder);
   await machines.actor(before[0], 'order', 'ann').execute({ type: 'place', item: 'tea' });
   await Promise.all(before.map((server) => server.stop()));
-  console.log('an order is placed, and no server runs');
+  console.log('an order is placed, and all servers have stopped');
 
   const after = await startAll(folder);
   const ann = createActor(machines.actor(after[0], 'order', 'ann')).start();

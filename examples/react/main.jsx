@@ -1,12 +1,12 @@
-/** The page: opens the shop, and shows it. `?pace=10` makes all of its timers ten times as fast. */
+/** Starts the shop and renders the page. `?pace=10` makes all timers ten times as fast. */
 import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Page } from './page.jsx';
 import { Shop } from './shop.js';
 
 const pace = Number(new URLSearchParams(window.location.search).get('pace') ?? 1);
-const patience = { remindMs: 5_000 / pace, giveUpMs: 15_000 / pace, packMs: 4_000 / pace };
-const shop = new Shop(patience);
+const delays = { remindMs: 5_000 / pace, giveUpMs: 15_000 / pace, packMs: 4_000 / pace };
+const shop = new Shop(delays);
 
 createRoot(document.getElementById('page')).render(
   <StrictMode>

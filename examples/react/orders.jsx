@@ -1,4 +1,4 @@
-/** The orders: each is an actor, and what is shown of it is what `useSelector` selects. */
+/** The list of orders. Each order is an actor, rendered with `useSelector`. */
 import { useSelector } from '@xstate/react';
 
 const teas = ['Sencha', 'Assam', 'Oolong', 'Rooibos'];
@@ -20,7 +20,7 @@ export function Orders({ shop, orders }) {
           </button>
         ))}
       </div>
-      {orders.length === 0 && <p className="empty">Nobody has ordered anything yet.</p>}
+      {orders.length === 0 && <p className="empty">No orders yet.</p>}
       <ul className="orders">
         {orders.toReversed().map(({ key, actor }) => (
           <Order key={key} shop={shop} orderKey={key} actor={actor} />
@@ -42,7 +42,7 @@ function Order({ shop, orderKey, actor }) {
       </h3>
       <p className="state">{state}</p>
       <Journal journal={journal} />
-      <Waiting state={state} since={journal.at(-1)?.atMs} patience={shop.patience} />
+      <Waiting state={state} since={journal.at(-1)?.atMs} delays={shop.delays} />
       {mayPay && (
         <div className="actions">
           <button type="button" onClick={() => void shop.send(orderKey, { type: 'pay' })}>
@@ -74,8 +74,8 @@ function Journal({ journal }) {
   );
 }
 
-/** The timer that is next, as a bar that fills: `since` is log time, which is about ours. */
-function Waiting({ state, since, patience: { remindMs, giveUpMs, packMs } }) {
+/** A progress bar for the next timer. `since` is log time, which is close to the local clock. */
+function Waiting({ state, since, delays: { remindMs, giveUpMs, packMs } }) {
   const timers = {
     'payment pending': ['until a reminder', remindMs],
     reminded: ['until it is cancelled', giveUpMs - remindMs],

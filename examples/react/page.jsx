@@ -1,4 +1,4 @@
-/** What the page shows: the servers, the orders, and what happened. */
+/** The page: the servers, the orders, and a log of recent events. */
 import { useSyncExternalStore } from 'react';
 import { Orders } from './orders.jsx';
 import { Servers } from './servers.jsx';
@@ -12,7 +12,7 @@ export function Page({ shop }) {
         <h1>A tea shop that outlives its leader</h1>
         <p>
           Three servers run inside this page. Each order is a statechart that lives on all of them,
-          its timers as well. Kill whoever leads: nothing is lost, and every timer fires once.
+          its timers as well. Kill the leader: nothing is lost, and every timer fires once.
         </p>
       </header>
       <main>

@@ -1,4 +1,4 @@
-/** The servers of the cluster: who leads, how far each has come, and how to kill one. */
+/** The servers of the cluster: their roles, their progress, and buttons to kill or restart them. */
 
 const entriesShown = 20;
 const symbols = { leader: '◆', follower: '●', stopped: '✕' };
@@ -21,7 +21,7 @@ export function Servers({ shop, servers }) {
         <p role="status">
           {leader !== undefined && `${leader.id} leads`}
           {leader === undefined &&
-            (hasMajority ? 'an election is under way' : 'no majority: nothing can be promised')}
+            (hasMajority ? 'an election is in progress' : 'no majority: nothing can be committed')}
         </p>
         <button
           type="button"
@@ -78,7 +78,7 @@ function Figure({ name, value }) {
   );
 }
 
-/** The newest entries of the log: lit where this server has applied them. */
+/** The newest log entries, lit if this server has applied them. */
 function Entries({ applied, newest }) {
   const first = Math.max(1, newest - entriesShown + 1);
   const indexes = Array.from({ length: entriesShown }, (_, i) => first + i);

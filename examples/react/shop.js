@@ -1,4 +1,4 @@
-/** Three servers of one cluster inside this page, and the orders that they keep. */
+/** A cluster of three servers inside the page, and the orders that it replicates. */
 import {
   createServer,
   foundServer,
@@ -15,27 +15,27 @@ const ids = ['s1', 's2', 's3'];
 const addresses = Object.fromEntries(ids.map((id) => [id, id]));
 const newsMax = 6;
 
-/** A store as `useSyncExternalStore` wants it, and what can be done to the servers and orders. */
+/** A store for `useSyncExternalStore`, with the actions on servers and orders. */
 export class Shop {
-  /** How long what takes, for who shows it. */
-  patience;
+  /** The delays of an order, for the progress bars. */
+  delays;
   #machines;
   #network = memoryNetwork(systemClock());
-  /** What a server has on its disk: it survives the server. */
+  /** Each server's store, which survives a restart of the server. */
   #stores = new Map(ids.map((id) => [id, memoryStore(systemClock())]));
   #running = new Map();
-  /** A server's place is free again once the one before has stopped. */
+  /** A server can restart only after its previous run has stopped. */
   #stopping = Promise.resolve();
   #listeners = new Set();
   #view = { servers: ids.map((id) => ({ id, role: 'stopped' })), orders: [], news: [] };
 
-  /** @param {import('../order/orderMachine.js').Patience} patience */
-  constructor(patience) {
-    this.patience = patience;
-    this.#machines = replicate({ order: orderMachine(patience) });
+  /** @param {import('../order/orderMachine.js').Delays} delays */
+  constructor(delays) {
+    this.delays = delays;
+    this.#machines = replicate({ order: orderMachine(delays) });
   }
 
-  /** Founds the three servers, and starts them. */
+  /** Bootstraps and starts the three servers. */
   async open() {
     for (const [id, store] of this.#stores) {
       await foundServer({ id, cluster, servers: addresses, store });
@@ -67,7 +67,7 @@ export class Shop {
     server.applied$.subscribe(() => this.#look());
     server.events$.subscribe((event) => this.#hear(id, event));
     await server.start();
-    // Actors watch the servers that are there when they start.
+    // An actor watches only the servers that run when it starts, so recreate the actors.
     this.#change({ orders: this.#view.orders.map(({ key, actor }) => this.#opened(key, actor)) });
   }
 
@@ -95,12 +95,12 @@ export class Shop {
     await this.send(key, { type: 'place', item });
   }
 
-  /** Has an event replicated, and tells when it could not be. */
+  /** Sends an event to an order, and logs a failure. */
   async send(key, event) {
     try {
       await this.#logic(key).execute(event);
     } catch (error) {
-      const end = error.outcome === 'unknown' ? 'it is not known whether it was done' : 'not done';
+      const end = error.outcome === 'unknown' ? 'outcome unknown' : 'not done';
       this.#tell(`order ${key}, ${event.type}: ${end} (${error.message})`);
     }
   }
@@ -115,7 +115,7 @@ export class Shop {
     return this.#machines.actor(connection, 'order', key);
   }
 
-  /** Any server finds the leader; whoever is not the leader outlives it. */
+  /** Any server forwards to the leader. Prefer a follower, which survives "Kill the leader". */
   #entrance() {
     const servers = [...this.#running.values()];
     const follower = servers.find((server) => server.status().role === 'follower');
@@ -129,7 +129,7 @@ export class Shop {
     return { key, actor: createActor(this.#logic(key)).start() };
   }
 
-  // ---- what is seen
+  // ---- view
 
   #hear(id, event) {
     if (event.type === 'electionWon') this.#tell(`${id} leads, in term ${event.term}`);
@@ -143,7 +143,7 @@ export class Shop {
     this.#change({ news });
   }
 
-  /** A dead server shows what it was like. */
+  /** Refreshes the status of each server. A stopped server keeps its last figures. */
   #look() {
     const servers = ids.map((id, i) => {
       const status = this.#running.get(id)?.status();

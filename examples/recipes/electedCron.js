@@ -1,7 +1,7 @@
 /**
- * Leader election around a cron job: `node examples/recipes/electedCron.js`. Three workers would
- * all do the same work; exactly one does it. When that one ends, another goes on; and a tick that
- * one worker has run is not run by the next.
+ * Leader election around a cron job: `node examples/recipes/electedCron.js`. Three workers
+ * campaign, and only the leader runs the job. When it stops, another takes over without repeating a
+ * tick.
  */
 import { createCluster, replicate } from 'raftchart';
 import { cron, election, every, lead, leaderOf, runCron } from 'raftchart/recipes';
@@ -11,17 +11,17 @@ const cluster = await createCluster({ servers: 3, stateMachine: machines });
 const office = machines.actor(cluster, 'election', 'reports');
 const job = machines.actor(cluster, 'cron', 'reports');
 
-/** 12:00:00.200, say. */
+/** Formats a time like 12:00:00.200. */
 const timeOf = (ms) => new Date(ms).toISOString().slice(11, -1);
 
 let reports = 0;
-/** Waits until so many more reports are written, whoever writes them. */
+/** Waits until any workers have written `count` more reports. */
 async function written(count) {
   const until = reports + count;
   while (reports < until) await new Promise((resolve) => setTimeout(resolve, 10));
 }
 
-/** A worker: it campaigns, and while it leads it runs the job at each tick. */
+/** Starts a worker that campaigns and, while it leads, runs the job at each tick. */
 function worker(name) {
   const end = new AbortController();
   const work = async ({ token, signal }) => {
@@ -33,7 +33,7 @@ function worker(name) {
     await runCron(job, report, { schedule: every(200), runner: name, leaseMs: 3_000, signal });
   };
   const ended = lead(office, work, { holder: name, leaseMs: 10_000, signal: end.signal });
-  // A candidate that is told to end says why it has.
+  // A candidate whose signal aborts rejects with the reason.
   return {
     name,
     end,
@@ -44,16 +44,16 @@ function worker(name) {
 const workers = ['ann', 'bob', 'cora'].map(worker);
 try {
   await written(3);
-  console.log('the server that leads stops: the workers do not notice');
+  console.log('the Raft leader stops: the workers do not notice');
   await cluster.leader()?.stop();
 
   await written(3);
   const { name } = leaderOf(await office.read());
   console.log(`worker ${name} is shut down`);
-  workers.find((one) => one.name === name).end.abort(new Error('it is shut down'));
+  workers.find((one) => one.name === name).end.abort(new Error('it was shut down'));
   await written(3);
 } finally {
-  for (const { end } of workers) end.abort(new Error('that was all'));
+  for (const { end } of workers) end.abort(new Error('the example is over'));
   await Promise.all(workers.map(({ ended }) => ended));
   await cluster.stop();
 }

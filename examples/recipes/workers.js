@@ -1,13 +1,14 @@
 /**
- * Work that is not lost when a worker is: `node examples/recipes/workers.js`. Jobs wait in a queue;
- * whoever takes one has it while it renews its lease, and a job whose worker was silent for too
- * long goes to another, under a larger token. A counter gives the jobs their numbers.
+ * A work queue that survives the loss of a worker: `node examples/recipes/workers.js`. A worker
+ * holds a job for as long as it renews its lease. If the lease expires, the job goes to another
+ * worker with a higher token. A counter numbers the jobs, and a map records the results.
  */
 import { createCluster, replicate, systemClock } from 'raftchart';
 import { counter, counterOf, map, mapOf, queue, queueOf } from 'raftchart/recipes';
 
 const machines = replicate({ queue, counter, map });
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
+// Simulates a stalled process: its timers never fire, so it never renews its lease.
 const still = { ...systemClock(), schedule: () => () => {} };
 try {
   const jobs = queueOf(machines.actor(cluster, 'queue', 'jobs'));
@@ -18,16 +19,16 @@ try {
   }
 
   const lost = await jobs.take({ leaseMs: 300, clock: still });
-  console.log(`ann takes "${lost.value}" under token ${lost.token}, and is never heard of again`);
+  console.log(`ann takes "${lost.value}" under token ${lost.token}, and stalls`);
 
-  // What ann has left comes back when her lease is over.
+  // Ann's job is redelivered when her lease expires.
   for (let done = 0; done < 3; done++) {
     const job = await jobs.take();
     await results.update(job.value, (times = 0) => times + 1);
     await job.acknowledge();
     console.log(`bob did "${job.value}" under token ${job.token}`);
   }
-  await lost.acknowledge().catch(({ message }) => console.log(`ann is told: ${message}`));
+  await lost.acknowledge().catch(({ message }) => console.log(`ann is rejected: ${message}`));
   console.log([...(await results.entries())].map(([what, { value }]) => `${what}: ${value}`));
 } finally {
   await cluster.stop();

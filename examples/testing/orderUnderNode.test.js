@@ -1,6 +1,6 @@
 /**
- * Orders with timers, tested from their own chart and on a cluster in virtual time, under the test
- * runner of Node: `node --test examples/testing`.
+ * Tests orders with timers, from their statechart and on a cluster in virtual time, with Node's
+ * test runner: `node --test examples/testing/orderUnderNode.test.js`.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,15 +11,15 @@ import { orderMachine } from '../order/orderMachine.js';
 
 const order = orderMachine({ remindMs: 30_000, giveUpMs: 60_000, packMs: 10_000 });
 
-void test('an order is what its chart says, on every line of it', async () => {
+void test('an order follows its chart, on every transition', async () => {
   const coverage = await testPaths(order, {
     events: () => [{ type: 'place', item: 'book' }, { type: 'pay' }, { type: 'cancel' }],
-    // Times are in the context, and no two runs agree on them.
+    // Ignore the context, whose timestamps differ between runs.
     abstract: ({ value }) => JSON.stringify(value),
     sut() {
       const actor = createActor(order).start();
       return {
-        // Timers come as the events that they send: nobody waits for them.
+        // Timers arrive as their events, so the test does not wait for them.
         send: (event) => actor.send(event),
         check: ({ value }) => assert.deepEqual(actor.getSnapshot().value, value),
         stop: () => actor.stop(),
@@ -29,7 +29,7 @@ void test('an order is what its chart says, on every line of it', async () => {
   assert.match(coverageText(coverage), /^6 of 6 lines taken/u);
 });
 
-void test('a reminder comes in time, although every server has crashed meanwhile', async () => {
+void test('a reminder fires on time, although every server has crashed meanwhile', async () => {
   const machines = replicate({ order });
   const cluster = createTestCluster({ servers: 3, seed: 7, stateMachine: machines });
   const ann = machines.actor(cluster, 'order', 'ann');

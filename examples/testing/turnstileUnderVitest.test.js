@@ -1,7 +1,4 @@
-/**
- * A turnstile, tested from its own chart and on a cluster in virtual time. This one runs under
- * vitest.
- */
+/** Tests a turnstile, from its statechart and on a cluster in virtual time, with vitest. */
 import * as fc from 'fast-check';
 import { replicate } from 'raftchart';
 import { createTestCluster, paths, propertyTest } from 'raftchart/testing';
@@ -17,7 +14,7 @@ const turnstile = setup({}).createMachine({
   },
 });
 
-/** What is tested: a program that was written by hand, and should do what the chart says. */
+/** The system under test: a hand-written class that should behave like the chart. */
 class Turnstile {
   isOpen = false;
 
@@ -30,7 +27,7 @@ class Turnstile {
   }
 }
 
-/** How the words of the chart are done to the program, and what a state of the chart means. */
+/** The adapter: sends the chart's events to the class, and compares their states. */
 function sut(program = new Turnstile()) {
   return {
     send: ({ type }) => (type === 'coin' ? program.insertCoin() : program.push()),
@@ -44,7 +41,7 @@ it.each(paths(turnstile, { events }))('a turnstile, after $description', async (
   await path.test(sut());
 });
 
-test('chance finds a turnstile that opens for good, and the shortest way to show it', async () => {
+test('random tests find a turnstile that sticks open, and shrink the counterexample', async () => {
   class Worn extends Turnstile {
     coins = 0;
 
@@ -62,7 +59,7 @@ test('chance finds a turnstile that opens for good, and the shortest way to show
   await expect(worn).rejects.toThrow('after coin → coin → coin → push: expected true to be false');
 });
 
-test('a paid coin outlives the leader that took it', async () => {
+test('a coin survives the leader that accepted it', async () => {
   const machines = replicate({ turnstile });
   const cluster = createTestCluster({ servers: 3, seed: 1, stateMachine: machines });
   const gate = machines.actor(cluster, 'turnstile', 'north');
