@@ -9,12 +9,12 @@ const { exports } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as {
   readonly exports: Readonly<Record<string, unknown>>;
 };
 /** The entry points that need Node's files or sockets. */
-const forNode = ['./node', './kv', './mapreduce/node', './package.json'];
-const entries = Object.keys(exports).filter((entry) => !forNode.includes(entry));
+const nodeOnlyEntries = ['./node', './kv', './mapreduce/node', './package.json'];
+const entries = Object.keys(exports).filter((entry) => !nodeOnlyEntries.includes(entry));
 
 const sizes = new Map<string, number>();
 
-async function bundled(entry: string) {
+async function bundle(entry: string) {
   const name = entry.replace('.', 'raftchart');
   const warnings: string[] = [];
   const customLogger = createLogger('silent');
@@ -37,22 +37,22 @@ async function bundled(entry: string) {
     ],
   });
   if (!('output' in built)) throw new Error('expected a single build output from Vite');
-  const chunks = built.output.flatMap((one) => (one.type === 'chunk' ? [one] : []));
+  const chunks = built.output.flatMap((file) => (file.type === 'chunk' ? [file] : []));
   return { code: chunks.map(({ code }) => code).join('\n'), chunks, warnings };
 }
 
 describe('a portable entry point', () => {
   it.each(entries)('%s bundles for a browser without Node built-ins', async (entry) => {
-    const { code, chunks, warnings } = await bundled(entry);
+    const { code, chunks, warnings } = await bundle(entry);
     sizes.set(entry, code.length);
     expect(warnings).toEqual([]);
     expect(
       chunks.flatMap(({ imports }) => imports.filter((name) => !name.startsWith('assets'))),
     ).toEqual([]);
     // `process.getBuiltinModule` is allowed: only Node-specific code paths call it.
-    const fromNode =
+    const nodeImportPattern =
       /(?:\bfrom|\bimport|\bimport\(|require\()\s*["'`]node:|vite-browser-external/gu;
-    expect(code.match(fromNode)).toBeNull();
+    expect(code.match(nodeImportPattern)).toBeNull();
     expect(code.includes('globalThis.all')).toBe(true);
   });
 });

@@ -3,7 +3,7 @@ import { createCluster, fromReducer } from 'raftchart';
 
 const counter = fromReducer({
   initial: 0,
-  apply: (total, add) => ({ state: total + add, result: total + add }),
+  apply: (total, amount) => ({ state: total + amount, result: total + amount }),
 });
 
 const cluster = await createCluster({ servers: 3, stateMachine: counter });

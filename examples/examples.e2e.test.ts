@@ -9,9 +9,9 @@ const folder = fileURLToPath(new URL('.', import.meta.url));
 describe('the bank', () => {
   it('passes under the test runner of Node', () => {
     const { NODE_OPTIONS: _, ...env } = process.env;
-    const words = ['--test', 'bank/bankUnderNode.test.js'];
+    const args = ['--test', 'bank/bankUnderNode.test.js'];
     const options = { cwd: folder, env, encoding: 'utf8' } as const;
-    const { status, stdout } = spawnSync(process.execPath, words, options);
+    const { status, stdout } = spawnSync(process.execPath, args, options);
     expect(stdout).toContain('pass 1');
     expect(status).toBe(0);
   });

@@ -13,19 +13,19 @@ const program = fileURLToPath(new URL('fastify/main.js', import.meta.url));
 /** How long a server keeps serving after SIGTERM. */
 const drainMs = 3_000;
 
-interface Running {
+interface AppProcess {
   readonly id: string;
   readonly url: string;
   readonly child: ChildProcess;
   readonly ended: Promise<number | NodeJS.Signals>;
   /** Starts the process again after it has exited. */
-  readonly restart: () => Running;
+  readonly restart: () => AppProcess;
   /** Its stdout and stderr so far. */
-  printed: string;
+  output: string;
 }
 
 let folder: string;
-let running: Running[] = [];
+let running: AppProcess[] = [];
 
 beforeAll(async () => {
   folder = mkdtempSync(path.join(tmpdir(), 'raftchart-fastify-'));
@@ -41,48 +41,52 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
 
-function start(id: string, servers: string, port: number): Running {
+function start(id: string, servers: string, port: number): AppProcess {
   const { NODE_OPTIONS: _, NODE_ENV: __, ...env } = process.env;
   const cluster = ['--found', '--id', id, '--servers', servers, '--folder', path.join(folder, id)];
-  const words = [...cluster, '--http', String(port), '--drain-ms', String(drainMs)];
-  const child = spawn(process.execPath, [program, ...words], { env });
+  const args = [...cluster, '--http', String(port), '--drain-ms', String(drainMs)];
+  const child = spawn(process.execPath, [program, ...args], { env });
   const ended = new Promise<number | NodeJS.Signals>((resolve) => {
     child.once('close', (code, signal) => resolve(code ?? signal!));
   });
   const url = `http://127.0.0.1:${port}`;
   const restart = () => start(id, servers, port);
-  const started: Running = { id, url, child, ended, restart, printed: '' };
+  const started: AppProcess = { id, url, child, ended, restart, output: '' };
   for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8').on('data', (text: string) => (started.printed += text));
+    stream.setEncoding('utf8').on('data', (text: string) => (started.output += text));
   }
   return started;
 }
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-async function ask({ url }: Running, where: string, event?: object): Promise<Answer> {
+async function request(
+  { url }: AppProcess,
+  urlPath: string,
+  event?: object,
+): Promise<HttpResponse> {
   const headers = { 'content-type': 'application/json' };
   const body = JSON.stringify(event);
   const options = event === undefined ? {} : { method: 'POST', headers, body };
-  const response = await fetch(`${url}${where}`, options);
-  return { status: response.status, body: (await response.json()) as Answer['body'] };
+  const response = await fetch(`${url}${urlPath}`, options);
+  return { status: response.status, body: (await response.json()) as HttpResponse['body'] };
 }
 
-function untilReady(server: Running): Promise<void> {
+function untilReady(server: AppProcess): Promise<void> {
   return eventually(async () => {
-    const { status, body } = await ask(server, '/ready');
+    const { status, body } = await request(server, '/ready');
     expect(status, JSON.stringify(body)).toBe(200);
   });
 }
 
-async function metricsOf({ url }: Running): Promise<string> {
+async function metricsOf({ url }: AppProcess): Promise<string> {
   return (await fetch(`${url}/metrics`)).text();
 }
 
-function leader(): Promise<Running> {
+function leader(): Promise<AppProcess> {
   return eventually(async () => {
     for (const server of running) {
       if ((await metricsOf(server)).includes('raftchart_role{role="leader"} 1')) return server;
@@ -92,36 +96,36 @@ function leader(): Promise<Running> {
 }
 
 /** Sends SIGTERM, and checks that the server becomes unready and exits cleanly. */
-async function stopped(server: Running): Promise<Running> {
+async function shutDown(server: AppProcess): Promise<AppProcess> {
   server.child.kill('SIGTERM');
   await eventually(async () => {
-    const { status, body } = await ask(server, '/ready');
+    const { status, body } = await request(server, '/ready');
     expect(status).toBe(503);
     expect(body).toMatchObject({ ready: false, reason: 'shutting down' });
   });
-  expect(await server.ended, server.printed).toBe(0);
+  expect(await server.ended, server.output).toBe(0);
   return server;
 }
 
-const place = { type: 'place', item: 'tea' };
+const placeEvent = { type: 'place', item: 'tea' };
 
 describe('the order service', () => {
   it('serves an order from any server', async () => {
-    const [one, other, third] = running as [Running, Running, Running];
-    const { status, body } = await ask(one, '/orders/ann/events', place);
+    const [first, second, third] = running as [AppProcess, AppProcess, AppProcess];
+    const { status, body } = await request(first, '/orders/ann/events', placeEvent);
     expect(status, JSON.stringify(body)).toBe(200);
     expect(body).toMatchObject({ item: 'tea', state: { placed: 'paymentPending' } });
-    expect((await ask(other, '/orders/ann')).body).toMatchObject({ item: 'tea' });
-    expect((await ask(third, '/orders/ann/events', { type: 'cancel' })).status).toBe(200);
-    expect((await ask(one, '/orders/ann')).body).toMatchObject({ state: 'cancelled' });
+    expect((await request(second, '/orders/ann')).body).toMatchObject({ item: 'tea' });
+    expect((await request(third, '/orders/ann/events', { type: 'cancel' })).status).toBe(200);
+    expect((await request(first, '/orders/ann')).body).toMatchObject({ state: 'cancelled' });
   });
 
   it('responds with 404, 400 and 409 to invalid requests', async () => {
-    const [one] = running as [Running];
-    expect((await ask(one, '/live')).status).toBe(200);
-    expect((await ask(one, '/orders/nobody')).status).toBe(404);
-    expect((await ask(one, '/orders/ann/events', { type: 'explode' })).status).toBe(400);
-    const { status, body } = await ask(one, '/orders/ann/events', { type: 'pay' });
+    const [first] = running as [AppProcess];
+    expect((await request(first, '/live')).status).toBe(200);
+    expect((await request(first, '/orders/nobody')).status).toBe(404);
+    expect((await request(first, '/orders/ann/events', { type: 'explode' })).status).toBe(400);
+    const { status, body } = await request(first, '/orders/ann/events', { type: 'pay' });
     expect(status).toBe(409);
     expect(body).toMatchObject({ code: 'RAFT_APPLY_THREW' });
   });
@@ -137,45 +141,45 @@ describe('the order service', () => {
   });
 
   it('loses no request when its leader shuts down and restarts', async () => {
-    const load = new Load(running);
+    const load = new LoadGenerator(running);
     await eventually(() => expect(load.placed).toBeGreaterThan(20));
-    let leading = await stopped(await leader());
+    let oldLeader = await shutDown(await leader());
     // A newly elected leader may have no follower that is ready to take over.
-    while (!leading.printed.includes(`${leading.id} has handed leadership over`)) {
-      const again = leading.restart();
-      running[running.indexOf(leading)] = again;
-      await untilReady(again);
-      leading = await stopped(await leader());
+    while (!oldLeader.output.includes(`${oldLeader.id} has handed leadership over`)) {
+      const restarted = oldLeader.restart();
+      running[running.indexOf(oldLeader)] = restarted;
+      await untilReady(restarted);
+      oldLeader = await shutDown(await leader());
     }
-    const others = running.filter((server) => server !== leading);
+    const others = running.filter((server) => server !== oldLeader);
     const before = load.placed;
     await eventually(() => expect(load.placed).toBeGreaterThan(before + 20));
     await load.stop();
     running = others;
     expect(others).toContain(await leader());
-    running = [...others, leading.restart()];
+    running = [...others, oldLeader.restart()];
     await untilReady(running[2]!);
-    expect(load.unclean).toEqual([]);
+    expect(load.failures).toEqual([]);
     for (const key of load.keys) {
-      const { body } = await ask(running[2]!, `/orders/${key}`);
+      const { body } = await request(running[2]!, `/orders/${key}`);
       expect(body['journal'], key).toHaveLength(1);
     }
   });
 });
 
 /** Places orders at the servers that are ready, as a load balancer would. */
-class Load {
+class LoadGenerator {
   readonly keys: string[] = [];
   /** Requests that got no response, or one other than 200 or 503. */
-  readonly unclean: string[] = [];
+  readonly failures: string[] = [];
   /** The ready servers, each with the time of its last readiness check. */
-  readonly #ready = new Map<Running, number>();
+  readonly #ready = new Map<AppProcess, number>();
   readonly #loops: readonly Promise<void>[];
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(servers: readonly Running[]) {
+  constructor(servers: readonly AppProcess[]) {
     const placing = [0, 1, 2, 3].map((number) => this.#place(number));
-    this.#loops = [this.#look(servers), ...placing];
+    this.#loops = [this.#pollReadiness(servers), ...placing];
   }
 
   get placed(): number {
@@ -183,19 +187,19 @@ class Load {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await Promise.all(this.#loops);
   }
 
-  async #look(servers: readonly Running[]): Promise<void> {
-    while (!this.#isOver) {
+  async #pollReadiness(servers: readonly AppProcess[]): Promise<void> {
+    while (!this.#isStopped) {
       for (const server of servers) {
-        const askedMs = performance.now();
-        const status = await ask(server, '/ready').then(
-          (answer) => answer.status,
+        const checkedMs = performance.now();
+        const status = await request(server, '/ready').then(
+          (response) => response.status,
           () => 0,
         );
-        if (status === 200) this.#ready.set(server, askedMs);
+        if (status === 200) this.#ready.set(server, checkedMs);
         else this.#ready.delete(server);
       }
       await aMoment();
@@ -203,28 +207,28 @@ class Load {
   }
 
   async #place(loop: number): Promise<void> {
-    for (let count = 0; !this.#isOver; count++) {
+    for (let count = 0; !this.#isStopped; count++) {
       const key = `load-${loop}-${count}`;
-      while (!(await this.#isPlaced(key, count)) && !this.#isOver);
+      while (!(await this.#tryPlace(key, count)) && !this.#isStopped);
     }
   }
 
-  async #isPlaced(key: string, turn: number): Promise<boolean> {
+  async #tryPlace(key: string, round: number): Promise<boolean> {
     // Ignore old readiness checks: this process may have been stalled since.
     const freshMs = performance.now() - drainMs / 2;
-    const ready = [...this.#ready].filter(([, askedMs]) => askedMs > freshMs);
-    const [server] = ready[turn % ready.length] ?? [];
+    const ready = [...this.#ready].filter(([, checkedMs]) => checkedMs > freshMs);
+    const [server] = ready[round % ready.length] ?? [];
     if (server === undefined) {
       await aMoment();
       return false;
     }
     try {
-      const { status, body } = await ask(server, `/orders/${key}/events`, place);
+      const { status, body } = await request(server, `/orders/${key}/events`, placeEvent);
       if (status === 200) this.keys.push(key);
-      else if (status !== 503) this.unclean.push(`${key}: ${status} ${JSON.stringify(body)}`);
+      else if (status !== 503) this.failures.push(`${key}: ${status} ${JSON.stringify(body)}`);
       return status === 200;
     } catch (error) {
-      this.unclean.push(`${key}: ${String(error)} ${String((error as Error).cause)}`);
+      this.failures.push(`${key}: ${String(error)} ${String((error as Error).cause)}`);
       return true;
     }
   }

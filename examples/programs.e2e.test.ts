@@ -9,7 +9,7 @@ const folder = fileURLToPath(new URL('.', import.meta.url));
 /**
  * Runs a program to its end. Returns its stdout and stderr, plus its exit code if that is not 0.
  */
-function output(program: string): Promise<string> {
+function outputOf(program: string): Promise<string> {
   const { NODE_OPTIONS: _, NODE_ENV: __, ...env } = process.env;
   const child = spawn(process.execPath, [program], { cwd: folder, env });
   let text = '';
@@ -26,16 +26,16 @@ function journals(text: string): Map<string, readonly (readonly [what: string, a
   return new Map(
     [...rows].map(([, key = '', steps = '']) => [
       key,
-      [...steps.matchAll(/([a-z ]+) (\d+)(?:, )?/gu)].map(([, what = '', ms]) => [
-        what,
+      [...steps.matchAll(/([a-z ]+) (\d+)(?:, )?/gu)].map(([, step = '', ms]) => [
+        step,
         Number(ms),
       ]),
     ]),
   );
 }
 
-const happened = (journal: readonly (readonly [string, number])[] = []) =>
-  journal.map(([what]) => what);
+const stepNames = (journal: readonly (readonly [string, number])[] = []) =>
+  journal.map(([step]) => step);
 
 /** Checks that at least `ms` passed between two steps, allowing 1 ms for rounding. */
 function expectWaited(
@@ -50,56 +50,56 @@ function expectWaited(
 
 describe('the counter', () => {
   it('keeps counting after its leader stops', async () => {
-    expect(await output('counter.js')).toBe('41\n42\n42\n');
+    expect(await outputOf('counter.js')).toBe('41\n42\n42\n');
   });
 });
 
 describe('the turnstile', () => {
   it('passes its simulations, and a coin survives the leader', async () => {
-    expect(await output('turnstile.js')).toBe('10 simulated clusters passed\nunlocked\n');
+    expect(await outputOf('turnstile.js')).toBe('10 simulated clusters passed\nunlocked\n');
   });
 });
 
 describe('the bank', () => {
   it('moves money between accounts of two clusters, or aborts the transfer', async () => {
     const lines = ['ann and zoe have [ 30, 20 ]', 'ann has too little'];
-    expect(await output('bank/transfers.js')).toBe(`${lines.join('\n')}\n`);
+    expect(await outputOf('bank/transfers.js')).toBe(`${lines.join('\n')}\n`);
   });
 });
 
 // Run concurrently, because they mostly wait for timers.
 describe.concurrent('the orders', () => {
   it('each see every timer fire once, although the leader dies while all are pending', async () => {
-    const text = await output('order/leaderDies.js');
+    const text = await outputOf('order/leaderDies.js');
     expect(text).toMatch(/^leader s[123] has stopped; 4 orders wait for their timers$/mu);
     const table = journals(text);
     expect([...table.keys()]).toEqual(['ann', 'bob', 'cora', 'dave']);
     for (const key of ['ann', 'bob']) {
       const journal = table.get(key);
-      expect(happened(journal), text).toEqual(['placed', 'reminded', 'paid', 'shipped']);
+      expect(stepNames(journal), text).toEqual(['placed', 'reminded', 'paid', 'shipped']);
       expectWaited(journal, 'placed', 'reminded', 200);
       expectWaited(journal, 'paid', 'shipped', 200);
     }
     for (const key of ['cora', 'dave']) {
       const journal = table.get(key);
-      expect(happened(journal), text).toEqual(['placed', 'reminded', 'given up']);
+      expect(stepNames(journal), text).toEqual(['placed', 'reminded', 'given up']);
       expectWaited(journal, 'placed', 'reminded', 200);
       expectWaited(journal, 'placed', 'given up', 5_000);
     }
   });
 
   it('see their timers fire after the whole cluster has restarted from its disks', async () => {
-    const text = await output('order/wholeClusterRestarts.js');
+    const text = await outputOf('order/wholeClusterRestarts.js');
     expect(text).toContain('all servers have stopped');
     const journal = journals(text).get('ann');
-    expect(happened(journal), text).toEqual(['placed', 'reminded', 'given up']);
+    expect(stepNames(journal), text).toEqual(['placed', 'reminded', 'given up']);
     expectWaited(journal, 'placed', 'given up', 900);
   });
 });
 
 describe('the MapReduce job', () => {
   it('writes its outputs, is rejected a second time, and can be cancelled', async () => {
-    const text = await output('mapReduce/runJob.js');
+    const text = await outputOf('mapReduce/runJob.js');
     const states = 'mapping, reducing, publishing, done';
     const lines = [states, 'eilv evil live vile', 'opst post spot stop'];
     const ends = ['refused: outputs exist already', 'cancelled'];

@@ -35,11 +35,11 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     // Speed up the timers, but keep them slower than the test's clicks.
     opened = await openPage(built, '?pace=2');
     ({ page } = opened);
-    await leads();
+    await waitForLeader();
   });
   afterAll(() => opened?.close());
 
-  const leads = () =>
+  const waitForLeader = () =>
     page
       .getByRole('status')
       .filter({ hasText: /^s\d leads$/u })
@@ -47,7 +47,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   const click = (name: string | RegExp) => page.getByRole('button', { name }).click();
   const itemOf = (key: number) =>
     page.locator('.order').filter({ hasText: new RegExp(`order ${key}(?!\\d)`, 'u') });
-  const placed = (key: number) =>
+  const waitUntilPlaced = (key: number) =>
     itemOf(key)
       .getByText(/^placed/u)
       .waitFor();
@@ -65,23 +65,23 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
 
   it('keeps orders and their timers when the leader dies', async () => {
     await click('Sencha');
-    await placed(1);
+    await waitUntilPlaced(1);
     await click('Assam');
-    await placed(2);
+    await waitUntilPlaced(2);
     await click('Pay order 2');
     await click('Kill the leader');
     // Under CPU contention the reminder may come before the payment.
     const steps = (await journal(2, 'shipped')).filter((step) => step !== 'reminded');
     expect(steps).toEqual(['placed', 'paid', 'shipped']);
     expect(await journal(1, 'cancelled')).toEqual(['placed', 'reminded', 'given up']);
-    await leads();
+    await waitForLeader();
     expect(await page.locator('.server[data-role=stopped]').count()).toBe(1);
   });
 
   it('lets a restarted server catch up, and continues when the next leader dies', async () => {
     await click(/^Restart s\d$/u);
     await click('Oolong');
-    await placed(3);
+    await waitUntilPlaced(3);
     await eventually(async () => {
       const figures = await page.locator('.server dl').allTextContents();
       expect(new Set(figures).size, figures.join()).toBe(1);
@@ -98,9 +98,9 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
       .getByRole('button', { name: /^Restart s\d$/u })
       .first()
       .click();
-    await leads();
+    await waitForLeader();
     await click('Rooibos');
-    await placed(4);
+    await waitUntilPlaced(4);
   });
 
   it('can be operated by keyboard', async () => {

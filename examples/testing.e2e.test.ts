@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 
 /** Runs a file under Node's test runner. */
-function tested(file: string) {
+function runNodeTest(file: string) {
   const { NODE_OPTIONS: _, ...env } = process.env;
   const cwd = fileURLToPath(new URL('.', import.meta.url));
   return spawnSync(process.execPath, ['--test', file], { cwd, env, encoding: 'utf8' });
@@ -16,7 +16,7 @@ function tested(file: string) {
 
 describe('the orders', () => {
   it('pass under the test runner of Node', () => {
-    const { status, stdout } = tested('testing/orderUnderNode.test.js');
+    const { status, stdout } = runNodeTest('testing/orderUnderNode.test.js');
     expect(stdout).toContain('pass 2');
     expect(status).toBe(0);
   });
@@ -24,7 +24,7 @@ describe('the orders', () => {
 
 describe('a custom disk', () => {
   it('passes its contract under the test runner of Node, and a faulty disk fails it', () => {
-    const { status, stdout } = tested('contracts/mapDiskUnderNode.test.js');
+    const { status, stdout } = runNodeTest('contracts/mapDiskUnderNode.test.js');
     expect(stdout).toContain('keeps what was synced');
     expect(stdout).toContain('tells of no write before it is durable');
     expect(stdout).toContain('is told so by the contract of disks');

@@ -36,8 +36,8 @@ console.log(`${runs} simulated clusters passed`);
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
 try {
   const leader = cluster.leader();
-  const other = [...cluster.servers.values()].find((server) => server !== leader);
-  const gate = machines.actor(other, 'turnstile', 'north');
+  const follower = [...cluster.servers.values()].find((server) => server !== leader);
+  const gate = machines.actor(follower, 'turnstile', 'north');
   const view = createActor(gate).start(); //  an XState actor: subscribe, send, waitFor, useSelector
   const paid = gate.execute({ type: 'coin' });
   await leader?.stop();

@@ -15,7 +15,7 @@ import { Workplace } from '../cli/commandRun.fixture.js';
 import { triesAll } from '../properties/support/extent.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const options = {
+const compilerOptions = {
   target: 'es2023',
   module: 'nodenext',
   types: [],
@@ -25,68 +25,68 @@ const options = {
   tsBuildInfoFile: 'dist/.tsbuildinfo',
 };
 
-let place: Workplace;
-const at = (name: string) => path.join(place.folder, name);
-const says = (word: string) =>
-  writeFileSync(at('cli/word.ts'), `export const word: string = ${word};\n`);
+let workplace: Workplace;
+const pathOf = (name: string) => path.join(workplace.folder, name);
+const writeWord = (word: string) =>
+  writeFileSync(pathOf('cli/word.ts'), `export const word: string = ${word};\n`);
 
 /** Creates a minimal checkout: a program that prints a word, and the sources of the run page. */
 beforeEach(() => {
-  place = new Workplace();
-  mkdirSync(at('cli'));
-  mkdirSync(at('node_modules'));
+  workplace = new Workplace();
+  mkdirSync(pathOf('cli'));
+  mkdirSync(pathOf('node_modules'));
   for (const name of ['cli/raftchart.js', 'tools/buildCheckout.js', 'sim/page/browser']) {
-    cpSync(path.join(root, name), at(name), { recursive: true });
+    cpSync(path.join(root, name), pathOf(name), { recursive: true });
   }
   const pageParts = readFileSync(path.join(root, 'tools/pageParts.ts'), 'utf8');
   // Skip type checking, because loading Node's types would dominate the test's time.
-  writeFileSync(at('tools/pageParts.ts'), `// @ts-nocheck\n${pageParts}`);
-  writeFileSync(at('sim/page/toHtml.ts'), 'export const toHtml = true;\n');
-  symlinkSync(path.join(root, 'node_modules/typescript'), at('node_modules/typescript'));
-  writeFileSync(at('package.json'), '{ "type": "module" }');
+  writeFileSync(pathOf('tools/pageParts.ts'), `// @ts-nocheck\n${pageParts}`);
+  writeFileSync(pathOf('sim/page/toHtml.ts'), 'export const toHtml = true;\n');
+  symlinkSync(path.join(root, 'node_modules/typescript'), pathOf('node_modules/typescript'));
+  writeFileSync(pathOf('package.json'), '{ "type": "module" }');
   writeFileSync(
-    at('tsconfig.build.json'),
-    JSON.stringify({ compilerOptions: options, include: ['cli', 'tools', 'sim'] }),
+    pathOf('tsconfig.build.json'),
+    JSON.stringify({ compilerOptions, include: ['cli', 'tools', 'sim'] }),
   );
   writeFileSync(
-    at('cli/main.ts'),
+    pathOf('cli/main.ts'),
     [
       "import { word } from './word.js';",
       'declare const console: { log(word: string): void };',
       'console.log(word);',
     ].join('\n'),
   );
-  says("'one'");
+  writeWord("'one'");
 });
 
-afterEach(() => place.remove());
+afterEach(() => workplace.remove());
 
 async function run() {
-  const command = place.runScript(at('cli/raftchart.js'));
+  const command = workplace.runScript(pathOf('cli/raftchart.js'));
   const exitCode = await command.ended;
   const { stdout, stderr } = command;
   return { exitCode, stdout, stderr };
 }
 
-const built = (word: string) => ({
+const outputWithBuild = (word: string) => ({
   exitCode: 0,
   stdout: `${word}\n`,
   stderr: 'raftchart: building …\n',
 });
-const unbuilt = (word: string) => ({ exitCode: 0, stdout: `${word}\n`, stderr: '' });
+const outputWithoutBuild = (word: string) => ({ exitCode: 0, stdout: `${word}\n`, stderr: '' });
 
 describe('the command in a checkout', () => {
   it('builds before it runs and reports that, but only if a source has changed', async () => {
-    expect(await run()).toEqual(built('one'));
-    expect(await run()).toEqual(unbuilt('one'));
-    says("'two'");
-    expect(await run()).toEqual(built('two'));
-    expect(await run()).toEqual(unbuilt('two'));
+    expect(await run()).toEqual(outputWithBuild('one'));
+    expect(await run()).toEqual(outputWithoutBuild('one'));
+    writeWord("'two'");
+    expect(await run()).toEqual(outputWithBuild('two'));
+    expect(await run()).toEqual(outputWithoutBuild('two'));
   });
 
   it('runs nothing while the sources do not compile, on every attempt', async () => {
     await run();
-    says('2');
+    writeWord('2');
     for (let i = 0; i < 2; i++) {
       const { exitCode, stdout, stderr } = await run();
       expect({ exitCode, stdout }).toEqual({ exitCode: 1, stdout: '' });
@@ -94,34 +94,34 @@ describe('the command in a checkout', () => {
       expect(stderr).toContain('TS2322');
       expect(stderr).toMatch(/\nraftchart: the sources do not compile: nothing was built\n$/u);
     }
-    says("'three'");
-    expect(await run()).toEqual(built('three'));
+    writeWord("'three'");
+    expect(await run()).toEqual(outputWithBuild('three'));
   });
 
   it.runIf(triesAll)('rebuilds if a file in dist was changed or removed', async () => {
     await run();
-    rmSync(at('dist'), { recursive: true });
-    expect(await run()).toEqual(built('one'));
-    writeFileSync(at('dist/cli/word.js'), "export const word = 'forged';");
-    expect(await run()).toEqual(built('one'));
-    rmSync(at('dist/cli/word.js'));
-    expect(await run()).toEqual(built('one'));
-    expect(await run()).toEqual(unbuilt('one'));
+    rmSync(pathOf('dist'), { recursive: true });
+    expect(await run()).toEqual(outputWithBuild('one'));
+    writeFileSync(pathOf('dist/cli/word.js'), "export const word = 'forged';");
+    expect(await run()).toEqual(outputWithBuild('one'));
+    rmSync(pathOf('dist/cli/word.js'));
+    expect(await run()).toEqual(outputWithBuild('one'));
+    expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
   it.runIf(triesAll)('rebuilds the run page when its sources change', async () => {
-    const style = () => readFileSync(at('dist/sim/page/pageParts.js'), 'utf8');
+    const style = () => readFileSync(pathOf('dist/sim/page/pageParts.js'), 'utf8');
     await run();
     expect(style()).not.toContain('#changed');
-    appendFileSync(at('sim/page/browser/page.css'), '\n#changed {}\n');
-    expect(await run()).toEqual(built('one'));
+    appendFileSync(pathOf('sim/page/browser/page.css'), '\n#changed {}\n');
+    expect(await run()).toEqual(outputWithBuild('one'));
     expect(style()).toContain('#changed');
-    expect(await run()).toEqual(unbuilt('one'));
+    expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
   it.runIf(triesAll)('notices a source that was removed', async () => {
     await run();
-    rmSync(at('cli/word.ts'));
+    rmSync(pathOf('cli/word.ts'));
     expect((await run()).stderr).toContain("Cannot find module './word.js'");
   });
 
@@ -136,13 +136,13 @@ describe('the command in a checkout', () => {
   });
 
   it.runIf(triesAll)('ignores the lock of a build that was killed', async () => {
-    writeFileSync(at('node_modules/.raftchart-build'), '4194304');
-    expect(await run()).toEqual(built('one'));
-    expect(existsSync(at('node_modules/.raftchart-build'))).toBe(false);
+    writeFileSync(pathOf('node_modules/.raftchart-build'), '4194304');
+    expect(await run()).toEqual(outputWithBuild('one'));
+    expect(existsSync(pathOf('node_modules/.raftchart-build'))).toBe(false);
   });
 
   it('says what to do if the compiler is not installed', async () => {
-    rmSync(at('node_modules/typescript'));
+    rmSync(pathOf('node_modules/typescript'));
     const { exitCode, stdout, stderr } = await run();
     expect({ exitCode, stdout }).toEqual({ exitCode: 1, stdout: '' });
     expect(stderr).toBe('raftchart: the compiler is not installed: run npm ci, then try again\n');
@@ -150,25 +150,26 @@ describe('the command in a checkout', () => {
 });
 
 describe('the prepare script in a checkout', () => {
-  const prepare = () => place.runScript(at('tools/buildCheckout.js'), '--after-install').ended;
+  const prepare = () =>
+    workplace.runScript(pathOf('tools/buildCheckout.js'), '--after-install').ended;
 
   it.runIf(triesAll)('builds, so that the first command does not have to', async () => {
     expect(await prepare()).toBe(0);
-    expect(await run()).toEqual(unbuilt('one'));
+    expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
   it.runIf(triesAll)(
     'fails if the sources do not compile, rather than pack an empty package',
     async () => {
-      says('2');
+      writeWord('2');
       expect(await prepare()).toBe(1);
     },
   );
 
   it('does nothing without development dependencies', async () => {
-    rmSync(at('node_modules/typescript'));
+    rmSync(pathOf('node_modules/typescript'));
     expect(await prepare()).toBe(0);
-    expect(existsSync(at('dist'))).toBe(false);
+    expect(existsSync(pathOf('dist'))).toBe(false);
   });
 
   it('is what package.json says', () => {
@@ -186,18 +187,18 @@ describe('the command in an installed package', () => {
       'cli/main.ts',
       'cli/word.ts',
     ]) {
-      rmSync(at(name));
+      rmSync(pathOf(name));
     }
-    expect(await run()).toEqual(unbuilt('one'));
+    expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
   it.runIf(triesAll)('also builds nothing if the sources were installed with it', async () => {
     await run();
-    const installed = at('node_modules/raftchart');
+    const installed = pathOf('node_modules/raftchart');
     for (const name of ['package.json', 'tsconfig.build.json', 'cli', 'dist', 'tools']) {
-      cpSync(at(name), path.join(installed, name), { recursive: true });
+      cpSync(pathOf(name), path.join(installed, name), { recursive: true });
     }
-    const command = place.runScript(path.join(installed, 'cli/raftchart.js'));
+    const command = workplace.runScript(path.join(installed, 'cli/raftchart.js'));
     expect(await command.ended).toBe(0);
     expect(command).toMatchObject({ stdout: 'one\n', stderr: '' });
   });

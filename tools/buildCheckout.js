@@ -13,25 +13,25 @@ import { fileURLToPath } from 'node:url';
 const root = fileURLToPath(new URL('..', import.meta.url));
 const dist = path.join(root, 'dist');
 /** Written after each successful build. Holds the time at which that build started. */
-const stamp = path.join(dist, '.built');
+const stampFile = path.join(dist, '.built');
 /** Held during a build, so that concurrent commands wait for it. */
-const lock = path.join(root, 'node_modules', '.raftchart-build');
+const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 const lockWaitMs = 600_000;
-const notSources = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
+const ignoredFolders = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
 
 /** Builds if needed. Returns false, with the errors on stderr, if `dist` is not up to date. */
 export function buildCheckout() {
-  if (isFresh()) return true;
+  if (isUpToDate()) return true;
   if (!hasCompiler()) {
-    return complain('the compiler is not installed: run npm ci, then try again');
+    return reportFailure('the compiler is not installed: run npm ci, then try again');
   }
   if (!takeLock()) {
-    return complain(`another build is running; if there is none, remove ${lock}`);
+    return reportFailure(`another build is running; if there is none, remove ${lockFile}`);
   }
   try {
-    return isFresh() || build();
+    return isUpToDate() || build();
   } finally {
-    rmSync(lock, { force: true });
+    rmSync(lockFile, { force: true });
   }
 }
 
@@ -43,36 +43,38 @@ function build() {
   console.error('raftchart: building …');
   const startedMs = Date.now();
   // Drop the incremental state, because the compiler trusts it over the files in `dist`.
-  if (isTouched()) rmSync(path.join(dist, '.tsbuildinfo'), { force: true });
-  rmSync(stamp, { force: true });
+  if (isDistModified()) rmSync(path.join(dist, '.tsbuildinfo'), { force: true });
+  rmSync(stampFile, { force: true });
   const compiler = 'node_modules/typescript/bin/tsc';
-  if (!hasRun(compiler, '-p', 'tsconfig.build.json', '--noEmitOnError')) {
-    return complain('the sources do not compile: nothing was built');
+  if (!runScript(compiler, '-p', 'tsconfig.build.json', '--noEmitOnError')) {
+    return reportFailure('the sources do not compile: nothing was built');
   }
-  if (!hasRun('dist/tools/pageParts.js')) {
-    return complain('bundling the run page failed: nothing was built');
+  if (!runScript('dist/tools/pageParts.js')) {
+    return reportFailure('bundling the run page failed: nothing was built');
   }
-  writeFileSync(stamp, String(startedMs));
+  writeFileSync(stampFile, String(startedMs));
   return true;
 }
 
 /**
  * Runs a script of this checkout, and returns whether it succeeded. Prints its output on failure.
  */
-function hasRun(program, ...words) {
+function runScript(program, ...args) {
   const options = { cwd: root, encoding: 'utf8' };
-  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...words], options);
+  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], options);
   if (status !== 0) process.stderr.write(`${stdout}${stderr}`);
   return status === 0;
 }
 
-function isFresh() {
-  return !isTouched() && newestMs(root, isSource) < Number(readFileSync(stamp, 'utf8'));
+function isUpToDate() {
+  return (
+    !isDistModified() && latestChangeMs(root, isSource) < Number(readFileSync(stampFile, 'utf8'))
+  );
 }
 
 /** Whether `dist` has changed since the last build, or was never built. */
-function isTouched() {
-  return !existsSync(stamp) || newestMs(dist, () => true) > statSync(stamp).mtimeMs;
+function isDistModified() {
+  return !existsSync(stampFile) || latestChangeMs(dist, () => true) > statSync(stampFile).mtimeMs;
 }
 
 function isSource(name) {
@@ -84,55 +86,56 @@ function isSource(name) {
  * when an old file is copied over a newer one. A folder with matching files counts too, which
  * detects removed files.
  */
-function newestMs(folder, isWanted) {
+function latestChangeMs(folder, matches) {
   let newest = 0;
-  let hasWanted = false;
+  let hasMatch = false;
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const inner = path.join(folder, entry.name);
+    const entryPath = path.join(folder, entry.name);
     if (entry.isDirectory()) {
-      if (folder === root && (notSources.has(entry.name) || entry.name.startsWith('.'))) continue;
-      newest = Math.max(newest, newestMs(inner, isWanted));
-    } else if (isWanted(entry.name)) {
-      hasWanted = true;
-      newest = Math.max(newest, statSync(inner).ctimeMs);
+      if (folder === root && (ignoredFolders.has(entry.name) || entry.name.startsWith('.')))
+        continue;
+      newest = Math.max(newest, latestChangeMs(entryPath, matches));
+    } else if (matches(entry.name)) {
+      hasMatch = true;
+      newest = Math.max(newest, statSync(entryPath).ctimeMs);
     }
   }
   // Skip the ctime of the project root, which changes with every log and lock file in it.
-  return hasWanted && folder !== root ? Math.max(newest, statSync(folder).ctimeMs) : newest;
+  return hasMatch && folder !== root ? Math.max(newest, statSync(folder).ctimeMs) : newest;
 }
 
 function takeLock() {
   const untilMs = Date.now() + lockWaitMs;
   while (Date.now() < untilMs) {
     try {
-      writeFileSync(lock, String(process.pid), { flag: 'wx' });
+      writeFileSync(lockFile, String(process.pid), { flag: 'wx' });
       return true;
     } catch (error) {
       if (error.code !== 'EEXIST') throw error;
     }
-    if (!isHeld()) rmSync(lock, { force: true });
+    if (!isLockHeld()) rmSync(lockFile, { force: true });
     else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
   }
   return false;
 }
 
 /** Whether the process that took the lock is alive. A killed process leaves a stale lock. */
-function isHeld() {
+function isLockHeld() {
   try {
-    process.kill(Number(readFileSync(lock, 'utf8')), 0);
+    process.kill(Number(readFileSync(lockFile, 'utf8')), 0);
     return true;
   } catch {
     return false;
   }
 }
 
-function complain(line) {
-  console.error(`raftchart: ${line}`);
+function reportFailure(message) {
+  console.error(`raftchart: ${message}`);
   return false;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   // An install without development dependencies has no compiler, and must not fail for that.
-  const isLeftOut = process.argv.includes('--after-install') && !hasCompiler();
-  process.exitCode = isLeftOut || buildCheckout() ? 0 : 1;
+  const shouldSkip = process.argv.includes('--after-install') && !hasCompiler();
+  process.exitCode = shouldSkip || buildCheckout() ? 0 : 1;
 }

@@ -16,7 +16,7 @@ import { withCoverage } from '../diagram/withCoverage.js';
 import { layoutsText } from './layoutsText.js';
 
 /** The whole server is too large for one picture in the manual. Each role has its own. */
-const withoutPage = new Set(['server']);
+const skippedCharts = new Set(['server']);
 
 /** The path of the layouts file, relative to the project folder. */
 export const layoutsPath = path.join('diagram', 'drawing', 'ownLayouts.ts');
@@ -25,7 +25,7 @@ export const layoutsPath = path.join('diagram', 'drawing', 'ownLayouts.ts');
 export async function drawDiagrams(): Promise<ReadonlyMap<string, string>> {
   const pictures = new Map<string, string>();
   for (const [name, { chart, title, isOverview }] of Object.entries(ownCharts)) {
-    if (withoutPage.has(name)) continue;
+    if (skippedCharts.has(name)) continue;
     const svg = isOverview ? toOverviewSvg(chart, { title }) : await toSvg(chart, { title });
     pictures.set(`${name}.svg`, svg);
   }

@@ -21,28 +21,37 @@ import { type LogMark, toSvg } from '../sim/page/toSvg.js';
 /** The path of the picture, relative to the project folder. */
 export const figureEightPath = path.join('docs', 'pictures', 'figure-eight.svg');
 
-const drawn = { servers: [3, 3], faults: ['isolate', 'partition', 'crash'], seed: 2 } as const;
+const searchOptions = {
+  servers: [3, 3],
+  faults: ['isolate', 'partition', 'crash'],
+  seed: 2,
+} as const;
 
 const { machine } = allMutants.find(({ id }) => id === 'B16')!;
 
 /** Returns the picture, and the number of runs that the search needed. */
 export function figureEight(): { readonly svg: string; readonly runs: number } {
-  const { found, runs } = search({ ...drawn, machine: machine!, runs: 1_000, failuresMax: 1 });
+  const { found, runs } = search({
+    ...searchOptions,
+    machine: machine!,
+    runs: 1_000,
+    failuresMax: 1,
+  });
   return { svg: pictureOf(found!, runs), runs };
 }
 
 /** Draws the counterexample, with the lost entry in red. */
 function pictureOf(found: Found, runs: number): string {
-  const { violation, case: one } = found;
+  const { violation, case: testCase } = found;
   const [, index, term] = /without entry (\d+) of term (\d+)/u.exec(violation.detail)!;
-  const holders = new Holders(Number(index), Number(term));
-  const film = filmCase(one, { machine: machine!, laws: [holders.law, ...allLaws] });
+  const holders = new EntryHolders(Number(index), Number(term));
+  const film = filmCase(testCase, { machine: machine!, laws: [holders.law, ...allLaws] });
   const marks = holders.marks(violation.at, `entry ${index} of term ${term}`);
   return toSvg(film, undefined, { marks, notes: notesOf(found, runs) });
 }
 
 /** Records the intervals in which each server has a given entry. */
-class Holders {
+class EntryHolders {
   readonly law: Law;
   readonly #since = new Map<ServerId, number>();
   readonly #spans: { server: ServerId; from: number; to: number }[] = [];
@@ -67,9 +76,9 @@ class Holders {
     };
   }
 
-  marks(to: number, said: string): readonly LogMark[] {
+  marks(to: number, label: string): readonly LogMark[] {
     const open = [...this.#since].map(([server, from]) => ({ server, from, to }));
-    return [...this.#spans, ...open].map((span) => ({ ...span, said }));
+    return [...this.#spans, ...open].map((span) => ({ ...span, said: label }));
   }
 }
 
@@ -80,37 +89,37 @@ function notesOf({ case: { schedule } }: Found, runs: number): readonly string[]
   return [
     `Run ${runs} of a random search violated the invariant. Shrunk to ${faults}, ${requests}:`,
     ...[
-      ...windows.map((window) => [window.at, windowText(window)] as const),
+      ...windows.map((window) => [window.at, describeWindow(window)] as const),
       ...load.map(({ at }) => [at, 'a client adds a number'] as const),
     ]
-      .toSorted(([one], [other]) => one - other)
-      .map(([at, said]) => `${at} ms:  ${said}`),
+      .toSorted(([a], [b]) => a - b)
+      .map(([at, label]) => `${at} ms:  ${label}`),
   ];
 }
 
 /** The descriptions of the targets of faults. */
-const targets: Readonly<Record<string, string>> = {
+const targetDescriptions: Readonly<Record<string, string>> = {
   leader: 'the leader',
   elected: 'the next server to be elected',
   committer: 'the next server to commit',
 };
 
-function windowText({ when, ...window }: FaultWindow): string {
-  const text = faultText(window);
+function describeWindow({ when, ...window }: FaultWindow): string {
+  const text = describeFault(window);
   return when === undefined
     ? text
     : `${text}, as soon as ${deeds[when].replace(/^it\b/u, 'a server')}`;
 }
 
-function faultText({ dur, fault }: FaultWindow): string {
+function describeFault({ dur, fault }: FaultWindow): string {
   if (fault.kind === 'partition') {
     const side = fault.side
-      .filter((number) => number < drawn.servers[0])
+      .filter((number) => number < searchOptions.servers[0])
       .map((number) => `s${number + 1}`);
     return `cut off ${side.join(' and ')}, for ${dur} ms`;
   }
   const { kind, server } = fault as { readonly kind: string; readonly server: string };
-  return `${kind} ${targets[server] ?? server}, for ${dur} ms`;
+  return `${kind} ${targetDescriptions[server] ?? server}, for ${dur} ms`;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

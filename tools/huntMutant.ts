@@ -9,29 +9,29 @@ import process from 'node:process';
 import type { Hunted, HuntOptions } from '../properties/mutants/hunt.js';
 
 /** The request that the parent sends to a mutant's process. */
-export interface HuntOrder {
+export interface MutantSearchRequest {
   readonly id: string;
   /** The mutated contents of built files, by URL. */
   readonly sources: Readonly<Record<string, string>>;
   readonly search: Omit<HuntOptions, 'nowMs'>;
 }
 
-async function huntMutant({ id, sources, search }: HuntOrder): Promise<Hunted> {
+async function searchMutant({ id, sources, search }: MutantSearchRequest): Promise<Hunted> {
   register('../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
   const { allMutants } = await import('../properties/mutants/allMutants.js');
   const { hunt } = await import('../properties/mutants/hunt.js');
-  const mutant = allMutants.find((one) => one.id === id);
+  const mutant = allMutants.find((candidate) => candidate.id === id);
   if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
   return hunt(mutant, { ...search, nowMs: () => performance.now() });
 }
 
 // Exit if the parent has gone.
 process.once('disconnect', () => process.exit());
-process.once('message', (order: HuntOrder) => {
-  huntMutant(order).then(
-    (answer) => process.send!(answer, () => process.disconnect()),
+process.once('message', (request: MutantSearchRequest) => {
+  searchMutant(request).then(
+    (result) => process.send!(result, () => process.disconnect()),
     (error: Error) => {
-      process.stderr.write(`${order.id}: ${error.stack ?? error.message}\n`);
+      process.stderr.write(`${request.id}: ${error.stack ?? error.message}\n`);
       process.exit(1);
     },
   );

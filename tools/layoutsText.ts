@@ -3,7 +3,7 @@ import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
 
 const lineLengthMax = 100;
 
-const head = `/**
+const layoutsFileHeader = `/**
  * The layouts of the project's own charts, by the graph that was laid out, so that drawing them
  * needs no layout engine. Written by \`npm run diagrams\`.
  */
@@ -16,14 +16,14 @@ export function layoutsText(layouts: ReadonlyMap<string, readonly [string, Packe
   const entries = [...layouts].flatMap(([name, [key, numbers]]) => {
     const line = `  ${key}: [${numbers.join(', ')}],`;
     if (line.length <= lineLengthMax) return [`  // ${name}`, line];
-    const lines = filled(numbers.map((number) => `${number},`));
+    const lines = fillLines(numbers.map((number) => `${number},`));
     return [`  // ${name}`, `  ${key}: [`, ...lines, '  ],'];
   });
-  return [head, ...entries, '};', ''].join('\n');
+  return [layoutsFileHeader, ...entries, '};', ''].join('\n');
 }
 
 /** Fills lines with words, up to the line length limit. */
-function filled(words: readonly string[]): readonly string[] {
+function fillLines(words: readonly string[]): readonly string[] {
   const lines: string[] = [];
   let line = '   ';
   for (const word of words) {

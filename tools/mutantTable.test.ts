@@ -5,6 +5,6 @@ import { removalSection } from './mutantTable.js';
 it('docs/mutants.md lists each redundant part of a chart, with the reason', () => {
   const page = readFileSync(new URL('../docs/mutants.md', import.meta.url), 'utf8');
   // The formatter pads table cells to align the columns.
-  const narrow = page.replaceAll(/ +/gu, ' ').replaceAll(/-{3,}/gu, '---');
-  expect(narrow).toContain(removalSection());
+  const unpadded = page.replaceAll(/ +/gu, ' ').replaceAll(/-{3,}/gu, '---');
+  expect(unpadded).toContain(removalSection());
 });

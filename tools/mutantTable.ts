@@ -15,13 +15,13 @@ export interface SearchBudget {
   readonly seconds: number;
 }
 
-const head = `| id | bug | found by | how | runs | seconds | reduced to |
+const tableHeader = `| id | bug | found by | how | runs | seconds | reduced to |
 | --- | --- | --- | --- | ---: | ---: | --- |`;
 
 /** Returns a Markdown table with one row per mutant. */
 export function mutantTable(mutants: readonly Mutant[], verdicts: Verdicts): string {
   const rows = mutants.map((mutant) => `| ${cells(mutant, verdicts.get(mutant.id)).join(' | ')} |`);
-  return [head, ...rows].join('\n');
+  return [tableHeader, ...rows].join('\n');
 }
 
 /** Returns the content of `docs/mutants.md`. */
@@ -35,7 +35,7 @@ export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
 /** Returns the section on the redundant parts of statecharts, with the reason for each. */
 export function removalSection(): string {
   const rows = Object.entries(notNeeded).flatMap(([role, parts]) =>
-    Object.entries(parts).map(([part, why]) => `| ${role} | ${part} | ${why} |`),
+    Object.entries(parts).map(([part, reason]) => `| ${role} | ${part} | ${reason} |`),
   );
   return [
     '## Redundant parts of statecharts\n',
@@ -56,7 +56,7 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
     with its usual schedules and invariants; bugs in shard moves are searched for in runs of several
     groups. An injected bug is called a mutant. Ids that start with B are common bugs of Raft
     implementations; the others are specific to this one.`,
-    counts(verdicts),
+    summary(verdicts),
     `\`npm run test:mutants -- --write\` writes this page. Each mutant is searched for with
     ${countText(seeds, 'seed')}: up to ${runs} runs for each, started within ${seconds} seconds.
     Runs and seconds are medians over the seeds that found it, and the last column is the size of
@@ -74,20 +74,20 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
     entry and exit actions) is removed in turn, and a unit test must fail: ${files}. ${parts}
     parts are redundant; they are listed below, with the reasons.`,
   ];
-  return `# Mutants: does the search find known bugs?\n\n${paragraphs.map(wrapped).join('\n\n')}\n`;
+  return `# Mutants: does the search find known bugs?\n\n${paragraphs.map(wrapParagraph).join('\n\n')}\n`;
 }
 
-function counts(verdicts: Verdicts): string {
-  const by = (what: MutantVerdict['by']) =>
-    allMutants.filter(({ id }) => verdicts.get(id)?.by === what).length;
-  return `Of ${allMutants.length} mutants, search finds ${by('search')}, fixed schedules
-    ${by('pinned')} and unit tests ${by('unitTest')}. ${by(undefined)} are not found.`;
+function summary(verdicts: Verdicts): string {
+  const countBy = (method: MutantVerdict['by']) =>
+    allMutants.filter(({ id }) => verdicts.get(id)?.by === method).length;
+  return `Of ${allMutants.length} mutants, search finds ${countBy('search')}, fixed schedules
+    ${countBy('pinned')} and unit tests ${countBy('unitTest')}. ${countBy(undefined)} are not found.`;
 }
 
 const columnsMax = 120;
 
 /** Wraps a paragraph at `columnsMax`. */
-function wrapped(text: string): string {
+function wrapParagraph(text: string): string {
   const lines = [''];
   for (const word of text.split(/\s+/u)) {
     const line = `${lines[lines.length - 1]} ${word}`.trim();
@@ -103,12 +103,13 @@ function cells({ id, bug }: Mutant, verdict: MutantVerdict | undefined): string[
   }
   if (verdict.by === 'unitTest') return [id, bug, `\`${verdict.file}\``, 'test', '', '', ''];
   const { laws, size } = verdict;
-  if (verdict.by !== 'search') return [id, bug, laws.join(', '), verdict.by, '', '', words(size)];
+  if (verdict.by !== 'search')
+    return [id, bug, laws.join(', '), verdict.by, '', '', formatSize(size)];
   const { caught, seeds, runs, seconds } = verdict;
-  const how = `search, ${caught} of ${seeds}`;
-  return [id, bug, laws.join(', '), how, String(runs), seconds.toFixed(1), words(size)];
+  const method = `search, ${caught} of ${seeds}`;
+  return [id, bug, laws.join(', '), method, String(runs), seconds.toFixed(1), formatSize(size)];
 }
 
-function words({ faults, requests }: ScheduleSize): string {
+function formatSize({ faults, requests }: ScheduleSize): string {
   return `${countText(faults, 'fault')}, ${countText(requests, 'request')}`;
 }

@@ -14,7 +14,7 @@ import { changeText, type TextChange } from '../properties/mutants/textChange.js
 import type { Found } from '../properties/search/assertLaws.js';
 import type { GroupsSchedule } from '../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../sim/schedule.js';
-import type { HuntOrder } from './huntMutant.js';
+import type { MutantSearchRequest } from './huntMutant.js';
 
 /** How a mutant was killed, or that it survived. */
 export type MutantVerdict =
@@ -44,8 +44,8 @@ export interface ScheduleSize {
 const dist = fileURLToPath(new URL('..', import.meta.url));
 const project = path.dirname(path.resolve(dist));
 /** The time allowed for shrinking, in addition to the search budget. */
-const extraMs = 120_000;
-const testsMs = 600_000;
+const shrinkTimeMs = 120_000;
+const testTimeoutMs = 600_000;
 
 /**
  * Returns the mutated contents of the built files that a mutant changes, by URL. Throws a
@@ -66,11 +66,11 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
 }
 
 /** The search budget for one mutant. */
-export type SearchEffort = Omit<HuntOptions, 'nowMs'>;
+export type SearchLimits = Omit<HuntOptions, 'nowMs'>;
 
 /** Tries to kill a mutant by search, then by its pinned schedule, then by its unit test. */
-export async function judgeMutant(mutant: Mutant, effort: SearchEffort): Promise<MutantVerdict> {
-  const verdict = await huntVerdict(mutant, effort);
+export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise<MutantVerdict> {
+  const verdict = await searchVerdict(mutant, limits);
   const { unitTest } = mutant;
   return verdict.by !== undefined || unitTest === undefined
     ? verdict
@@ -78,34 +78,39 @@ export async function judgeMutant(mutant: Mutant, effort: SearchEffort): Promise
 }
 
 /** Bounded by runs, so that CPU contention cannot change the result. `msMax` only catches hangs. */
-const quickly: SearchEffort = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
+const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
 /**
  * A fast `judgeMutant`: uses the pinned schedule or unit test if there is one, else a short search.
  */
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   const { pinned, unitTest } = mutant;
-  if (pinned !== undefined) return huntVerdict(mutant, { ...quickly, seeds: [] });
+  if (pinned !== undefined) return searchVerdict(mutant, { ...quickLimits, seeds: [] });
   if (unitTest !== undefined) return testVerdict(unitTest, mutant);
-  return huntVerdict(mutant, quickly);
+  return searchVerdict(mutant, quickLimits);
 }
 
-async function huntVerdict(mutant: Mutant, effort: SearchEffort): Promise<MutantVerdict> {
-  const order = { id: mutant.id, sources: mutantSources(mutant), search: effort };
-  const answer = await huntApart(order, effort.seeds.length * effort.msMax + extraMs);
-  if (typeof answer === 'string') return { by: undefined, why: answer };
-  const { catches, pinned } = answer;
-  const found = catches.filter((one) => one !== undefined);
-  if (found.length > 0) return searched(mutant, found, catches.length);
+async function searchVerdict(mutant: Mutant, limits: SearchLimits): Promise<MutantVerdict> {
+  const request = { id: mutant.id, sources: mutantSources(mutant), search: limits };
+  const result = await searchInChildProcess(
+    request,
+    limits.seeds.length * limits.msMax + shrinkTimeMs,
+  );
+  if (typeof result === 'string') return { by: undefined, why: result };
+  const { catches, pinned } = result;
+  const found = catches.filter((item) => item !== undefined);
+  if (found.length > 0) return summarizeCatches(mutant, found, catches.length);
   if (pinned === undefined) return { by: undefined, why: 'missed' };
   const laws = [pinned.violation.law];
-  return healthyFlaw(mutant, pinned) ?? { by: 'pinned', laws, size: sizeOf(pinned) };
+  return checkBaseline(mutant, pinned) ?? { by: 'pinned', laws, size: sizeOf(pinned) };
 }
 
-function searched(mutant: Mutant, found: readonly Catch[], seeds: number): MutantVerdict {
-  const flaw = found.map((one) => healthyFlaw(mutant, one)).find((one) => one !== undefined);
-  if (flaw !== undefined) return flaw;
-  const [least] = found.map(sizeOf).sort((a, b) => total(a) - total(b));
+function summarizeCatches(mutant: Mutant, found: readonly Catch[], seeds: number): MutantVerdict {
+  const baselineFailure = found
+    .map((item) => checkBaseline(mutant, item))
+    .find((item) => item !== undefined);
+  if (baselineFailure !== undefined) return baselineFailure;
+  const [smallest] = found.map(sizeOf).sort((a, b) => total(a) - total(b));
   return {
     by: 'search',
     laws: [...new Set(found.map(({ violation }) => violation.law))].sort(),
@@ -113,12 +118,12 @@ function searched(mutant: Mutant, found: readonly Catch[], seeds: number): Mutan
     seeds,
     runs: median(found.map(({ runs }) => runs)),
     seconds: median(found.map(({ ms }) => ms)) / 1_000,
-    size: least!,
+    size: smallest!,
   };
 }
 
 /** Replays the case without the mutant. If it fails there too, returns a verdict of survival. */
-function healthyFlaw({ ground = oneCluster }: Mutant, found: Found): MutantVerdict | undefined {
+function checkBaseline({ ground = oneCluster }: Mutant, found: Found): MutantVerdict | undefined {
   const [violation] = ground.play(found.case).violations;
   if (violation === undefined) return undefined;
   return { by: undefined, why: `${violation.law} is violated without the mutant too` };
@@ -139,7 +144,10 @@ function median(numbers: readonly number[]): number {
 }
 
 /** Runs the search in a child process. Resolves with an error message if that gives no result. */
-function huntApart(order: HuntOrder, timeoutMs: number): Promise<Hunted | string> {
+function searchInChildProcess(
+  request: MutantSearchRequest,
+  timeoutMs: number,
+): Promise<Hunted | string> {
   return new Promise((resolve) => {
     const child = fork(path.join(dist, 'tools', 'huntMutant.js'), {
       stdio: ['ignore', 2, 2, 'ipc'],
@@ -149,13 +157,13 @@ function huntApart(order: HuntOrder, timeoutMs: number): Promise<Hunted | string
       resolve('the search timed out');
       child.kill('SIGKILL');
     }, timeoutMs);
-    child.once('message', (answer: Hunted) => resolve(answer));
+    child.once('message', (result: Hunted) => resolve(result));
     child.once('error', (error) => resolve(error.message));
     child.once('exit', () => {
       clearTimeout(timer);
       resolve('the process exited without a result');
     });
-    child.send(order);
+    child.send(request);
   });
 }
 
@@ -167,15 +175,15 @@ export const removalTests = [
 ];
 
 /** Runs the removal tests. Returns a description of the failure, or undefined if they pass. */
-export async function removalsFlaw(): Promise<string | undefined> {
-  const failed = await failedTests(removalTests, []);
+export async function runRemovalTests(): Promise<string | undefined> {
+  const failed = await countFailedTests(removalTests, []);
   if (failed === 0) return undefined;
   return `${removalTests.join(', ')}: ${failed === undefined ? 'no test ran' : `${failed} failed`}`;
 }
 
 /** Runs a unit test file against the mutated sources. */
 async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantVerdict> {
-  const failed = await failedTests([file], text);
+  const failed = await countFailedTests([file], text);
   if (failed === undefined) return { by: undefined, why: `${file} did not run` };
   return failed > 0
     ? { by: 'unitTest', file, failed }
@@ -183,7 +191,7 @@ async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantV
 }
 
 /** Returns how many tests of these files fail with the changes applied; undefined if none ran. */
-async function failedTests(
+async function countFailedTests(
   files: readonly string[],
   changes: readonly TextChange[],
 ): Promise<number | undefined> {
@@ -193,7 +201,7 @@ async function failedTests(
   const child = spawn(process.execPath, [vitest, 'run', ...options, ...files], {
     env: { ...process.env, [mutantVariable]: JSON.stringify(changes) },
     stdio: ['ignore', 'pipe', 'ignore'],
-    timeout: testsMs,
+    timeout: testTimeoutMs,
   });
   let output = '';
   child.stdout.on('data', (bytes: Buffer) => {

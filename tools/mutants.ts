@@ -25,7 +25,7 @@ import {
   judgeQuickly,
   type MutantVerdict,
   mutantSources,
-  removalsFlaw,
+  runRemovalTests,
 } from './mutantVerdict.js';
 
 /** The parsed command-line options. */
@@ -34,15 +34,15 @@ export interface MutantsOptions {
   readonly seeds: number;
   readonly runs: number;
   readonly seconds: number;
-  readonly atOnce: number;
+  readonly concurrency: number;
   readonly isFast: boolean;
   readonly isCheck: boolean;
-  readonly writes: boolean;
+  readonly shouldWrite: boolean;
   /** True if all mutants are selected. The statechart removal tests then run too. */
-  readonly isWhole: boolean;
+  readonly isAllMutants: boolean;
 }
 
-const page = path.join('docs', 'mutants.md');
+const pagePath = path.join('docs', 'mutants.md');
 /** The maximum number of runs for shrinking each seed's counterexample. */
 const shrinkRunsMax = 100;
 
@@ -53,49 +53,50 @@ async function main(options: MutantsOptions): Promise<number> {
     process.stdout.write(`${mutants.length} mutants: each change matches exactly once.\n`);
     return 0;
   }
-  const effort = {
+  const limits = {
     seeds: Array.from({ length: seeds }, (_, n) => n + 1),
     runsMax: runs,
     msMax: seconds * 1_000,
     shrinkRunsMax,
   };
-  const judge = (mutant: Mutant) => (isFast ? judgeQuickly(mutant) : judgeMutant(mutant, effort));
-  const verdicts = await judgeAll(mutants, options.atOnce, judge);
-  const alive = [...verdicts].flatMap(([id, { by }]) => (by === undefined ? id : []));
-  if (options.writes) writeFileSync(page, mutantPage(verdicts, { seeds, runs, seconds }));
+  const judge = (mutant: Mutant) => (isFast ? judgeQuickly(mutant) : judgeMutant(mutant, limits));
+  const verdicts = await judgeAll(mutants, options.concurrency, judge);
+  const survivors = [...verdicts].flatMap(([id, { by }]) => (by === undefined ? id : []));
+  if (options.shouldWrite) writeFileSync(pagePath, mutantPage(verdicts, { seeds, runs, seconds }));
   else process.stderr.write(`\n${mutantTable(mutants, verdicts)}\n`);
-  const flaw = options.isWhole ? await removalsFlaw() : undefined;
-  if (flaw !== undefined) process.stderr.write(`The statechart removal tests failed: ${flaw}\n`);
-  if (alive.length === 0) process.stderr.write(`${mutants.length} mutants, all killed.\n`);
-  else process.stderr.write(`Not killed: ${alive.join(', ')}\n`);
-  return alive.length === 0 && flaw === undefined ? 0 : 1;
+  const removalFailure = options.isAllMutants ? await runRemovalTests() : undefined;
+  if (removalFailure !== undefined)
+    process.stderr.write(`The statechart removal tests failed: ${removalFailure}\n`);
+  if (survivors.length === 0) process.stderr.write(`${mutants.length} mutants, all killed.\n`);
+  else process.stderr.write(`Not killed: ${survivors.join(', ')}\n`);
+  return survivors.length === 0 && removalFailure === undefined ? 0 : 1;
 }
 
 /** Judges up to `concurrency` mutants at a time, and prints each verdict as soon as it is known. */
 async function judgeAll(
   mutants: readonly Mutant[],
-  atOnce: number,
+  concurrency: number,
   judge: (mutant: Mutant) => Promise<MutantVerdict>,
 ): Promise<ReadonlyMap<string, MutantVerdict>> {
   const verdicts = new Map<string, MutantVerdict>();
-  const waiting = mutants.values();
+  const queue = mutants.values();
   const judgeNext = async (): Promise<void> => {
     // All workers share one iterator.
-    for (const mutant of waiting) {
+    for (const mutant of queue) {
       const verdict = await judge(mutant);
       verdicts.set(mutant.id, verdict);
       const { id, bug } = mutant;
       process.stderr.write(
-        `${verdicts.size} of ${mutants.length}: ${id} ${verdictWords(verdict)}. ${bug}\n`,
+        `${verdicts.size} of ${mutants.length}: ${id} ${describeVerdict(verdict)}. ${bug}\n`,
       );
       process.stdout.write(`${JSON.stringify({ id, ...verdict })}\n`);
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, judgeNext));
+  await Promise.all(Array.from({ length: concurrency }, judgeNext));
   return verdicts;
 }
 
-function verdictWords(verdict: MutantVerdict): string {
+function describeVerdict(verdict: MutantVerdict): string {
   switch (verdict.by) {
     case 'search':
       return `found with ${verdict.caught} of ${verdict.seeds} seeds by ${verdict.laws.join(', ')}`;
@@ -109,7 +110,7 @@ function verdictWords(verdict: MutantVerdict): string {
 }
 
 /** Parses the arguments. Throws for invalid ones. */
-function optionsOf(args: string[]): MutantsOptions {
+function parseOptions(args: string[]): MutantsOptions {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
@@ -131,42 +132,42 @@ function optionsOf(args: string[]): MutantsOptions {
   }
   return {
     mutants,
-    seeds: numberOf('seeds', values.seeds, 3),
-    runs: numberOf('runs', values.runs, 1_000),
-    seconds: numberOf('seconds', values.seconds, 20),
-    atOnce: numberOf('at-once', values['at-once'], 2),
+    seeds: parseCount('seeds', values.seeds, 3),
+    runs: parseCount('runs', values.runs, 1_000),
+    seconds: parseCount('seconds', values.seconds, 20),
+    concurrency: parseCount('at-once', values['at-once'], 2),
     isFast: values.fast,
     isCheck: values.check,
-    writes: values.write,
-    isWhole: values.ids === undefined,
+    shouldWrite: values.write,
+    isAllMutants: values.ids === undefined,
   };
 }
 
 function mutantsOf(ids: string | undefined): readonly Mutant[] {
   if (ids === undefined) return allMutants;
   return ids.split(',').map((id) => {
-    const mutant = allMutants.find((one) => one.id === id);
+    const mutant = allMutants.find((candidate) => candidate.id === id);
     if (mutant === undefined) throw new RangeError(`--ids: there is no mutant ${id}`);
     return mutant;
   });
 }
 
-function numberOf(name: string, given: string | undefined, otherwise: number): number {
-  const number = given === undefined ? otherwise : Number(given);
+function parseCount(name: string, text: string | undefined, defaultValue: number): number {
+  const number = text === undefined ? defaultValue : Number(text);
   if (Number.isInteger(number) && number > 0) return number;
-  throw new RangeError(`--${name}: ${given} is not a positive integer`);
+  throw new RangeError(`--${name}: ${text} is not a positive integer`);
 }
 
-function begin(): Promise<number> {
+function run(): Promise<number> {
   try {
-    return main(optionsOf(process.argv.slice(2)));
+    return main(parseOptions(process.argv.slice(2)));
   } catch (error) {
     process.stderr.write(`mutants: ${(error as Error).message}\n`);
     return Promise.resolve(2);
   }
 }
 
-begin().then(
+run().then(
   (code) => {
     process.exitCode = code;
   },

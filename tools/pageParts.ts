@@ -32,7 +32,7 @@ const styles = ['page', 'panel'].map((name) => `${name}.css`);
 /** Returns the source of the module, built from the files in the folder `browser`. */
 export function pageParts(browser: string): string {
   const read = (name: string) => readFileSync(path.join(browser, name), 'utf8');
-  const script = scripts.map((name) => withoutModule(read(name))).join('\n');
+  const script = scripts.map((name) => stripModuleSyntax(read(name))).join('\n');
   const style = styles.map(read).join('\n');
   return [
     `export const pageScript = ${JSON.stringify(script)};`,
@@ -44,7 +44,7 @@ export function pageParts(browser: string): string {
 /**
  * Strips imports and exports. The files share one scope, so their top-level names must be unique.
  */
-function withoutModule(code: string): string {
+function stripModuleSyntax(code: string): string {
   return code.replaceAll(/^import \{[^}]*\} from '[^']*';\n/gmu, '').replaceAll(/^export /gmu, '');
 }
 

@@ -17,8 +17,8 @@ export function pagePictures(folder: string): ReadonlyMap<string, string> {
   return new Map(
     schedules.map((name) => {
       const source = path.join(folder, `${name}.json`);
-      const one = parseSchedule(readFileSync(source, 'utf8'), source);
-      return [`${name}.svg`, toSvg(filmCase(one))];
+      const testCase = parseSchedule(readFileSync(source, 'utf8'), source);
+      return [`${name}.svg`, toSvg(filmCase(testCase))];
     }),
   );
 }

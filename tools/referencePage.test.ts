@@ -1,11 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { entryPage, type Item } from './referencePage.js';
+import { type ApiItem, entryPage } from './referencePage.js';
 
-const item = (kind: string, name: string, text: string, more: Partial<Item> = {}): Item => ({
+const item = (
+  kind: string,
+  name: string,
+  text: string,
+  overrides: Partial<ApiItem> = {},
+): ApiItem => ({
   kind,
   name,
   excerptTokens: [{ text }],
-  ...more,
+  ...overrides,
 });
 
 describe('a page of the reference', () => {

@@ -1,15 +1,15 @@
 /** Formats one page of the API reference: an entry point's exports, with their doc comments. */
 
 /** The fields used here of API Extractor's model of an export or a member. */
-export interface Item {
+export interface ApiItem {
   readonly kind: string;
   readonly name?: string;
   readonly docComment?: string;
   readonly excerptTokens: readonly { readonly text: string }[];
-  readonly members?: readonly Item[];
+  readonly members?: readonly ApiItem[];
 }
 
-const kinds: Readonly<Record<string, string>> = {
+const sectionTitles: Readonly<Record<string, string>> = {
   Function: 'Functions',
   Class: 'Classes',
   Variable: 'Values',
@@ -18,60 +18,61 @@ const kinds: Readonly<Record<string, string>> = {
 };
 
 /** Returns the Markdown page of an entry point. */
-export function entryPage(entry: string, purpose: string, items: readonly Item[]): string {
-  const sections = Object.entries(kinds).flatMap(([kind, title]) => {
-    const some = items.filter((item) => item.kind === kind).toSorted(byName);
-    return some.length === 0 ? [] : [`## ${title}`, ...groupsOf(some)];
+export function entryPage(entry: string, purpose: string, items: readonly ApiItem[]): string {
+  const sections = Object.entries(sectionTitles).flatMap(([kind, title]) => {
+    const ofKind = items.filter((item) => item.kind === kind).toSorted(byName);
+    return ofKind.length === 0 ? [] : [`## ${title}`, ...formatGroups(ofKind)];
   });
-  const unknown = items.find(({ kind }) => kinds[kind] === undefined);
+  const unknown = items.find(({ kind }) => sectionTitles[kind] === undefined);
   if (unknown !== undefined)
     throw new Error(`${unknown.kind} ${unknown.name} has no section in the reference`);
   return `${[`# ${entry}`, purpose, ...sections].join('\n\n')}\n`;
 }
 
 /** Formats one subsection per name, so that overloads stay together. */
-function groupsOf(items: readonly Item[]): readonly string[] {
-  const groups = new Map<string, Item[]>();
+function formatGroups(items: readonly ApiItem[]): readonly string[] {
+  const groups = new Map<string, ApiItem[]>();
   for (const item of items) groups.set(item.name!, [...(groups.get(item.name!) ?? []), item]);
   return [...groups].map(
-    ([name, group]) => `### ${name}\n\n\`\`\`ts\n${group.map(declaration).join('\n\n')}\n\`\`\``,
+    ([name, group]) =>
+      `### ${name}\n\n\`\`\`ts\n${group.map(formatDeclaration).join('\n\n')}\n\`\`\``,
   );
 }
 
-function declaration(item: Item): string {
-  const comment = commentOf(item);
-  const head = textOf(item)
+function formatDeclaration(item: ApiItem): string {
+  const comment = formatComment(item);
+  const signature = excerptOf(item)
     .replace(/^export declare /u, '')
     .replace(/^export /u, '')
     .trimEnd();
   if (item.members === undefined) {
-    return comment + (item.kind === 'Variable' ? `const ${head};` : head);
+    return comment + (item.kind === 'Variable' ? `const ${signature};` : signature);
   }
-  const lines = item.members.map(member).map((text) => text.replaceAll(/^/gmu, '  '));
+  const lines = item.members.map(formatMember).map((text) => text.replaceAll(/^/gmu, '  '));
   return lines.length === 0
-    ? `${comment}${head} {}`
-    : `${comment}${head} {\n${lines.join('\n')}\n}`;
+    ? `${comment}${signature} {}`
+    : `${comment}${signature} {\n${lines.join('\n')}\n}`;
 }
 
-function member(item: Item): string {
-  return commentOf(item) + textOf(item).trimEnd();
+function formatMember(item: ApiItem): string {
+  return formatComment(item) + excerptOf(item).trimEnd();
 }
 
-function textOf({ excerptTokens }: Item): string {
+function excerptOf({ excerptTokens }: ApiItem): string {
   return excerptTokens.map(({ text }) => text).join('');
 }
 
 /** Formats a doc comment as in the source, on one line if it has only one. */
-function commentOf({ docComment = '' }: Item): string {
+function formatComment({ docComment = '' }: ApiItem): string {
   const lines = docComment
     .split('\n')
     .map((line) => line.replace(/^\s*(?:\/\*\*|\*\/|\*)\s?/u, '').trimEnd())
-    .filter((line, place, all) => line !== '' || (place > 0 && place < all.length - 2));
+    .filter((line, index, all) => line !== '' || (index > 0 && index < all.length - 2));
   if (lines.length === 0) return '';
   if (lines.length === 1) return `/** ${lines[0]} */\n`;
   return `/**\n${lines.map((line) => ` * ${line}`.trimEnd()).join('\n')}\n */\n`;
 }
 
-function byName(one: Item, other: Item): number {
-  return one.name! < other.name! ? -1 : 1;
+function byName(a: ApiItem, b: ApiItem): number {
+  return a.name! < b.name! ? -1 : 1;
 }

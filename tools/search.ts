@@ -32,26 +32,26 @@ interface SearchOptions {
   readonly shard?: Shard;
 }
 
-const folder = join('properties', 'counterexamples');
+const counterexamplesFolder = join('properties', 'counterexamples');
 
 /** Every required event occurs within this many runs. A shorter search may miss some. */
-const runsEnough = 3_000;
+const coverageRunsMin = 3_000;
 
 const failuresMax = 3;
 
-const sayMs = 5_000;
+const progressIntervalMs = 5_000;
 /** Interval at which the search yields to the event loop, so that signals are handled. */
-const turnMs = 250;
+const yieldIntervalMs = 250;
 
 async function search({ minutes, scenarios, seed = clockSeed(), shard }: SearchOptions) {
   const startedMs = performance.now();
-  let endsMs = startedMs + minutes * 60_000;
+  let deadlineMs = startedMs + minutes * 60_000;
   // On Ctrl-C, finish normally, so that the findings are saved.
   process.once('SIGINT', () => {
-    endsMs = 0;
+    deadlineMs = 0;
   });
   if (scenarios === true) {
-    const isOver = () => performance.now() >= endsMs;
+    const isOver = () => performance.now() >= deadlineMs;
     const isOk = await searchScenarios({ seed, shard, isOver });
     process.exitCode = isOk ? verdictCodes.held : verdictCodes.broken;
     return;
@@ -60,38 +60,40 @@ async function search({ minutes, scenarios, seed = clockSeed(), shard }: SearchO
   const counting = countedBy(counter);
   const steps = campaign({
     schedules: schedules(),
-    play: (one) => play(one, counting),
+    play: (testCase) => play(testCase, counting),
     transitions: () => counter.result,
     runs: Number.POSITIVE_INFINITY,
     seed,
     failuresMax,
     ...(shard && { shard }),
   });
-  let [heardMs, shownMs] = [startedMs, startedMs];
-  for (const soFar of steps) {
+  let [yieldedMs, shownMs] = [startedMs, startedMs];
+  for (const progress of steps) {
     const nowMs = performance.now();
-    const isOver = nowMs >= endsMs || soFar.failures.length === failuresMax;
-    if (nowMs - shownMs >= sayMs) {
+    const isOver = nowMs >= deadlineMs || progress.failures.length === failuresMax;
+    if (nowMs - shownMs >= progressIntervalMs) {
       shownMs = nowMs;
-      process.stderr.write(`${progressLine(soFar, undefined, nowMs - startedMs)}; seed ${seed}\n`);
+      process.stderr.write(
+        `${progressLine(progress, undefined, nowMs - startedMs)}; seed ${seed}\n`,
+      );
     }
-    if (isOver) return ended(soFar, nowMs - startedMs);
-    if (nowMs - heardMs < turnMs) continue;
-    heardMs = nowMs;
+    if (isOver) return report(progress, nowMs - startedMs);
+    if (nowMs - yieldedMs < yieldIntervalMs) continue;
+    yieldedMs = nowMs;
     await new Promise(setImmediate);
   }
 }
 
-function ended(campaign: Campaign, wallMs: number): void {
+function report(campaign: Campaign, wallMs: number): void {
   const failure = clearest(campaign);
   for (const line of campaignLines(campaign, wallMs)) console.log(line);
   if (failure !== undefined) save(failure, campaign.seed);
-  const isTried = wasTried(campaign);
-  process.exitCode = campaign.ok && isTried ? verdictCodes.held : verdictCodes.broken;
+  const isCovered = checkCoverage(campaign);
+  process.exitCode = campaign.ok && isCovered ? verdictCodes.held : verdictCodes.broken;
 }
 
 /** Whether the search covered every required event and every transition. */
-function wasTried(campaign: Campaign): boolean {
+function checkCoverage(campaign: Campaign): boolean {
   try {
     assertCampaignCovered(campaign);
   } catch (error) {
@@ -99,16 +101,16 @@ function wasTried(campaign: Campaign): boolean {
     console.log(error.message);
     return false;
   }
-  if (campaign.missed.length === 0 || campaign.runs < runsEnough) return true;
+  if (campaign.missed.length === 0 || campaign.runs < coverageRunsMin) return true;
   console.log('This search did not cover all required events: see "Never seen".');
   return false;
 }
 
-function save({ run, violation, case: one }: Failure, seed: number): void {
+function save({ run, violation, case: testCase }: Failure, seed: number): void {
   const name = violation.law.toLowerCase().replaceAll(/[^a-z]+/gu, '-');
-  const file = join(folder, `${name}-${seed}-${run}.json`);
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(file, scheduleText(one));
+  const file = join(counterexamplesFolder, `${name}-${seed}-${run}.json`);
+  mkdirSync(counterexamplesFolder, { recursive: true });
+  writeFileSync(file, scheduleText(testCase));
   for (const line of violationLines(violation)) console.log(line);
   console.log(`Saved the shrunk schedule as ${file}; npm test replays it from now on. To view it:`);
   console.log(`  npx raftchart replay ${file}`);

@@ -12,8 +12,8 @@ it('runs scenarios seed after seed, and prints how to reproduce a failure', asyn
   vi.spyOn(console, 'log').mockImplementation((line: string) => void printed.push(line));
   const [first] = scenarios;
   const afterOne = () => {
-    let asked = 0;
-    return () => ++asked > 1;
+    let calls = 0;
+    return () => ++calls > 1;
   };
   expect(await searchScenarios({ seed: 7, isOver: afterOne() })).toBe(true);
   expect(printed).toEqual(['Scenarios played, from seed 7 on: 1; failed: 0.']);

@@ -12,10 +12,10 @@ import { playScenario } from '../sim/scenarios/lab/playScenario.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';
 
 const laws = [...raftLaws, ...clientLaws];
-const test = 'npx vitest run --project properties properties';
+const testCommand = 'npx vitest run --project properties properties';
 
 /** A scenario of either table, with its runner and its test file. */
-interface Row {
+interface ScenarioRow {
   readonly row: string;
   readonly name: string;
   readonly file: string;
@@ -23,7 +23,7 @@ interface Row {
   readonly play: (seed: number) => string | undefined;
 }
 
-const rows: readonly Row[] = [
+const rows: readonly ScenarioRow[] = [
   ...scenarios.map((scenario) => ({
     row: scenario.row,
     name: scenario.name,
@@ -52,7 +52,7 @@ export interface ScenarioSearch {
 export async function searchScenarios(search: ScenarioSearch): Promise<boolean> {
   const { seed, shard = { index: 0, of: 1 }, isOver } = search;
   let [played, failed] = [0, 0];
-  for (let each = seed + shard.index; ; each += shard.of) {
+  for (let currentSeed = seed + shard.index; ; currentSeed += shard.of) {
     for (const { row, name, file, play } of rows) {
       // Yield to the event loop, so that signals are handled.
       await new Promise(setImmediate);
@@ -60,12 +60,12 @@ export async function searchScenarios(search: ScenarioSearch): Promise<boolean> 
         console.log(`Scenarios played, from seed ${seed} on: ${played}; failed: ${failed}.`);
         return failed === 0;
       }
-      const failure = play(each);
+      const failure = play(currentSeed);
       played++;
       if (failure === undefined) continue;
       failed++;
-      console.log(`${row}: ${name}. Seed ${each}: ${failure}. To see it again:`);
-      console.log(`  SEEDS=${each} ROWS=${row} ${test}/${file}`);
+      console.log(`${row}: ${name}. Seed ${currentSeed}: ${failure}. To see it again:`);
+      console.log(`  SEEDS=${currentSeed} ROWS=${row} ${testCommand}/${file}`);
     }
   }
 }

@@ -19,12 +19,12 @@ import { text } from '../sim/page/svgText.js';
 export const transactionPicturePath = path.join('docs', 'pictures', 'transaction.svg');
 
 /** One event on the timeline. */
-interface Scene {
+interface TimelineEvent {
   readonly atMs: number;
   readonly group: string;
-  readonly said: string;
+  readonly label: string;
   /** The group's response, if the event is a command. */
-  readonly answer?: string;
+  readonly response?: string;
   readonly isFault?: boolean;
 }
 
@@ -35,8 +35,8 @@ const lanes = [client, ...groups];
 const diesAfter = 4;
 
 /** Simulates the transaction, and returns its events from the first command to the last. */
-function scenes(): readonly Scene[] {
-  const all: Scene[] = [];
+function simulateTransaction(): readonly TimelineEvent[] {
+  const events: TimelineEvent[] = [];
   const applied = new Set<string>();
   const steps = ['0', '3', '6'].map((key) => ({ type: 'append', key, value: '1.0' }) as const);
   const load = [
@@ -45,46 +45,50 @@ function scenes(): readonly Scene[] {
     { at: 700, client: 2, command: { steps: allReads } },
     { at: 1_000, client: 1, command: { steps, diesAfter } },
   ];
-  const note = (scene: Omit<Scene, 'atMs'>) => {
-    if (run.groups.nowMs >= 1_000) all.push({ ...scene, atMs: run.groups.nowMs - 1_000 });
+  const record = (event: Omit<TimelineEvent, 'atMs'>) => {
+    if (run.groups.nowMs >= 1_000) events.push({ ...event, atMs: run.groups.nowMs - 1_000 });
   };
   const run = transactionsRun(
     { schedule: { ...benignGroups(groups, 3, 3_000), load }, seed: 1 },
     (machine, { group }) => ({
       ...machine,
       apply(command, entry) {
-        const answer = machine.apply(command, entry) as unknown;
-        const order = codec!.readOrder(command);
+        const result = machine.apply(command, entry) as unknown;
+        const transactionCommand = codec!.readOrder(command);
         const isFirst = !applied.has(`${group} ${entry.index}`);
         applied.add(`${group} ${entry.index}`);
-        if (order !== undefined && order.order !== 'run' && isFirst) {
-          note({ group, said: order.order, answer: answerText(codec!.readAnswer(answer)!) });
+        if (transactionCommand !== undefined && transactionCommand.order !== 'run' && isFirst) {
+          record({
+            group,
+            label: transactionCommand.order,
+            response: responseText(codec!.readAnswer(result)!),
+          });
         }
-        return answer;
+        return result;
       },
-      lead(office) {
-        note({ group, said: 'next leader' });
-        return machine.lead!(office);
+      lead(leaderContext) {
+        record({ group, label: 'next leader' });
+        return machine.lead!(leaderContext);
       },
     }),
   );
-  while (all.length < 2) run.groups.step();
-  note({ group: client, said: 'dies', isFault: true });
+  while (events.length < 2) run.groups.step();
+  record({ group: client, label: 'dies', isFault: true });
   run.groups.group('main').begin({ kind: 'crash', server: 'leader' });
-  note({ group: 'main', said: 'leader dies', isFault: true });
-  while (all.at(-1)!.said !== 'close') run.groups.step();
-  return all;
+  record({ group: 'main', label: 'leader dies', isFault: true });
+  while (events.at(-1)!.label !== 'close') run.groups.step();
+  return events;
 }
 
-function answerText(verdict: TransactionVerdict<unknown>): string {
-  const words: Partial<Record<TransactionVerdict<unknown>['verdict'], string>> = {
+function responseText(verdict: TransactionVerdict<unknown>): string {
+  const labels: Partial<Record<TransactionVerdict<unknown>['verdict'], string>> = {
     begun: 'locked',
     held: 'locked',
     decided: 'commit; done',
     ended: 'done',
     closed: 'done',
   };
-  return words[verdict.verdict] ?? verdict.verdict;
+  return labels[verdict.verdict] ?? verdict.verdict;
 }
 
 const width = 880;
@@ -101,78 +105,82 @@ const notes = [
     'main/3 commits.',
 ];
 
-const said = (look: string, at: number, y: number, words: string, rest = '') =>
-  `<text class="${look}" x="${at}" y="${y}"${rest}>${text(words)}</text>`;
+const svgText = (cssClass: string, x: number, y: number, content: string, attributes = '') =>
+  `<text class="${cssClass}" x="${x}" y="${y}"${attributes}>${text(content)}</text>`;
 const centred = ' text-anchor="middle"';
 
 /** Returns the picture as SVG. */
 export function transactionPicture(): string {
-  const all = scenes();
-  const step = (width - left - 20) / all.length;
-  const x = (place: number) => Math.round(left + (place + 0.5) * step);
+  const events = simulateTransaction();
+  const step = (width - left - 20) / events.length;
+  const x = (index: number) => Math.round(left + (index + 0.5) * step);
   const y = (lane: string) => top + lanes.indexOf(lane) * laneHeight;
   const bottom = y(lanes.at(-1)!) + 44;
   const height = bottom + 70;
   const size = `viewBox="0 0 ${width} ${height}" width="${width}" height="${height}"`;
-  const times = all.map(({ atMs }) => `${Math.round(atMs - all[0]!.atMs)} ms`);
+  const times = events.map(({ atMs }) => `${Math.round(atMs - events[0]!.atMs)} ms`);
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img">`,
     `<title>${text(title)}</title>`,
     `<style>${svgStyle()}</style>`,
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
-    said('title', 14, 30, 'One transaction, three groups, two crashes'),
-    said(
+    svgText('title', 14, 30, 'One transaction, three groups, two crashes'),
+    svgText(
       'sentence',
       14,
       50,
       'Thick lines: locked slots, which no other command can read or write.',
     ),
     ...lanes.flatMap((lane) => [
-      said('name', 14, y(lane) + 5, lane),
+      svgText('name', 14, y(lane) + 5, lane),
       `<path class="grid" d="M${left} ${y(lane)}H${width - 14}"/>`,
     ]),
-    ...groups.flatMap((group) => heldShape(all, group, x, y(group))),
-    ...all.flatMap((scene, place) => sceneShapes(scene, all, place, x(place), y)),
-    ...times.map((ms, place) => said('small', x(place), bottom, ms, centred)),
-    ...notes.map((line, i) => said('sentence', 14, bottom + 26 + 18 * i, line)),
+    ...groups.flatMap((group) => lockBar(events, group, x, y(group))),
+    ...events.flatMap((event, index) => eventShapes(event, events, index, x(index), y)),
+    ...times.map((ms, index) => svgText('small', x(index), bottom, ms, centred)),
+    ...notes.map((line, i) => svgText('sentence', 14, bottom + 26 + 18 * i, line)),
     '</svg>',
     '',
   ].join('\n');
 }
 
 /** Draws the interval from the entry that locks a group's slots to the one that releases them. */
-function heldShape(
-  all: readonly Scene[],
+function lockBar(
+  events: readonly TimelineEvent[],
   group: string,
-  x: (place: number) => number,
+  x: (index: number) => number,
   y: number,
 ): readonly string[] {
-  const begins = all.findIndex((scene) => scene.group === group && scene.answer === 'locked');
-  const ends = all.findIndex((scene) => scene.group === group && scene.answer?.endsWith('done'));
-  if (begins < 0) return [];
-  return [`<path class="role leader" d="M${x(begins)} ${y}H${x(ends)}"/>`];
+  const lockIndex = events.findIndex(
+    (event) => event.group === group && event.response === 'locked',
+  );
+  const releaseIndex = events.findIndex(
+    (event) => event.group === group && event.response?.endsWith('done'),
+  );
+  if (lockIndex < 0) return [];
+  return [`<path class="role leader" d="M${x(lockIndex)} ${y}H${x(releaseIndex)}"/>`];
 }
 
-function sceneShapes(
-  { group, said: words, answer, isFault = false }: Scene,
-  all: readonly Scene[],
-  place: number,
+function eventShapes(
+  { group, label, response, isFault = false }: TimelineEvent,
+  events: readonly TimelineEvent[],
+  index: number,
   x: number,
   y: (lane: string) => number,
 ): readonly string[] {
-  const at = y(group);
-  const look = isFault ? 'said fault' : 'term';
+  const laneY = y(group);
+  const cssClass = isFault ? 'said fault' : 'term';
   const shapes = [
-    `<circle class="mark" cx="${x}" cy="${at}" r="5"/>`,
-    said(look, x, at - 12, words, centred),
+    `<circle class="mark" cx="${x}" cy="${laneY}" r="5"/>`,
+    svgText(cssClass, x, laneY - 12, label, centred),
   ];
-  if (answer === undefined) return shapes;
-  shapes.push(said('small', x, at + 20, answer, centred));
-  const hasDied = all.slice(0, place).some((scene) => scene.group === client);
+  if (response === undefined) return shapes;
+  shapes.push(svgText('small', x, laneY + 20, response, centred));
+  const hasDied = events.slice(0, index).some((event) => event.group === client);
   const from = y(hasDied ? 'main' : client);
-  if (from === at) return shapes;
-  const line = `<path class="arrow entries" d="M${x} ${from + 6}V${at - 26}"/>`;
-  const head = `<path class="head entries" d="M${x} ${at - 23}l-4 -8h8z"/>`;
+  if (from === laneY) return shapes;
+  const line = `<path class="arrow entries" d="M${x} ${from + 6}V${laneY - 26}"/>`;
+  const head = `<path class="head entries" d="M${x} ${laneY - 23}l-4 -8h8z"/>`;
   return [line, head, ...shapes];
 }
 

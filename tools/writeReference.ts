@@ -9,11 +9,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { Extractor, ExtractorConfig, type ExtractorMessage } from '@microsoft/api-extractor';
-import { entryPage, type Item } from './referencePage.js';
+import { type ApiItem, entryPage } from './referencePage.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-interface Entry {
+interface EntryPoint {
   /** The import specifier. */
   readonly name: string;
   /** The path of its declaration file. */
@@ -21,7 +21,7 @@ interface Entry {
 }
 
 /** Returns the package's entry points that are code. */
-function entries(): readonly Entry[] {
+function entryPoints(): readonly EntryPoint[] {
   const { exports } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as {
     readonly exports: Readonly<Record<string, string | { readonly types: string }>>;
   };
@@ -37,14 +37,14 @@ export function writeReference(): ReadonlyMap<string, string> {
   const pages = new Map<string, string>();
   const scratch = mkdtempSync(path.join(tmpdir(), 'raftchart-reference-'));
   try {
-    for (const { name, types } of entries()) {
+    for (const { name, types } of entryPoints()) {
       const items = itemsOf(types, path.join(scratch, 'entry.api.json'));
       pages.set(`${name.replaceAll('/', '-')}.md`, entryPage(name, purposeOf(types), items));
     }
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
-  const lines = entries().map(({ name, types }) => {
+  const lines = entryPoints().map(({ name, types }) => {
     const file = `${name.replaceAll('/', '-')}.md`;
     return `- [${name}](${file}): ${firstSentence(purposeOf(types))}`;
   });
@@ -59,18 +59,18 @@ const intro = `The exports of each entry point of the package, with their doc co
 function purposeOf(types: string): string {
   const source = types.replace(path.join(root, 'dist'), root).replace('.d.ts', '.ts');
   const [, text = ''] = /\/\*\*([^]*?)\*\//u.exec(readFileSync(source, 'utf8')) ?? [];
-  const words = text
+  const singleLine = text
     .replaceAll(/\n\s*\*/gu, ' ')
     .replaceAll(/\s+/gu, ' ')
     .trim();
-  return words.replace(/^`?raftchart[^:]*: /u, '');
+  return singleLine.replace(/^`?raftchart[^:]*: /u, '');
 }
 
 function firstSentence(text: string): string {
   return text.replace(/\. .*$/u, '.');
 }
 
-function itemsOf(types: string, modelFile: string): readonly Item[] {
+function itemsOf(types: string, modelFile: string): readonly ApiItem[] {
   const compilerOptions = {
     target: 'es2022',
     module: 'nodenext',
@@ -92,17 +92,17 @@ function itemsOf(types: string, modelFile: string): readonly Item[] {
     configObjectFullPath: undefined,
     packageJsonFullPath: path.join(root, 'package.json'),
   });
-  const faults: string[] = [];
+  const errors: string[] = [];
   Extractor.invoke(config, {
     localBuild: true,
     messageCallback(message: ExtractorMessage) {
       message.handled = true;
-      if (message.logLevel === ('error' as never)) faults.push(message.text);
+      if (message.logLevel === ('error' as never)) errors.push(message.text);
     },
   });
-  if (faults.length > 0) throw new Error(faults.join('\n'));
+  if (errors.length > 0) throw new Error(errors.join('\n'));
   const model = JSON.parse(readFileSync(modelFile, 'utf8')) as {
-    readonly members: readonly Item[];
+    readonly members: readonly ApiItem[];
   };
   return model.members[0]!.members!;
 }

@@ -57,9 +57,9 @@ describe('the result of a campaign', () => {
     const broken = { server: 's1', at: 3, law: 'A law', sentence: 'It holds.', detail: 'not' };
     const steps = campaign({
       schedules: schedules({ servers: [3], forMs: 500 }),
-      play: (one) => {
-        const run = play(one);
-        return one.seed % 2 === 0 ? run : { ...run, ok: false, violations: [broken] };
+      play: (testCase) => {
+        const run = play(testCase);
+        return testCase.seed % 2 === 0 ? run : { ...run, ok: false, violations: [broken] };
       },
       runs: 4,
       shrinkRunsMax: 0,

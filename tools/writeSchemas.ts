@@ -32,7 +32,7 @@ const lineLengthMax = 100;
 export function writeSchemas(): ReadonlyMap<string, string> {
   const texts = [...publishedSchemas].map(([name, schema]): [string, string] => [
     name,
-    `${lines(withDefinitions(schema), 0)}\n`,
+    `${formatJson(withDefinitions(schema), 0)}\n`,
   ]);
   return new Map(texts);
 }
@@ -41,44 +41,44 @@ export function writeSchemas(): ReadonlyMap<string, string> {
 function withDefinitions(schema: Schema): object {
   const names = new Map(Object.entries(definitions).map(([name, value]) => [value, name]));
   const used = new Set<string>();
-  const referring = (value: unknown): unknown => {
+  const withRefs = (value: unknown): unknown => {
     const name = names.get(value as Schema);
-    if (name === undefined) return inside(value);
+    if (name === undefined) return mapChildren(value);
     used.add(name);
     return { $ref: `#/$defs/${name}` };
   };
-  const inside = (value: unknown): unknown => {
-    if (Array.isArray(value)) return value.map(referring);
+  const mapChildren = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(withRefs);
     if (typeof value !== 'object' || value === null) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, referring(part)]));
+    return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, withRefs(part)]));
   };
-  const document = inside(schema) as object;
+  const document = mapChildren(schema) as object;
   const $defs: Record<string, unknown> = {};
   // Iterating a Set also visits the names added meanwhile.
-  for (const name of used) $defs[name] = inside(definitions[name]);
+  for (const name of used) $defs[name] = mapChildren(definitions[name]);
   return used.size === 0 ? document : { ...document, $defs };
 }
 
 /** Formats JSON on one line if it fits after `prefixLength` characters, and else on several. */
-function lines(value: unknown, indent: number, before = indent): string {
-  const onOne = oneLine(value);
+function formatJson(value: unknown, indent: number, prefixLength = indent): string {
+  const singleLine = formatOnOneLine(value);
   const isPlain = typeof value !== 'object' || value === null;
-  if (isPlain || before + onOne.length < lineLengthMax) return onOne;
+  if (isPlain || prefixLength + singleLine.length < lineLengthMax) return singleLine;
   const space = ' '.repeat(indent + 2);
   const parts = Array.isArray(value)
-    ? value.map((item) => space + lines(item, indent + 2))
+    ? value.map((item) => space + formatJson(item, indent + 2))
     : Object.entries(value).map(([name, part]) => {
         const label = `${space}${JSON.stringify(name)}: `;
-        return label + lines(part, indent + 2, label.length);
+        return label + formatJson(part, indent + 2, label.length);
       });
   const [open, close] = Array.isArray(value) ? '[]' : '{}';
   return `${open}\n${parts.join(',\n')}\n${' '.repeat(indent)}${close}`;
 }
 
-function oneLine(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(oneLine).join(', ')}]`;
+function formatOnOneLine(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(formatOnOneLine).join(', ')}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-  const parts = Object.entries(value).map(([name, part]) => `"${name}": ${oneLine(part)}`);
+  const parts = Object.entries(value).map(([name, part]) => `"${name}": ${formatOnOneLine(part)}`);
   return parts.length === 0 ? '{}' : `{ ${parts.join(', ')} }`;
 }
 

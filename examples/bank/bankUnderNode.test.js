@@ -9,8 +9,8 @@ import { assertLaws } from 'raftchart/properties';
 import { reducerModel } from 'raftchart/sim';
 import { bank } from './bank.js';
 
-const name = fc.constantFrom('ann', 'bob', 'cora');
-const command = fc.record({ from: name, to: name, amount: fc.integer({ min: 1, max: 9 }) });
+const account = fc.constantFrom('ann', 'bob', 'cora');
+const command = fc.record({ from: account, to: account, amount: fc.integer({ min: 1, max: 9 }) });
 
 void test('the bank is linearizable under crashes, partitions and message loss', () => {
   assertLaws({

@@ -6,9 +6,9 @@ import { reducerModel } from 'raftchart/sim';
 import { expect, it } from 'vitest';
 import { bank } from './bank.js';
 
-const name = fc.constantFrom('ann', 'bob', 'cora');
+const account = fc.constantFrom('ann', 'bob', 'cora');
 const command = fc.record(
-  { from: name, to: name, amount: fc.integer({ min: 1, max: 9 }) },
+  { from: account, to: account, amount: fc.integer({ min: 1, max: 9 }) },
   { requiredKeys: ['to', 'amount'] },
 );
 
@@ -19,12 +19,12 @@ it('the bank is linearizable under every kind of fault', () => {
 });
 
 it('the search finds a bank that reports a wrong balance', () => {
-  const apply = (accounts, order) => {
-    const { state, result } = bank.apply(accounts, order);
-    return { state, result: order.amount === 7 ? result + 1 : result };
+  const apply = (accounts, transfer) => {
+    const { state, result } = bank.apply(accounts, transfer);
+    return { state, result: transfer.amount === 7 ? result + 1 : result };
   };
-  const crooked = fromReducer({ ...bank, apply });
-  const search = { stateMachine: crooked, command, model: reducerModel(bank), shrinkRunsMax: 40 };
+  const buggyBank = fromReducer({ ...bank, apply });
+  const search = { stateMachine: buggyBank, command, model: reducerModel(bank), shrinkRunsMax: 40 };
   expect(() => assertLaws({ ...search, failuresMax: 1 })).toThrow(
     'One order of all operations explains',
   );

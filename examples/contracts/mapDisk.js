@@ -11,7 +11,7 @@ import { StoreLocked } from 'raftchart';
  * @typedef {{ written: Uint8Array, durable: Uint8Array }} File
  */
 
-const nothing = new Uint8Array(0);
+const emptyBytes = new Uint8Array(0);
 
 /** @implements {import('raftchart').Disk} */
 export class MapDisk {
@@ -19,11 +19,11 @@ export class MapDisk {
   /** @type {Map<string, File>} */
   #files = new Map();
   /** Identifies the holder of the disk's lock, if there is one. */
-  #claim;
+  #lockHolder;
 
   /** Simulates a power failure. */
   crash() {
-    this.#claim = undefined;
+    this.#lockHolder = undefined;
     for (const file of this.#files.values()) file.written = file.durable;
   }
 
@@ -33,13 +33,13 @@ export class MapDisk {
   }
 
   prepare(done) {
-    if (this.#claim !== undefined) {
+    if (this.#lockHolder !== undefined) {
       done(new StoreLocked(this.place));
       return;
     }
-    const claim = (this.#claim = {});
+    const holder = (this.#lockHolder = {});
     done(undefined, (released) => {
-      if (this.#claim === claim) this.#claim = undefined;
+      if (this.#lockHolder === holder) this.#lockHolder = undefined;
       released();
     });
   }
@@ -53,29 +53,29 @@ export class MapDisk {
   }
 
   openToRead(name, done) {
-    this.#find(name, (error, file) => done(error, error ?? readable(file.written)));
+    this.#find(name, (error, file) => done(error, error ?? readableFile(file.written)));
   }
 
   open(name, done) {
-    this.#find(name, (error, file) => done(error, error ?? this.#fileOf(name, file)));
+    this.#find(name, (error, file) => done(error, error ?? this.#openFile(name, file)));
   }
 
   create(name, size, done) {
     const zeros = new Uint8Array(size);
     this.#add(name, { written: zeros, durable: zeros }, (error, file) =>
-      done(error, error ?? this.#fileOf(name, file)),
+      done(error, error ?? this.#openFile(name, file)),
     );
   }
 
   grow(name, done) {
-    this.#add(name, { written: nothing, durable: nothing }, (error, file) =>
-      done(error, error ?? this.#growing(name, file)),
+    this.#add(name, { written: emptyBytes, durable: emptyBytes }, (error, file) =>
+      done(error, error ?? this.#growingFile(name, file)),
     );
   }
 
   replace(name, bytes, done) {
-    const kept = bytes.slice();
-    this.#files.set(name, { written: kept, durable: kept });
+    const copy = bytes.slice();
+    this.#files.set(name, { written: copy, durable: copy });
     done();
   }
 
@@ -86,10 +86,10 @@ export class MapDisk {
     });
   }
 
-  #fileOf(name, file) {
+  #openFile(name, file) {
     return {
       name,
-      write: (offset, bytes, written) => put(file, offset, bytes, written),
+      write: (offset, bytes, written) => writeAt(file, offset, bytes, written),
       sync: (synced) => {
         this.makeDurable(file);
         synced();
@@ -98,13 +98,13 @@ export class MapDisk {
     };
   }
 
-  #growing(name, file) {
+  #growingFile(name, file) {
     return {
-      write: (bytes, written) => put(file, file.written.length, bytes, written),
-      commit: (wanted, committed) => {
+      write: (bytes, written) => writeAt(file, file.written.length, bytes, written),
+      commit: (finalName, committed) => {
         this.makeDurable(file);
         this.#files.delete(name);
-        this.#files.set(wanted, file);
+        this.#files.set(finalName, file);
         committed();
       },
       abandon: (abandoned) => {
@@ -116,18 +116,18 @@ export class MapDisk {
 
   #find(name, done) {
     const file = this.#files.get(name);
-    done(file === undefined ? failure('ENOENT', `there is no file ${name}`) : undefined, file);
+    done(file === undefined ? systemError('ENOENT', `there is no file ${name}`) : undefined, file);
   }
 
   #add(name, file, done) {
     const isFree = !this.#files.has(name);
     if (isFree) this.#files.set(name, file);
-    done(isFree ? undefined : failure('EEXIST', `there is a file ${name} already`), file);
+    done(isFree ? undefined : systemError('EEXIST', `there is a file ${name} already`), file);
   }
 }
 
 /** Opens bytes as a read-only file. They never change, because `writeAt` copies. */
-function readable(bytes) {
+function readableFile(bytes) {
   return {
     length: bytes.length,
     read: (offset, length, done) => done(undefined, bytes.slice(offset, offset + length)),
@@ -136,7 +136,7 @@ function readable(bytes) {
 }
 
 /** Writes to a copy, so that the durable content and open readers are unaffected. */
-function put(file, offset, bytes, done) {
+function writeAt(file, offset, bytes, done) {
   const written = new Uint8Array(Math.max(file.written.length, offset + bytes.length));
   written.set(file.written);
   written.set(bytes, offset);
@@ -145,6 +145,6 @@ function put(file, offset, bytes, done) {
 }
 
 /** Creates an error with a system error code, as a disk must report it. */
-function failure(code, what) {
-  return Object.assign(new Error(`${what} in a map`), { code });
+function systemError(code, message) {
+  return Object.assign(new Error(`${message} in a map`), { code });
 }

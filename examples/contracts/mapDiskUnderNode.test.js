@@ -9,20 +9,20 @@ import { diskContract, logStoreContract } from 'raftchart/testing';
 import { MapDisk } from './mapDisk.js';
 
 /** Locks a disk, and resolves with the function that unlocks it. */
-function claimed(disk) {
+function lockDisk(disk) {
   return new Promise((resolve, reject) => {
     disk.prepare((error, release) => (error === undefined ? resolve(release) : reject(error)));
   });
 }
 
 /** Prepares a disk for one test, with a function that crashes and reopens it. */
-async function underTest(disk) {
+async function diskUnderTest(disk) {
   const reopen = async () => {
     disk.crash();
-    await claimed(disk);
+    await lockDisk(disk);
     return disk;
   };
-  return { disk, release: await claimed(disk), reopen };
+  return { disk, release: await lockDisk(disk), reopen };
 }
 
 /** Prepares a log store for one test. Its segments are small, so that they roll over. */
@@ -36,7 +36,7 @@ async function storeUnderTest(disk) {
 }
 
 void describe('a disk in a map', () => {
-  diskContract(() => underTest(new MapDisk()), { describe, it });
+  diskContract(() => diskUnderTest(new MapDisk()), { describe, it });
 });
 
 void describe('a log store on it', () => {
@@ -51,20 +51,20 @@ class ForgetfulDisk extends MapDisk {
 /**
  * Returns the names of a contract's failing tests. Any object with `describe` and `it` is a runner.
  */
-async function broken(contract, make) {
-  const promises = [];
-  contract(make, {
+async function failingTests(contract, setUp) {
+  const tests = [];
+  contract(setUp, {
     describe: (_, body) => body(),
-    it: (name, body) => promises.push({ name, body }),
+    it: (name, body) => tests.push({ name, body }),
   });
   const names = [];
-  for (const { name, body } of promises) await body().catch(() => names.push(name));
+  for (const { name, body } of tests) await body().catch(() => names.push(name));
   return names;
 }
 
 void describe('a disk that ignores sync', () => {
   void it('fails the disk contract', async () => {
-    assert.deepEqual(await broken(diskContract, () => underTest(new ForgetfulDisk())), [
+    assert.deepEqual(await failingTests(diskContract, () => diskUnderTest(new ForgetfulDisk())), [
       'keeps what was synced',
       'writes over what was there, and leaves what is beside it',
       'lets a file grow behind its end',
@@ -77,7 +77,7 @@ void describe('a disk that ignores sync', () => {
   });
 
   void it('makes a log store fail its contract', async () => {
-    const names = await broken(logStoreContract, () => storeUnderTest(new ForgetfulDisk()));
+    const names = await failingTests(logStoreContract, () => storeUnderTest(new ForgetfulDisk()));
     assert.ok(names.includes('tells of no write before it is durable'));
     assert.ok(names.includes('keeps a vote without entries'));
   });

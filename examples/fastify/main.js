@@ -31,16 +31,16 @@ const { values: options } = parseArgs({
     'drain-ms': { type: 'string', default: '1000' },
   },
 });
-const { id, folder, found } = options;
+const { id, folder, found: shouldBootstrap } = options;
 for (const name of ['id', 'servers', 'http', 'folder']) {
   if (options[name] !== undefined) continue;
   console.error(`--${name} is required; see the example at the top of main.js`);
   process.exit(2);
 }
-const servers = Object.fromEntries(options.servers.split(',').map((one) => one.split('=')));
+const servers = Object.fromEntries(options.servers.split(',').map((pair) => pair.split('=')));
 const cluster = 'orders';
 
-if (found && !existsSync(folder)) {
+if (shouldBootstrap && !existsSync(folder)) {
   await foundServer({ id, cluster, servers, store: directoryStore(folder) });
 }
 
@@ -66,7 +66,7 @@ server.events$.subscribe((event) => {
   void app.close();
 });
 
-async function stop() {
+async function shutDown() {
   app.beginStopping();
   await handOver();
   await wait(Number(options['drain-ms']));
@@ -85,8 +85,8 @@ async function handOver() {
   }
 }
 
-process.once('SIGTERM', () => void stop());
-process.once('SIGINT', () => void stop());
+process.once('SIGTERM', () => void shutDown());
+process.once('SIGINT', () => void shutDown());
 
 await server.start();
 await app.listen({ port: Number(options.http), host: '127.0.0.1' });

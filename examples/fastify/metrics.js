@@ -2,12 +2,12 @@
 export class Metrics {
   #server;
   /** The number of events of each type since the server started. */
-  #events = new Map();
+  #eventCounts = new Map();
 
   constructor(server) {
     this.#server = server;
     server.events$.subscribe(({ type }) => {
-      this.#events.set(type, (this.#events.get(type) ?? 0) + 1);
+      this.#eventCounts.set(type, (this.#eventCounts.get(type) ?? 0) + 1);
     });
   }
 
@@ -16,25 +16,27 @@ export class Metrics {
     const status = this.#server.status();
     const { role, term, commitIndex, lastApplied, lastIndex, baseIndex, sessions, disk } = status;
     const lines = [
-      ...metric('role', 'gauge', 'The role of this server.', [[`{role="${role}"}`, 1]]),
-      ...metric('term', 'gauge', 'The current term.', [['', term]]),
-      ...metric('commit_index', 'gauge', 'The highest committed index.', [['', commitIndex]]),
-      ...metric('last_applied', 'gauge', 'The highest applied index.', [['', lastApplied]]),
-      ...metric('log_entries', 'gauge', 'Entries in the log.', [['', lastIndex - baseIndex]]),
-      ...metric('sessions', 'gauge', 'Open client sessions.', [['', sessions]]),
-      ...metric('disk', 'gauge', 'The condition of the disk.', [[`{condition="${disk}"}`, 1]]),
-      ...metric(
+      ...formatMetric('role', 'gauge', 'The role of this server.', [[`{role="${role}"}`, 1]]),
+      ...formatMetric('term', 'gauge', 'The current term.', [['', term]]),
+      ...formatMetric('commit_index', 'gauge', 'The highest committed index.', [['', commitIndex]]),
+      ...formatMetric('last_applied', 'gauge', 'The highest applied index.', [['', lastApplied]]),
+      ...formatMetric('log_entries', 'gauge', 'Entries in the log.', [['', lastIndex - baseIndex]]),
+      ...formatMetric('sessions', 'gauge', 'Open client sessions.', [['', sessions]]),
+      ...formatMetric('disk', 'gauge', 'The condition of the disk.', [
+        [`{condition="${disk}"}`, 1],
+      ]),
+      ...formatMetric(
         'events_total',
         'counter',
         'Server events since the start, by type.',
-        [...this.#events].map(([type, count]) => [`{type="${type}"}`, count]),
+        [...this.#eventCounts].map(([type, count]) => [`{type="${type}"}`, count]),
       ),
     ];
     return `${lines.join('\n')}\n`;
   }
 }
 
-function metric(name, type, help, samples) {
+function formatMetric(name, type, help, samples) {
   return [
     `# HELP raftchart_${name} ${help}`,
     `# TYPE raftchart_${name} ${type}`,

@@ -19,19 +19,19 @@ export function orderApp({ server, machines }) {
   const metrics = new Metrics(server);
   const app = fastify();
   app.decorate('beginStopping', () => readiness.beginStopping());
-  app.setErrorHandler(answerError);
+  app.setErrorHandler(handleError);
 
   app.post('/orders/:key/events', { schema: { body: eventSchema } }, async (request) => {
     const order = machines.actor(server, 'order', request.params.key);
     const { index, snapshot } = await order.execute(request.body);
-    return { index, ...shown(snapshot) };
+    return { index, ...toResponse(snapshot) };
   });
 
   app.get('/orders/:key', async (request, reply) => {
     const order = machines.actor(server, 'order', request.params.key);
     const snapshot = await order.read();
     if (snapshot.matches('empty')) return reply.code(404).send({ error: 'no such order' });
-    return shown(snapshot);
+    return toResponse(snapshot);
   });
 
   // Liveness: fails only if the process hangs, which is all that a restart could fix.
@@ -51,7 +51,7 @@ export function orderApp({ server, machines }) {
   return app;
 }
 
-function shown({ value, context }) {
+function toResponse({ value, context }) {
   return { state: value, ...context };
 }
 
@@ -60,7 +60,7 @@ function shown({ value, context }) {
  * error is a 503. With outcome *notDone* the request is safe to retry on any server; with *unknown*
  * it may have been applied, so the caller should read the order first.
  */
-function answerError(error, _, reply) {
+function handleError(error, _, reply) {
   const { code = '', outcome, message } = error;
   if (!code.startsWith('RAFT_')) return reply.send(error);
   const status = code === 'RAFT_APPLY_THREW' ? 409 : 503;

@@ -8,9 +8,9 @@ export const anagrams = {
     }
   },
   reduce(_, words) {
-    const different = [...new Set(words)].sort();
+    const distinct = [...new Set(words)].sort();
     // Returning undefined writes no line. Most words have no anagram.
-    return different.length > 1 ? different.join(' ') : undefined;
+    return distinct.length > 1 ? distinct.join(' ') : undefined;
   },
 };
 

@@ -9,12 +9,12 @@ import { fileURLToPath } from 'node:url';
 import { JobRefused, runMapReduce } from 'raftchart/mapreduce/node';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'anagrams-'));
-const words = path.join(folder, 'words.txt');
-writeFileSync(words, 'stop post spot\nalone\nevil vile live\n');
+const inputFile = path.join(folder, 'words.txt');
+writeFileSync(inputFile, 'stop post spot\nalone\nevil vile live\n');
 
 const job = {
   app: fileURLToPath(new URL('anagrams.js', import.meta.url)),
-  files: [words],
+  files: [inputFile],
   outFolder: path.join(folder, 'out'),
   reduceCount: 2,
   workers: 2,
@@ -36,10 +36,10 @@ try {
   });
 
   // An AbortSignal cancels a job, as it does a `fetch`. A cancelled job leaves no output.
-  const calledOff = new AbortController();
+  const controller = new AbortController();
   const outFolder = path.join(folder, 'never');
-  const { signal } = calledOff;
-  const onProgress = () => calledOff.abort(new Error('cancelled'));
+  const { signal } = controller;
+  const onProgress = () => controller.abort(new Error('cancelled'));
   await runMapReduce({ ...job, outFolder, signal, onProgress }).catch((error) => {
     console.log(error.message);
   });

@@ -22,13 +22,13 @@ try {
   console.log(`leader ${leader.id} has stopped; ${orders.length} orders wait for their timers`);
 
   // Two customers pay after the reminder; the other two never pay.
-  const paying = orders.slice(0, 2).map(async ({ actor, logic }) => {
+  const payments = orders.slice(0, 2).map(async ({ actor, logic }) => {
     await waitFor(actor, (snapshot) => snapshot.matches({ placed: 'reminded' }));
     await logic.execute({ type: 'pay' });
   });
-  await Promise.all(paying);
-  const ends = orders.map(({ actor }) => waitFor(actor, ({ status }) => status === 'done'));
-  const snapshots = await Promise.all(ends);
+  await Promise.all(payments);
+  const finalStates = orders.map(({ actor }) => waitFor(actor, ({ status }) => status === 'done'));
+  const snapshots = await Promise.all(finalStates);
   console.log(orderTable(orders.map(({ key }, i) => [key, snapshots[i]])));
 } finally {
   await cluster.stop();

@@ -30,27 +30,29 @@ export function orderMachine({ remindMs, giveUpMs, packMs }) {
     initial: 'empty',
     states: {
       empty: {
-        on: { place: { target: 'placed', actions: ['keepItem', noted('placed')] } },
+        on: { place: { target: 'placed', actions: ['keepItem', record('placed')] } },
       },
       placed: {
         initial: 'paymentPending',
         on: {
-          pay: { target: 'paid', actions: noted('paid') },
-          cancel: { target: 'cancelled', actions: noted('cancelled') },
+          pay: { target: 'paid', actions: record('paid') },
+          cancel: { target: 'cancelled', actions: record('cancelled') },
         },
-        after: { giveUp: { target: 'cancelled', actions: noted('given up') } },
+        after: { giveUp: { target: 'cancelled', actions: record('given up') } },
         states: {
-          paymentPending: { after: { remind: { target: 'reminded', actions: noted('reminded') } } },
+          paymentPending: {
+            after: { remind: { target: 'reminded', actions: record('reminded') } },
+          },
           reminded: {},
         },
       },
-      paid: { after: { pack: { target: 'shipped', actions: noted('shipped') } } },
+      paid: { after: { pack: { target: 'shipped', actions: record('shipped') } } },
       shipped: { type: 'final' },
       cancelled: { type: 'final' },
     },
   });
 }
 
-function noted(what) {
+function record(what) {
   return { type: 'note', params: what };
 }

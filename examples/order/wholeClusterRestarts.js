@@ -35,15 +35,15 @@ try {
   for (const id of ids) {
     await foundServer({ id, cluster, servers, store: directoryStore(path.join(folder, id)) });
   }
-  const before = await startAll(folder);
-  await machines.actor(before[0], 'order', 'ann').execute({ type: 'place', item: 'tea' });
-  await Promise.all(before.map((server) => server.stop()));
+  const firstRun = await startAll(folder);
+  await machines.actor(firstRun[0], 'order', 'ann').execute({ type: 'place', item: 'tea' });
+  await Promise.all(firstRun.map((server) => server.stop()));
   console.log('an order is placed, and all servers have stopped');
 
-  const after = await startAll(folder);
-  const ann = createActor(machines.actor(after[0], 'order', 'ann')).start();
+  const secondRun = await startAll(folder);
+  const ann = createActor(machines.actor(secondRun[0], 'order', 'ann')).start();
   console.log(orderTable([['ann', await waitFor(ann, ({ status }) => status === 'done')]]));
-  await Promise.all(after.map((server) => server.stop()));
+  await Promise.all(secondRun.map((server) => server.stop()));
 } finally {
   await rm(folder, { recursive: true, force: true });
 }

@@ -4,8 +4,8 @@ import { createRoot } from 'react-dom/client';
 import { Page } from './page.jsx';
 import { Shop } from './shop.js';
 
-const pace = Number(new URLSearchParams(window.location.search).get('pace') ?? 1);
-const delays = { remindMs: 5_000 / pace, giveUpMs: 15_000 / pace, packMs: 4_000 / pace };
+const speedUp = Number(new URLSearchParams(window.location.search).get('pace') ?? 1);
+const delays = { remindMs: 5_000 / speedUp, giveUpMs: 15_000 / speedUp, packMs: 4_000 / speedUp };
 const shop = new Shop(delays);
 
 createRoot(document.getElementById('page')).render(

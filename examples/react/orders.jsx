@@ -42,7 +42,7 @@ function Order({ shop, orderKey, actor }) {
       </h3>
       <p className="state">{state}</p>
       <Journal journal={journal} />
-      <Waiting state={state} since={journal.at(-1)?.atMs} delays={shop.delays} />
+      <TimerBar state={state} since={journal.at(-1)?.atMs} delays={shop.delays} />
       {mayPay && (
         <div className="actions">
           <button type="button" onClick={() => void shop.send(orderKey, { type: 'pay' })}>
@@ -75,7 +75,7 @@ function Journal({ journal }) {
 }
 
 /** A progress bar for the next timer. `since` is log time, which is close to the local clock. */
-function Waiting({ state, since, delays: { remindMs, giveUpMs, packMs } }) {
+function TimerBar({ state, since, delays: { remindMs, giveUpMs, packMs } }) {
   const timers = {
     'payment pending': ['until a reminder', remindMs],
     reminded: ['until it is cancelled', giveUpMs - remindMs],
@@ -83,12 +83,12 @@ function Waiting({ state, since, delays: { remindMs, giveUpMs, packMs } }) {
   };
   const timer = timers[state];
   if (timer === undefined) return null;
-  const [what, ms] = timer;
-  const passedMs = Date.now() - since;
-  const style = { animationDuration: `${ms}ms`, animationDelay: `${-passedMs}ms` };
+  const [label, ms] = timer;
+  const elapsedMs = Date.now() - since;
+  const style = { animationDuration: `${ms}ms`, animationDelay: `${-elapsedMs}ms` };
   return (
     <div className="waiting">
-      <span>{what}</span>
+      <span>{label}</span>
       <b key={state} style={style} />
     </div>
   );

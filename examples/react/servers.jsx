@@ -1,8 +1,8 @@
 /** The servers of the cluster: their roles, their progress, and buttons to kill or restart them. */
 
 const entriesShown = 20;
-const symbols = { leader: '◆', follower: '●', stopped: '✕' };
-const names = { preCandidate: 'pre-candidate', stopped: 'dead' };
+const roleSymbols = { leader: '◆', follower: '●', stopped: '✕' };
+const roleLabels = { preCandidate: 'pre-candidate', stopped: 'dead' };
 
 /**
  * @param {object} props
@@ -47,13 +47,13 @@ function Server({ shop, server, newest }) {
   return (
     <li className="server" data-role={role}>
       <h3>
-        <span aria-hidden="true">{symbols[role] ?? '◐'}</span> {id}
-        <small>{names[role] ?? role}</small>
+        <span aria-hidden="true">{roleSymbols[role] ?? '◐'}</span> {id}
+        <small>{roleLabels[role] ?? role}</small>
       </h3>
       <dl>
-        <Figure name="term" value={term} />
-        <Figure name="commit index" value={commitIndex} />
-        <Figure name="last applied" value={lastApplied} />
+        <Statistic name="term" value={term} />
+        <Statistic name="commit index" value={commitIndex} />
+        <Statistic name="last applied" value={lastApplied} />
       </dl>
       <div className="foot">
         <Entries applied={lastApplied} newest={newest} />
@@ -69,7 +69,7 @@ function Server({ shop, server, newest }) {
   );
 }
 
-function Figure({ name, value }) {
+function Statistic({ name, value }) {
   return (
     <div>
       <dt>{name}</dt>

@@ -64,15 +64,17 @@ export class Shop {
       store: this.#stores.get(id),
     });
     this.#running.set(id, server);
-    server.applied$.subscribe(() => this.#look());
-    server.events$.subscribe((event) => this.#hear(id, event));
+    server.applied$.subscribe(() => this.#refreshServers());
+    server.events$.subscribe((event) => this.#onServerEvent(id, event));
     await server.start();
     // An actor watches only the servers that run when it starts, so recreate the actors.
-    this.#change({ orders: this.#view.orders.map(({ key, actor }) => this.#opened(key, actor)) });
+    this.#updateView({
+      orders: this.#view.orders.map(({ key, actor }) => this.#startActor(key, actor)),
+    });
   }
 
   async restart(id) {
-    this.#tell(`${id} is back`);
+    this.#log(`${id} is back`);
     await this.start(id);
   }
 
@@ -80,10 +82,10 @@ export class Shop {
     const server = this.#running.get(id);
     if (server === undefined) return;
     this.#running.delete(id);
-    this.#tell(`${id} is dead`);
+    this.#log(`${id} is dead`);
     this.#stopping = server.stop();
     await this.#stopping;
-    this.#look();
+    this.#refreshServers();
   }
 
   // ---- orders
@@ -91,7 +93,7 @@ export class Shop {
   /** Places an order under the next number. */
   async place(item) {
     const key = String(this.#view.orders.length + 1);
-    this.#change({ orders: [...this.#view.orders, this.#opened(key)] });
+    this.#updateView({ orders: [...this.#view.orders, this.#startActor(key)] });
     await this.send(key, { type: 'place', item });
   }
 
@@ -100,60 +102,60 @@ export class Shop {
     try {
       await this.#logic(key).execute(event);
     } catch (error) {
-      const end = error.outcome === 'unknown' ? 'outcome unknown' : 'not done';
-      this.#tell(`order ${key}, ${event.type}: ${end} (${error.message})`);
+      const outcome = error.outcome === 'unknown' ? 'outcome unknown' : 'not done';
+      this.#log(`order ${key}, ${event.type}: ${outcome} (${error.message})`);
     }
   }
 
   #logic(key) {
     const connection = {
       servers: this.#running,
-      execute: (command, options) => this.#entrance().execute(command, options),
-      query: (query, options) => this.#entrance().query(query, options),
-      watch: (query, options) => this.#entrance().watch(query, options),
+      execute: (command, options) => this.#pickServer().execute(command, options),
+      query: (query, options) => this.#pickServer().query(query, options),
+      watch: (query, options) => this.#pickServer().watch(query, options),
     };
     return this.#machines.actor(connection, 'order', key);
   }
 
   /** Any server forwards to the leader. Prefer a follower, which survives "Kill the leader". */
-  #entrance() {
+  #pickServer() {
     const servers = [...this.#running.values()];
     const follower = servers.find((server) => server.status().role === 'follower');
-    const entrance = follower ?? servers[0];
-    if (entrance === undefined) throw new Error('no server is alive');
-    return entrance;
+    const chosen = follower ?? servers[0];
+    if (chosen === undefined) throw new Error('no server is alive');
+    return chosen;
   }
 
-  #opened(key, before) {
-    before?.stop();
+  #startActor(key, previousActor) {
+    previousActor?.stop();
     return { key, actor: createActor(this.#logic(key)).start() };
   }
 
   // ---- view
 
-  #hear(id, event) {
-    if (event.type === 'electionWon') this.#tell(`${id} leads, in term ${event.term}`);
-    if (event.type === 'failed') this.#tell(`${id} failed: ${event.error.message}`);
-    this.#look();
+  #onServerEvent(id, event) {
+    if (event.type === 'electionWon') this.#log(`${id} leads, in term ${event.term}`);
+    if (event.type === 'failed') this.#log(`${id} failed: ${event.error.message}`);
+    this.#refreshServers();
   }
 
-  #tell(line) {
+  #log(line) {
     const last = this.#view.news[0]?.number ?? 0;
     const news = [{ number: last + 1, line }, ...this.#view.news].slice(0, newsMax);
-    this.#change({ news });
+    this.#updateView({ news });
   }
 
   /** Refreshes the status of each server. A stopped server keeps its last figures. */
-  #look() {
+  #refreshServers() {
     const servers = ids.map((id, i) => {
       const status = this.#running.get(id)?.status();
       return status ?? { ...this.#view.servers[i], id, role: 'stopped', leaderId: undefined };
     });
-    this.#change({ servers });
+    this.#updateView({ servers });
   }
 
-  #change(part) {
-    this.#view = { ...this.#view, ...part };
+  #updateView(changes) {
+    this.#view = { ...this.#view, ...changes };
     for (const listener of this.#listeners) listener();
   }
 }

@@ -8,52 +8,56 @@ import { cron, election, every, lead, leaderOf, runCron } from 'raftchart/recipe
 
 const machines = replicate({ election, cron });
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
-const office = machines.actor(cluster, 'election', 'reports');
+const reportElection = machines.actor(cluster, 'election', 'reports');
 const job = machines.actor(cluster, 'cron', 'reports');
 
 /** Formats a time like 12:00:00.200. */
 const timeOf = (ms) => new Date(ms).toISOString().slice(11, -1);
 
-let reports = 0;
+let reportCount = 0;
 /** Waits until any workers have written `count` more reports. */
-async function written(count) {
-  const until = reports + count;
-  while (reports < until) await new Promise((resolve) => setTimeout(resolve, 10));
+async function waitForReports(count) {
+  const target = reportCount + count;
+  while (reportCount < target) await new Promise((resolve) => setTimeout(resolve, 10));
 }
 
 /** Starts a worker that campaigns and, while it leads, runs the job at each tick. */
-function worker(name) {
-  const end = new AbortController();
+function startWorker(name) {
+  const controller = new AbortController();
   const work = async ({ token, signal }) => {
     console.log(`${name} leads, with token ${token}`);
     const report = (run) => {
       console.log(`${name} writes the report of ${timeOf(run.tickMs)}, with token ${run.token}`);
-      reports++;
+      reportCount++;
     };
     await runCron(job, report, { schedule: every(200), runner: name, leaseMs: 3_000, signal });
   };
-  const ended = lead(office, work, { holder: name, leaseMs: 10_000, signal: end.signal });
+  const ended = lead(reportElection, work, {
+    holder: name,
+    leaseMs: 10_000,
+    signal: controller.signal,
+  });
   // A candidate whose signal aborts rejects with the reason.
   return {
     name,
-    end,
+    end: controller,
     ended: ended.catch(({ message }) => console.log(`${name} ends: ${message}`)),
   };
 }
 
-const workers = ['ann', 'bob', 'cora'].map(worker);
+const workers = ['ann', 'bob', 'cora'].map(startWorker);
 try {
-  await written(3);
+  await waitForReports(3);
   console.log('the Raft leader stops: the workers do not notice');
   await cluster.leader()?.stop();
 
-  await written(3);
-  const { name } = leaderOf(await office.read());
+  await waitForReports(3);
+  const { name } = leaderOf(await reportElection.read());
   console.log(`worker ${name} is shut down`);
-  workers.find((one) => one.name === name).end.abort(new Error('it was shut down'));
-  await written(3);
+  workers.find((worker) => worker.name === name).end.abort(new Error('it was shut down'));
+  await waitForReports(3);
 } finally {
-  for (const { end } of workers) end.abort(new Error('the example is over'));
+  for (const { end: controller } of workers) controller.abort(new Error('the example is over'));
   await Promise.all(workers.map(({ ended }) => ended));
   await cluster.stop();
 }

@@ -8,20 +8,22 @@ import { acquire, lock } from 'raftchart/recipes';
 
 /** The protected resource. It knows nothing about locks or clusters, only the highest token. */
 class Printer {
-  #largest = 0;
+  #highestToken = 0;
 
   print(token, text) {
-    if (token < this.#largest) {
-      console.log(`printer: rejected "${text}", token ${token} is older than ${this.#largest}`);
+    if (token < this.#highestToken) {
+      console.log(
+        `printer: rejected "${text}", token ${token} is older than ${this.#highestToken}`,
+      );
       return;
     }
-    this.#largest = token;
+    this.#highestToken = token;
     console.log(`printer: ${text}, with token ${token}`);
   }
 }
 
 /** Simulates a stalled process: its timers never fire, so it never renews its lease. */
-const still = { ...systemClock(), schedule: () => () => {} };
+const stalledClock = { ...systemClock(), schedule: () => () => {} };
 
 const machines = replicate({ lock });
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
@@ -29,7 +31,7 @@ try {
   const printer = new Printer();
   const printerLock = machines.actor(cluster, 'lock', 'printer');
 
-  const ann = await acquire(printerLock, { holder: 'ann', leaseMs: 500, clock: still });
+  const ann = await acquire(printerLock, { holder: 'ann', leaseMs: 500, clock: stalledClock });
   printer.print(ann.token, 'page 1 of ann');
 
   // Ann stalls. Bob waits until her lease expires, after half a second of log time.

@@ -9,7 +9,7 @@ import { counter, counterOf, map, mapOf, queue, queueOf } from 'raftchart/recipe
 const machines = replicate({ queue, counter, map });
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
 // Simulates a stalled process: its timers never fire, so it never renews its lease.
-const still = { ...systemClock(), schedule: () => () => {} };
+const stalledClock = { ...systemClock(), schedule: () => () => {} };
 try {
   const jobs = queueOf(machines.actor(cluster, 'queue', 'jobs'));
   const numbers = counterOf(machines.actor(cluster, 'counter', 'jobs'));
@@ -18,8 +18,8 @@ try {
     await jobs.push(`${text} no. ${await numbers.add()}`);
   }
 
-  const lost = await jobs.take({ leaseMs: 300, clock: still });
-  console.log(`ann takes "${lost.value}" under token ${lost.token}, and stalls`);
+  const stalledJob = await jobs.take({ leaseMs: 300, clock: stalledClock });
+  console.log(`ann takes "${stalledJob.value}" under token ${stalledJob.token}, and stalls`);
 
   // Ann's job is redelivered when her lease expires.
   for (let done = 0; done < 3; done++) {
@@ -28,8 +28,8 @@ try {
     await job.acknowledge();
     console.log(`bob did "${job.value}" under token ${job.token}`);
   }
-  await lost.acknowledge().catch(({ message }) => console.log(`ann is rejected: ${message}`));
-  console.log([...(await results.entries())].map(([what, { value }]) => `${what}: ${value}`));
+  await stalledJob.acknowledge().catch(({ message }) => console.log(`ann is rejected: ${message}`));
+  console.log([...(await results.entries())].map(([name, { value }]) => `${name}: ${value}`));
 } finally {
   await cluster.stop();
 }

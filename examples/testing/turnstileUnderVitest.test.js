@@ -42,7 +42,7 @@ it.each(paths(turnstile, { events }))('a turnstile, after $description', async (
 });
 
 test('random tests find a turnstile that sticks open, and shrink the counterexample', async () => {
-  class Worn extends Turnstile {
+  class WornTurnstile extends Turnstile {
     coins = 0;
 
     insertCoin() {
@@ -55,8 +55,10 @@ test('random tests find a turnstile that sticks open, and shrink the counterexam
     }
   }
   const event = fc.constantFrom(...events());
-  const worn = propertyTest(turnstile, { event, sut: () => sut(new Worn()) });
-  await expect(worn).rejects.toThrow('after coin → coin → coin → push: expected true to be false');
+  const result = propertyTest(turnstile, { event, sut: () => sut(new WornTurnstile()) });
+  await expect(result).rejects.toThrow(
+    'after coin → coin → coin → push: expected true to be false',
+  );
 });
 
 test('a coin survives the leader that accepted it', async () => {
