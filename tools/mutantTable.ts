@@ -74,14 +74,16 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
     entry and exit actions) is removed in turn, and a unit test must fail: ${files}. ${parts}
     parts are redundant; they are listed below, with the reasons.`,
   ];
-  return `# Mutants: does the search find known bugs?\n\n${paragraphs.map(wrapParagraph).join('\n\n')}\n`;
+  const body = paragraphs.map(wrapParagraph).join('\n\n');
+  return `# Mutants: does the search find known bugs?\n\n${body}\n`;
 }
 
 function summary(verdicts: Verdicts): string {
   const countBy = (method: MutantVerdict['by']) =>
     allMutants.filter(({ id }) => verdicts.get(id)?.by === method).length;
   return `Of ${allMutants.length} mutants, search finds ${countBy('search')}, fixed schedules
-    ${countBy('pinned')} and unit tests ${countBy('unitTest')}. ${countBy(undefined)} are not found.`;
+    ${countBy('pinned')} and unit tests ${countBy('unitTest')}.
+    ${countBy(undefined)} are not found.`;
 }
 
 const columnsMax = 120;

@@ -53,7 +53,7 @@ export function writeReference(): ReadonlyMap<string, string> {
 }
 
 const intro = `The exports of each entry point of the package, with their doc comments.
-\`npm run reference\` generates these pages, so every change to the public API changes one of them.`;
+\`npm run reference\` generates these pages, so every change to the public API shows here.`;
 
 /** Returns the opening doc comment of an entry point's source, without its name. */
 function purposeOf(types: string): string {

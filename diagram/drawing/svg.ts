@@ -61,7 +61,7 @@ function svgOfHeader({ box, card }: PlacedState): readonly string[] {
   const { x, y, width } = box;
   const glass = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
   return [
-    `<rect class="glass" ${numericAttributes(glass)}/>`,
+    `<rect class="glass" ${attributes(glass)}/>`,
     ...svgOfTable(box, card),
     ...svgOfTexts(box, card),
   ];
@@ -76,7 +76,8 @@ function svgOfState(placed: PlacedState): readonly string[] {
   const { x, y, width, height } = box;
   const radius = kind === 'end' ? Math.min(height / 2, finalStateRadius) : 8;
   const classes = [kind, ...(isRegion ? ['region'] : []), ...(state.isActive ? ['active'] : [])];
-  const frame = `<rect class="${classes.join(' ')}" ${numericAttributes({ x, y, width, height, rx: radius })}/>`;
+  const geometry = attributes({ x, y, width, height, rx: radius });
+  const frame = `<rect class="${classes.join(' ')}" ${geometry}/>`;
   return hasChildren(placed)
     ? [frame]
     : [frame, ...svgOfTable(box, card), ...svgOfTexts(box, card)];
@@ -86,8 +87,8 @@ function svgOfState(placed: PlacedState): readonly string[] {
 function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonly string[] {
   return [
     ...neverTaken.map(
-      ([top, rowHeight]) =>
-        `<rect class="gap" ${numericAttributes({ x: x + 1, y: y + top, width: width - 2, height: rowHeight })}/>`,
+      ([top, height]) =>
+        `<rect class="gap" ${attributes({ x: x + 1, y: y + top, width: width - 2, height })}/>`,
     ),
     ...rulers.map((offsetY) => {
       const ends = [x + 1, x + width - 1].map((end) => formatPoint({ x: end, y: y + offsetY }));
@@ -125,11 +126,11 @@ function svgOfLabel({ lines, label, isMain }: PlacedEdge): readonly string[] {
 function svgOfText({ line, x, y, fontSize, anchor }: PlacedLine): string {
   const spans = line.map(({ text, tone }) => `<tspan class="${tone}">${escapeText(text)}</tspan>`);
   const middle = anchor === 'middle' ? ' text-anchor="middle"' : '';
-  return `<text ${numericAttributes({ x, y })} font-size="${fontSize}"${middle}>${spans.join(' ')}</text>`;
+  return `<text ${attributes({ x, y })} font-size="${fontSize}"${middle}>${spans.join(' ')}</text>`;
 }
 
 /** Formats numeric attributes. */
-function numericAttributes(numbers: Readonly<Record<string, number>>): string {
+function attributes(numbers: Readonly<Record<string, number>>): string {
   return Object.entries(numbers)
     .map(([name, value]) => `${name}="${formatNumber(value)}"`)
     .join(' ');

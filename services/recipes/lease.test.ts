@@ -81,7 +81,7 @@ describe('a lease', () => {
   });
 
   it('is released once, and ignores a failed release', async () => {
-    const { time, lease, sent, given: releases } = leaseWith(async () => true);
+    const { time, lease, sent, releases } = leaseWith(async () => true);
     await time.advance(100);
     await Promise.all([lease.release(), lease.release(), lease[Symbol.asyncDispose]()]);
     expect(releases).toEqual([100]);

@@ -36,7 +36,7 @@ describe('a queue', () => {
     expect(value).toBe('late');
   });
 
-  it('leaves an item with a live consumer, and redelivers it when that consumer stalls', async () => {
+  it('leaves an item with a live consumer, and redelivers it after a stall', async () => {
     await run(queueAt(producer, 'c').push('job'));
     const item = await run(queueAt(alice, 'c').take(options(alice)));
     const redelivery = queueAt(bob, 'c').take(options(bob));

@@ -61,7 +61,7 @@ describe('the shard controller', () => {
     expect(await run(controller.query(9))).toBeUndefined();
   });
 
-  it('moves as few shards as possible, even when several groups join or leave at once', async () => {
+  it('moves as few shards as possible, even when several groups change at once', async () => {
     const { controller, run } = startController();
     const two = await run(controller.join(groups('a', 'b')), 2_000);
     const five = await run(controller.join(groups('c', 'd', 'e')));

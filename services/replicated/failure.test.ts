@@ -40,13 +40,13 @@ const fixed = orderMachine((output) => (output as { id: string } | undefined)?.i
 
 describe('an instance whose machine throws on the outcome of an activity', () => {
   const failedInstance = () => {
-    const { log, works: runs } = createActivityLog(buggy);
+    const { log, runs } = createActivityLog(buggy);
     log.adoptNewestRules().becomeLeader();
     log.send({ type: 'pay' });
     log.commit();
     runs[0]!.done({ output: undefined });
     log.commit();
-    return { log, works: runs };
+    return { log, runs };
   };
 
   it('fails, keeps its state, and is retained indefinitely', () => {
@@ -63,7 +63,7 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
   });
 
   it('receives the same outcome on retry, without running the activity again', () => {
-    const { log, works: runs } = failedInstance();
+    const { log, runs } = failedInstance();
     const retry = { duty: 'retry', machine: 'm', key: 'k' };
     expect(() => log.apply(retry)).toThrow("reading 'id'");
     const after = new InstancesLog(
@@ -98,7 +98,7 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
   });
 
   it('stays active under rules 1, as on servers of the first release', () => {
-    const { log, works: runs } = createActivityLog(buggy);
+    const { log, runs } = createActivityLog(buggy);
     log.becomeLeader();
     log.send({ type: 'pay' });
     log.commit();
@@ -110,7 +110,7 @@ describe('an instance whose machine throws on the outcome of an activity', () =>
 });
 
 describe('an instance whose activity fails without onError', () => {
-  const failActivity = (log: InstancesLog, runs: ReturnType<typeof createActivityLog>['works']) => {
+  const failActivity = (log: InstancesLog, runs: ReturnType<typeof createActivityLog>['runs']) => {
     log.becomeLeader();
     log.send({ type: 'pay' }, 1_000);
     log.commit(1_000);
@@ -119,7 +119,7 @@ describe('an instance whose activity fails without onError', () => {
   };
 
   it('is retained, and runs the activity again on retry', () => {
-    const { log, works: runs } = createActivityLog(buggy, { finalKeptMs: 100 });
+    const { log, runs } = createActivityLog(buggy, { finalKeptMs: 100 });
     log.adoptNewestRules();
     failActivity(log, runs);
     log.instances.tick(1e9);
@@ -134,7 +134,7 @@ describe('an instance whose activity fails without onError', () => {
   });
 
   it('is also retained if it failed before the log moved to rules 2', () => {
-    const { log, works: runs } = createActivityLog(buggy, { finalKeptMs: 100 });
+    const { log, runs } = createActivityLog(buggy, { finalKeptMs: 100 });
     failActivity(log, runs);
     log.adoptNewestRules();
     log.instances.tick(1e9);

@@ -160,7 +160,7 @@ describe('a damaged snapshot', () => {
       text.replace('"size":2', '"size":-2'),
       'its header has an invalid count',
     ],
-    ['with an invalid line', `${lines[0]}\n{"a":1}\tx\n`, 'is no instance'],
+    ['with an invalid line', `${lines[0]}\n{"a":1}\tx\n`, 'is not a valid instance'],
   ])('%s is rejected, and the state is unchanged', (_, bad, message) => {
     const instances = createInstances();
     play(instances, [{ key: '3', type: 'add', at: 1 }]);

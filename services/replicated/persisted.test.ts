@@ -28,7 +28,7 @@ const song = setup({
   },
 });
 
-it('a persisted snapshot restores with both the replicated logic and the plain machine', async () => {
+it('a persisted snapshot restores with the replicated logic and the plain machine', async () => {
   const machines = replicate({ song });
   await using cluster = await createCluster({ servers: 1, stateMachine: machines });
   const logic = machines.actor(cluster, 'song', 'k');

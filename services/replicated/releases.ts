@@ -67,14 +67,15 @@ export class Releases {
   at(version: number): MachineRelease {
     const release = this.#byVersion.get(version);
     if (release !== undefined) return release;
-    const available = [...this.#byVersion.keys()].toReversed().join(' and ');
+    const versions = [...this.#byVersion.keys()].toReversed().join(' and ');
     const isNewer = version > this.newest.version;
     const remedy = isNewer
       ? 'start it with the newer code'
       : `replicate() needs \`before\`, which is version ${version}`;
     throw new CannotApply(
       'RAFT_VERSION',
-      `the log is at version ${version} of the machines, and this server has ${available}: ${remedy}`,
+      `the log is at version ${version} of the machines, and this server has ${versions}: ` +
+        remedy,
     );
   }
 }

@@ -53,9 +53,9 @@ export function assertSameDigest(
   if (localDigest === undefined || formatDigest(localDigest) === leaderDigest) return;
   throw new CannotApply(
     'RAFT_DIVERGED',
-    `after entry ${index} the state digest is ${formatDigest(localDigest)} here, but ${leaderDigest} on the ` +
-      `leader of term ${term}: the machines are nondeterministic or differ between servers. ` +
-      'Fix them and restart all servers with the same code; each replays its log. Do not ' +
-      'delete any data folder',
+    `after entry ${index} the state digest is ${formatDigest(localDigest)} here, but ` +
+      `${leaderDigest} on the leader of term ${term}: the machines are nondeterministic or ` +
+      'differ between servers. Fix them and restart all servers with the same code; each ' +
+      'replays its log. Do not delete any data folder',
   );
 }

@@ -7,7 +7,7 @@ import { charge, createActivityLog } from './orderLog.fixture.js';
 
 describe('an activity', () => {
   it('is started only by the leader, once its claim is committed', () => {
-    const { log, works: runs } = createActivityLog();
+    const { log, runs } = createActivityLog();
     log.send({ type: 'pay' });
     log.commit();
     expect([log.proposed, runs, log.instances.size.activities]).toEqual([[], [], 1]);
@@ -21,7 +21,7 @@ describe('an activity', () => {
   });
 
   it('ends with an event that every server applies', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader().send({ type: 'pay' });
     const seen = log.watch();
     log.commit();
@@ -37,7 +37,7 @@ describe('an activity', () => {
   });
 
   it('delivers its failure as a serializable error', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader();
     const errors = [
       Object.assign(new TypeError('no card'), { code: 'E_CARD', card: {} }),
@@ -58,7 +58,7 @@ describe('an activity', () => {
   });
 
   it('fails with the path of the value if its output cannot be serialized', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader();
     const outputs = [{ call: () => 1 }, 'x'.repeat(limits.stateLengthMax)];
     for (const [index, output] of outputs.entries()) {
@@ -73,7 +73,7 @@ describe('an activity', () => {
   });
 
   it('is aborted when its state is exited, and its outcome is ignored', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader().send({ type: 'pay' });
     log.commit();
     log.send({ type: 'cancel' });
@@ -86,7 +86,7 @@ describe('an activity', () => {
   });
 
   it('runs again with a higher token when its state is re-entered', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader().send({ type: 'pay' });
     log.commit();
     log.send({ type: 'again' });
@@ -101,7 +101,7 @@ describe('an activity', () => {
   });
 
   it('keeps running while its state is active', () => {
-    const { log, works: runs } = createActivityLog();
+    const { log, runs } = createActivityLog();
     log.becomeLeader().send({ type: 'pay' });
     log.commit();
     log.send({ type: 'look' });
@@ -111,7 +111,7 @@ describe('an activity', () => {
   });
 
   it('runs independently of its siblings, including inline ones', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader().send({ type: 'both' });
     log.commit();
     expect(runs.map(({ input }) => input)).toEqual([{ amount: 1 }, undefined]);
@@ -125,14 +125,14 @@ describe('an activity', () => {
   });
 
   it('does not start if its state is exited in the same step', () => {
-    const { log, works: runs } = createActivityLog();
+    const { log, runs } = createActivityLog();
     log.becomeLeader().send({ type: 'blink' });
     log.commit();
     expect([runs, log.instances.size.activities]).toEqual([[], 0]);
   });
 
   it('waits while too many are running', () => {
-    const { log, works: runs } = createActivityLog();
+    const { log, runs } = createActivityLog();
     log.becomeLeader();
     const max = limits.activitiesAtOnceMax;
     for (let n = 0; n < max + 3; n++) log.send({ type: 'pay' }, 0, `key${n}`);
@@ -148,10 +148,10 @@ describe('an activity', () => {
   });
 
   it('is stored in snapshots with its claim, and can be settled after a restore', () => {
-    const { log, works: runs } = createActivityLog();
+    const { log, runs } = createActivityLog();
     log.becomeLeader().send({ type: 'pay' });
     log.commit();
-    const { log: other, works: otherRuns, context } = createActivityLog();
+    const { log: other, runs: otherRuns, context } = createActivityLog();
     other.instances.restore(log.instances.snapshot());
     expect(other.instances.digest()).toBe(log.instances.digest());
     other.apply({ duty: 'settle', number: 1, token: runs[0]!.token, output: 'paid' });
@@ -175,7 +175,7 @@ describe('an activity', () => {
         },
       },
     });
-    const { log, works: runs } = createActivityLog(fragile);
+    const { log, runs } = createActivityLog(fragile);
     log.becomeLeader().send({ type: 'any' });
     const seen = log.watch();
     log.commit();
@@ -190,7 +190,7 @@ describe('an activity', () => {
       initial: 'charging',
       states: { charging: { invoke: { id: 'card', src: 'charge', input: { amount: 1 } } } },
     });
-    const { log, works: runs } = createActivityLog(unhandled);
+    const { log, runs } = createActivityLog(unhandled);
     log.becomeLeader().send({ type: 'any' });
     log.commit();
     runs[0]!.done({ error: new Error('no card') });

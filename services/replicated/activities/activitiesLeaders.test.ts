@@ -3,7 +3,7 @@ import { createActivityLog } from './orderLog.fixture.js';
 
 describe('an activity across leader changes', () => {
   it('is rerun by the next leader with a higher token, and only that outcome is applied', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader(1).send({ type: 'pay' });
     log.commit();
     log.stepDown();
@@ -20,7 +20,7 @@ describe('an activity across leader changes', () => {
   });
 
   it('runs once even if its claim and outcome must be proposed again', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader().send({ type: 'pay' });
     for (let lost = 0; lost < 3; lost++) {
       expect(log.proposed).toMatchObject([{ duty: 'claim' }]);
@@ -41,7 +41,7 @@ describe('an activity across leader changes', () => {
   });
 
   it('is granted once per term and settled once, despite duplicate commands', () => {
-    const { log, works: runs, context } = createActivityLog();
+    const { log, runs, context } = createActivityLog();
     log.becomeLeader().send({ type: 'pay' });
     log.commit();
     log.apply({ duty: 'claim', numbers: [1] });

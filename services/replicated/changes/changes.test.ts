@@ -31,7 +31,7 @@ const counted = (n: number) => ({ status: 'active', value: 'on', context: { n } 
 
 describe('a watch', () => {
   it('starts with the current state, or with none if the instance does not exist', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     watch();
     log.send({ type: 'add' });
     watch();
@@ -42,7 +42,7 @@ describe('a watch', () => {
   });
 
   it('resumes right after its version, with no gaps or duplicates', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     for (let n = 0; n < 3; n++) log.send({ type: 'add' });
     for (const after of [0, 1, 2]) watch(after);
     expect(responses.map(versionsOf)).toEqual([[1, 2, 3], [2, 3], [3]]);
@@ -53,7 +53,7 @@ describe('a watch', () => {
   });
 
   it('waits for the next change to its instance', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     log.send({ type: 'add' });
     watch(1);
     log.send({ type: 'add' }, 0, 'another');
@@ -64,7 +64,7 @@ describe('a watch', () => {
   });
 
   it('receives nothing after it is cancelled', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     log.send({ type: 'add' });
     const cancel = watch(1);
     cancel();
@@ -74,7 +74,7 @@ describe('a watch', () => {
   });
 
   it('receives timer steps, rejected events, the final state and the removal', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     log.send({ type: 'wait' });
     log.instances.tick(10);
     log.send({ type: 'doom' }, 20);
@@ -91,7 +91,7 @@ describe('a watch', () => {
   });
 
   it('waits until a lagging server has caught up', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     log.send({ type: 'add' });
     watch(3);
     log.send({ type: 'add' });
@@ -102,7 +102,7 @@ describe('a watch', () => {
   });
 
   it('returns the version to resume from when it is run as a query', () => {
-    const { log, present: queryChanges } = startLog();
+    const { log, queryChanges } = startLog();
     log.send({ type: 'add' });
     for (let n = 0; n < 5; n++) log.send({ type: 'add' }, 0, 'another');
     expect(queryChanges(1)).toEqual({ version: 6, changes: [] });
@@ -111,7 +111,7 @@ describe('a watch', () => {
   });
 
   it('restarts from the current state if changes were dropped', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     for (let n = 0; n < 3; n++) log.send({ type: 'add' });
     log.instances.restore([...log.instances.snapshot()]);
     watch(1);
@@ -122,7 +122,7 @@ describe('a watch', () => {
   });
 
   it('is answered when a snapshot changes its instance', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     log.send({ type: 'add' });
     const other = startLog().log;
     for (const key of ['k', 'x', 'x']) other.send({ type: 'add' }, 0, key);
@@ -155,7 +155,7 @@ describe('a watch', () => {
   });
 
   it('of a missing instance gets no state when a snapshot changes another instance', () => {
-    const { log, answers: responses, watch } = startLog();
+    const { log, responses, watch } = startLog();
     log.send({ type: 'add' });
     watch(1);
     log.instances.watch({ ...query, key: 'nobody', after: 1 }, (value) => responses.push(value));
@@ -169,7 +169,7 @@ describe('a watch', () => {
   });
 
   it('misses nothing while other instances overflow the buffer', () => {
-    const { log, answers: responses, watch, present: queryChanges } = startLog();
+    const { log, responses, watch, queryChanges } = startLog();
     log.send({ type: 'add' });
     watch(1);
     for (let n = 0; n <= limits.changesMax; n++) log.send({ type: 'add' }, 0, 'another');

@@ -40,7 +40,8 @@ function diagnose(
   // Any other error may be specific to the test key, unless the machine needs more input.
   const missingFields = hostWithInput === undefined ? [] : missingInputFields(hostWithInput);
   if (missingFields.length === 0) return undefined;
-  const reason = `it needs input.${missingFields.join(' and input.')}, but the default input is { key }`;
+  const paths = missingFields.map((field) => `input.${field}`);
+  const reason = `it needs ${paths.join(' and ')}, but the default input is { key }`;
   return { reason, remedy: `give replicate() the option input: { ${name}: (key) => ... }` };
 }
 
