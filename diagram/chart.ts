@@ -26,17 +26,18 @@
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { type Line, linesByEvent } from '../machines/xstateInternals.js';
-import { actionName } from './actionName.js';
-import { type Invocation, invocationOf } from './invocation.js';
 import {
+  actionName,
   conditionOf,
   conditionText,
   eventName,
+  formatValue,
   type GuardCondition,
+  type Invocation,
+  invocationOf,
   type Trigger,
   triggerOf,
 } from './names.js';
-import { formatValue } from './textOf.js';
 
 export type { AnyStateMachine } from 'xstate';
 

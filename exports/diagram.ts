@@ -12,8 +12,7 @@ export {
 } from '../diagram/chart.js';
 export type { SvgOptions } from '../diagram/drawing/svg.js';
 export type { Theme } from '../diagram/drawing/theme.js';
-export { toOverviewSvg } from '../diagram/drawing/toOverviewSvg.js';
-export { toSvg } from '../diagram/drawing/toSvg.js';
+export { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';
 export { toDot } from '../diagram/formats/toDot.js';
 export { toJson } from '../diagram/formats/toJson.js';
 export { toMermaid } from '../diagram/formats/toMermaid.js';

@@ -10,10 +10,8 @@ import { fileURLToPath } from 'node:url';
 import { ownCharts } from '../cli/diagram/ownCharts.js';
 import { computeLayout } from '../diagram/drawing/layeredLayout.js';
 import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
-import { toOverviewSvg } from '../diagram/drawing/toOverviewSvg.js';
-import { toSvg } from '../diagram/drawing/toSvg.js';
+import { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';
 import { withCoverage } from '../diagram/withCoverage.js';
-import { layoutsText } from './layoutsText.js';
 
 /** The whole server is too large for one picture in the manual. Each role has its own. */
 const skippedCharts = new Set(['server']);
@@ -41,6 +39,41 @@ export async function ownLayoutsText(): Promise<string> {
     layouts.set(`${name}, with counts`, await computeLayout(withCoverage(chart, {})));
   }
   return layoutsText(layouts);
+}
+
+const lineLengthMax = 100;
+
+const layoutsFileHeader = `/**
+ * The layouts of the project's own charts, by the graph that was laid out, so that drawing them
+ * needs no layout engine. Written by \`npm run diagrams\`.
+ */
+import type { PackedLayout } from './packedLayout.js';
+
+export const ownLayouts: Readonly<Record<string, PackedLayout>> = {`;
+
+/** Generates the formatted source of `ownLayouts.ts` from keys and layouts by chart name. */
+function layoutsText(layouts: ReadonlyMap<string, readonly [string, PackedLayout]>): string {
+  const entries = [...layouts].flatMap(([name, [key, numbers]]) => {
+    const line = `  ${key}: [${numbers.join(', ')}],`;
+    if (line.length <= lineLengthMax) return [`  // ${name}`, line];
+    const lines = fillLines(numbers.map((number) => `${number},`));
+    return [`  // ${name}`, `  ${key}: [`, ...lines, '  ],'];
+  });
+  return [layoutsFileHeader, ...entries, '};', ''].join('\n');
+}
+
+/** Fills lines with words, up to the line length limit. */
+function fillLines(words: readonly string[]): readonly string[] {
+  const lines: string[] = [];
+  let line = '   ';
+  for (const word of words) {
+    if (line.length + 1 + word.length > lineLengthMax) {
+      lines.push(line);
+      line = '   ';
+    }
+    line += ` ${word}`;
+  }
+  return [...lines, line];
 }
 
 async function main(): Promise<void> {

@@ -1,11 +1,11 @@
 /** `raftchart diagram`: exports a built-in statechart or any XState 5 machine. */
+
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import type { Chart } from '../../diagram/chart.js';
+import { type Chart, statesOf } from '../../diagram/chart.js';
 import type { Theme } from '../../diagram/drawing/theme.js';
-import { toOverviewSvg } from '../../diagram/drawing/toOverviewSvg.js';
-import { toSvg } from '../../diagram/drawing/toSvg.js';
+import { toOverviewSvg, toSvg } from '../../diagram/drawing/toSvg.js';
 import { toDot } from '../../diagram/formats/toDot.js';
 import { toJson } from '../../diagram/formats/toJson.js';
 import { toMermaid } from '../../diagram/formats/toMermaid.js';
@@ -13,8 +13,13 @@ import { toPlantUml } from '../../diagram/formats/toPlantUml.js';
 import { toScxml } from '../../diagram/formats/toScxml.js';
 import { partOf } from '../../diagram/partOf.js';
 import { withActive } from '../../diagram/withActive.js';
+import { type Coverage, withCoverage, withUntaken } from '../../diagram/withCoverage.js';
+import { BadInput, parseJson } from '../../sim/format/parseJson.js';
+import { resultSchema } from '../../sim/format/resultFormat.js';
+import type { Schema } from '../../sim/format/schema.js';
+import { inputName, inputText, understood } from '../inputFile.js';
 import { Refusal, refuse } from '../refusal.js';
-import { withCoverageFile } from './diagramCoverage.js';
+import type { CampaignResult } from '../simulator/campaignReport.js';
 import type { DiagramFormat } from './diagramNames.js';
 import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';
 
@@ -110,5 +115,60 @@ function writeOut(out: string, text: string): void {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
     const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
     throw new Refusal(`${out}: ${reason}; name a file that can be written`, { cause: error });
+  }
+}
+
+const countsSchema: Schema = {
+  type: 'object',
+  additionalProperties: { type: 'integer', minimum: 0 },
+};
+
+/**
+ * Annotates a chart with the coverage in `file`: the output of `simulate --json`, or counts by
+ * transition name. Throws a usage error (exit code 2) for bad input.
+ */
+function withCoverageFile({ chart, isSimulated }: DiagramSource, file: string): Chart {
+  const text = inputText(file);
+  const name = inputName(file);
+  if (!isSimulationResult(text)) {
+    const counts = parseCounts(text, name);
+    assertCountsMatch(chart, counts, name);
+    return withCoverage(chart, counts);
+  }
+  const result = understood(() => parseJson(text, resultSchema, name)) as CampaignResult;
+  if (isSimulated) return withUntaken(chart, result.transitions.untaken);
+  throw badInput(
+    `${name}: the simulator does not cover ${chart.id}; give counts by transition instead`,
+  );
+}
+
+function parseCounts(text: string, name: string): Coverage {
+  try {
+    return parseJson(text, countsSchema, name) as Coverage;
+  } catch (error) {
+    if (!(error instanceof BadInput)) throw error;
+    throw badInput(`${error.message}; expected the output of "simulate --json"`, error);
+  }
+}
+
+/** Rejects counts that name no transition of this chart. They may name others as well. */
+function assertCountsMatch(chart: Chart, counts: Coverage, name: string): void {
+  const transitionNames = statesOf(chart).flatMap(({ transitions }) =>
+    transitions.map(({ line }) => line),
+  );
+  const isEmpty = transitionNames.length === 0 || Object.keys(counts).length === 0;
+  if (isEmpty || transitionNames.some((line) => Object.hasOwn(counts, line))) return;
+  throw badInput(
+    `${name}: no transition of ${chart.id} is listed; names look like "${transitionNames[0]}"`,
+  );
+}
+
+/** Whether the text looks like the output of `simulate --json`. */
+function isSimulationResult(text: string): boolean {
+  try {
+    return typeof JSON.parse(text).transitions === 'object';
+  } catch {
+    // The parser reports invalid JSON later, with its position.
+    return false;
   }
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { straightenRoute } from './straighten.js';
+import { straightenRoute } from './layeredLayout.js';
 
 const above = { x: 0, y: 0, width: 100, height: 20 };
 const below = { x: 0, y: 200, width: 100, height: 20 };

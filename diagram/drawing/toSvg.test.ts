@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { server } from '../../machines/server.js';
 import { chartOf, statesOf } from '../chart.js';
-import { toOverviewSvg } from './toOverviewSvg.js';
-import { toSvg } from './toSvg.js';
+import { toOverviewSvg, toSvg } from './toSvg.js';
 
 describe('the SVG of a chart', () => {
   it('shows every state, event, guard and rule', async () => {

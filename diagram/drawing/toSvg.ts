@@ -1,6 +1,7 @@
 /** Draws a statechart as SVG, in full or as an overview. */
 import type { Chart } from '../chart.js';
 import { layeredLayout } from './layeredLayout.js';
+import { rowLayout } from './rowLayout.js';
 import { type SvgOptions, svgOf } from './svg.js';
 
 /**
@@ -9,4 +10,9 @@ import { type SvgOptions, svgOf } from './svg.js';
  */
 export async function toSvg(chart: Chart, options: SvgOptions = {}): Promise<string> {
   return svgOf(await layeredLayout(chart), options.title ?? chart.name, options.theme);
+}
+
+/** Draws only the top-level states of a chart, in a row, with the transitions between them. */
+export function toOverviewSvg(chart: Chart, options: SvgOptions = {}): string {
+  return svgOf(rowLayout(chart), options.title ?? chart.name, options.theme);
 }

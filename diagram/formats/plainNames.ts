@@ -31,3 +31,11 @@ export function withoutControls(text: string): string {
 
 /** Matches the `&` of what a renderer would read as an HTML entity, as in `c&beta;`. */
 export const entityStart = /&(?=#?\w+;)/gu;
+
+/** Escapes text for XML content or a double-quoted attribute. Control characters become `?`. */
+export function escapeXml(text: string): string {
+  return withoutControls(text)
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('"', '&quot;');
+}

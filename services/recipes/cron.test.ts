@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { InstancesLog } from '../replicated/instancesLog.fixture.js';
-import { unpack } from '../replicated/packing/unpack.js';
+import { unpack } from '../replicated/packing/pack.js';
 import { type CronContext, cron } from './cron.js';
 
 const base = { type: 'claim', claim: 'a', runner: 'ann', leaseMs: 600, mayRepeat: false } as const;

@@ -5,7 +5,7 @@ import type { Applied } from '../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
 import type { InstanceAnswer, InstanceCommand } from '../replicated/instanceCommand.js';
-import { unpack } from '../replicated/packing/unpack.js';
+import { unpack } from '../replicated/packing/pack.js';
 import { replicate } from '../replicated/replicate.js';
 import { beginningMs } from './events.fixture.js';
 

@@ -8,8 +8,7 @@ import type { EventObject } from 'xstate';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
 import { type Activity, type Instance, type InstanceFailure, parseAddress } from './instance.js';
 import { pack } from './packing/pack.js';
-import { packError, unpackError } from './packing/packedError.js';
-import { parseState } from './packing/packedState.js';
+import { packError, parseState, unpackError } from './packing/packedState.js';
 import type { InstanceStore } from './population.js';
 
 /** An activity failed, and its machine has no `onError` for it. */

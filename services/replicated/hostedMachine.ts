@@ -10,20 +10,18 @@
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import {
   activeNodes,
+  inertScope,
   type OwnParams,
   ownActions,
   type Performed,
   reconfigured,
 } from '../../machines/xstateInternals.js';
+import type { Activity } from './instance.js';
 import { limits } from './limits.js';
-import { type Packed, pack } from './packing/pack.js';
+import { type Packed, pack, unpack } from './packing/pack.js';
 import { type PackedState, packSnapshot, resolvedSnapshot } from './packing/packedState.js';
-import { unpack } from './packing/unpack.js';
-import type { StartedActivity, StepResult, TimerCommand } from './stepped.js';
-import { DeterminismCheck } from './validation/firstSteps.js';
 import { invocationsOf, type Work } from './validation/invocations.js';
-import { restrictedScope } from './validation/mutedScope.js';
-import { areTrapsEnabled, withTraps } from './validation/platformTraps.js';
+import { areTrapsEnabled, NotDeterministic, withTraps } from './validation/platformTraps.js';
 import { onOccasion, type StepContext } from './validation/stepContext.js';
 
 export interface HostedMachineOptions {
@@ -223,4 +221,91 @@ function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   const text = JSON.stringify(pack(context, 'context'));
   const freshContext = () => unpack(JSON.parse(text), 'context');
   return reconfigured(machine, { options, context: freshContext });
+}
+
+/** A request from a step to arm or cancel a timer. */
+export type TimerCommand =
+  | {
+      readonly type: 'arm';
+      /** Undefined if the timer cannot be cancelled. */
+      readonly id: string | undefined;
+      readonly delayMs: number;
+      readonly event: Packed;
+    }
+  | { readonly type: 'cancel'; readonly id: string };
+
+export interface StepResult {
+  readonly state: PackedState;
+  readonly emitted: readonly EventObject[];
+  /** The timer commands, in execution order. */
+  readonly timers: readonly TimerCommand[];
+  /** The ids of all activities that the active states invoke. */
+  readonly invocations: readonly string[];
+  /** The subset of those activities that this step started. */
+  readonly started: readonly StartedActivity[];
+}
+
+export type StartedActivity = Omit<Activity, 'number' | 'claim'>;
+
+/** Bounds the memory of the check: clients may send arbitrarily many event types. */
+const checkedKindsMax = 1_000;
+
+type Step = () => StepResult | undefined;
+
+/**
+ * Runs the first step of each kind twice and compares the results. This catches nondeterminism that
+ * traps cannot, such as an imported random generator or a variable outside the machine.
+ */
+export class DeterminismCheck {
+  readonly #checkedKinds = new Set<string>();
+
+  /**
+   * Runs `step`, and repeats it from the same state if `kind` is new. Throws if the results differ;
+   * that kind is then checked again next time.
+   */
+  run(kind: string, step: Step, prepareRepeat: () => Step): StepResult | undefined {
+    if (this.#checkedKinds.has(kind) || this.#checkedKinds.size >= checkedKindsMax) return step();
+    // Prepare the repeat first, because the step may mutate its input.
+    const repeat = prepareRepeat();
+    const first = step();
+    const repeated = repeat();
+    if (serializeResult(first) !== serializeResult(repeated))
+      throw new NotDeterministic(describeDifference(first, repeated), determinismRemedy);
+    this.#checkedKinds.add(kind);
+    return first;
+  }
+}
+
+const determinismRemedy = 'now() and random() from raftchart, and no outside state';
+
+function serializeResult(result: StepResult | undefined): string {
+  if (result === undefined) return '';
+  return JSON.stringify({
+    ...result,
+    emitted: result.emitted.map((event) => pack(event, 'event')),
+  });
+}
+
+function describeDifference(first: StepResult | undefined, second: StepResult | undefined): string {
+  const [left, right] = [first, second].map((result) => Object(result?.state.context) as object);
+  const differs = (name: string) =>
+    JSON.stringify(Reflect.get(left!, name)) !== JSON.stringify(Reflect.get(right!, name));
+  const name = Object.keys(left!).find(differs);
+  const subject = name === undefined ? 'the result' : `context.${name}`;
+  return `${subject} differs when the same step is repeated, so servers would diverge`;
+}
+
+/** Returns an inert actor scope whose `self.send` and `self.getSnapshot` throw. */
+function restrictedScope(
+  machine: AnyStateMachine,
+  perform: (action: Performed) => void,
+): AnyActorScope {
+  const scope = inertScope(machine, undefined, perform);
+  const forbid = (name: string) => (): never => {
+    throw new Error(
+      `self.${name}() is not allowed in a replicated machine; use raise() or the arguments`,
+    );
+  };
+  Object.assign(scope.self, { send: forbid('send'), getSnapshot: forbid('getSnapshot') });
+  return scope;
 }

@@ -1,10 +1,9 @@
 /** The commands, queries and results of replicated machines, and their validation. */
 import type { EventObject } from 'xstate';
-import type { HostedMachine } from './hostedMachine.js';
 import { limits } from './limits.js';
 import type { Packed } from './packing/pack.js';
+import { unpack } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
-import { unpack } from './packing/unpack.js';
 
 /** Sends an event to the instance of `machine` with this key. */
 export interface InstanceCommand {
@@ -68,16 +67,16 @@ export interface InstanceView extends ReleaseTag {
   readonly snapshot: PackedState;
 }
 
-export interface ResolvedAddress {
-  readonly machine: HostedMachine;
+export interface ResolvedAddress<Machine> {
+  readonly machine: Machine;
   readonly key: string;
 }
 
 /** Resolves the target of a command or query. Throws for an unknown machine or an invalid key. */
-export function resolveAddress(
+export function resolveAddress<Machine>(
   { machine, key }: Partial<InstanceQuery>,
-  machines: ReadonlyMap<string, HostedMachine>,
-): ResolvedAddress {
+  machines: ReadonlyMap<string, Machine>,
+): ResolvedAddress<Machine> {
   const hosted = machines.get(machine as string);
   if (hosted === undefined) {
     const knownNames = [...machines.keys()].join(', ');

@@ -7,8 +7,8 @@ import { limits } from './limits.js';
 import { type PackedState, parseState } from './packing/packedState.js';
 import { InstanceStore } from './population.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './releases.js';
-import { countIncompatible, upgradeProblem } from './unfit.js';
 import type { UpgradeCheckResult, UpgradeQuery } from './upgrade.js';
+import { countIncompatible, upgradeProblem } from './upgrade.js';
 import type { StepContext } from './validation/stepContext.js';
 
 /** The read side of `InstanceSteps`: presents states in the log's version of the machines. */

@@ -22,7 +22,6 @@ import {
   parseSystemCommand,
   type SystemCommand,
 } from './activities/systemCommand.js';
-import { adoptNewestRules, rulesUpgradeCommand } from './adoptRules.js';
 import { ChangeFeed, validateAfter } from './changes/changes.js';
 import {
   type LocalQuery,
@@ -43,10 +42,15 @@ import {
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
 import { limits } from './limits.js';
-import { unpack } from './packing/unpack.js';
-import { RecentDigests } from './recentDigests.js';
-import { decodeRelease, newestRules, type ReleaseAndRules } from './rules.js';
-import { assertSameDigest, StateChecks } from './stateChecks.js';
+import { unpack } from './packing/pack.js';
+import {
+  adoptNewestRules,
+  decodeRelease,
+  newestRules,
+  type ReleaseAndRules,
+  rulesUpgradeCommand,
+} from './rules.js';
+import { assertSameDigest, RecentDigests, StateChecks } from './stateChecks.js';
 import type { UpgradeQuery } from './upgrade.js';
 
 /** Must be identical on every server. */

@@ -6,9 +6,8 @@ import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { type Instance, parseAddress } from './instance.js';
-import { pack } from './packing/pack.js';
+import { pack, unpack } from './packing/pack.js';
 import { type PackedState, parseState } from './packing/packedState.js';
-import { unpack } from './packing/unpack.js';
 import { areTrapsEnabled, withTraps } from './validation/platformTraps.js';
 import { onOccasion, type StepContext } from './validation/stepContext.js';
 

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { assign, createActor, setup, waitFor } from 'xstate';
+import { assign, createActor, createMachine, setup, waitFor } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
 import { replicate } from './replicate.js';
+import { NotReplicable } from './validation/notReplicable.js';
+import { now } from './validation/stepContext.js';
 
 const turnstile = setup({
   types: {
@@ -40,5 +42,80 @@ describe('a replicated machine', () => {
     expect(() => replicate({ 'turn/stile': turnstile })).toThrow('turn/stile: a machine name must');
     expect(() => replicate({ turnstile }, { finalKeptMs: -1 })).toThrow('finalKeptMs: -1 is not');
     expect(() => replicate({ turnstile }, { finalKeptMs: 1e300 })).toThrow('finalKeptMs');
+  });
+});
+
+function validationErrorOf(config: object, options: object = {}): string | undefined {
+  try {
+    replicate({ order: createMachine({ id: 'm', ...config } as never) }, options);
+    return undefined;
+  } catch (error) {
+    expect(error).toBeInstanceOf(NotReplicable);
+    return (error as NotReplicable).message;
+  }
+}
+
+describe('the dry run of a machine', () => {
+  it.each([
+    [
+      'time',
+      { context: () => ({ at: Date.now() }) },
+      'Date.now() in a replicated machine',
+      'use now()',
+    ],
+    ['chance', { entry: assign(() => ({ id: Math.random() })) }, 'Math.random()', 'use random()'],
+    ['a function', { context: () => ({ run: () => 1 }) }, 'context.run: a function', 'keep plain'],
+    [
+      'a huge number',
+      { context: () => ({ n: 10n ** 99_999n }) },
+      'context.n: a bigint',
+      'use JSON',
+    ],
+  ])(
+    'rejects an initial state that uses %s, and suggests a remedy',
+    (_, config, reason, remedy) => {
+      const line = `- machine order, m, at startup: ${reason}`;
+      const message = validationErrorOf(config, { traps: true });
+      expect(message).toContain(line);
+      expect(message).toContain(`; ${remedy}`);
+    },
+  );
+
+  it('accepts an initial state that uses now(), or Date.now() without traps', () => {
+    expect(validationErrorOf({ context: () => ({ at: now() }) }, { traps: true })).toBeUndefined();
+    expect(
+      validationErrorOf({ context: () => ({ at: Date.now() }) }, { traps: false }),
+    ).toBeUndefined();
+  });
+
+  it('tolerates an input function that throws for the test key', () => {
+    const input = (key: string) => BigInt(key);
+    expect(validationErrorOf({}, { input: { order: input } })).toBeUndefined();
+  });
+});
+
+describe('a machine that needs input', () => {
+  const cart = setup({
+    types: { context: {} as { items: number }, input: {} as { items: string[]; key: string } },
+  }).createMachine({ id: 'cart', context: ({ input }) => ({ items: input.items.length }) });
+
+  it('is rejected up front unless the input option is given', () => {
+    expect(() => replicate({ cart })).toThrow(
+      'machine cart, cart, at startup: it needs input.items, but the default input is { ' +
+        'key }; give replicate() the option input: { cart: (key) => ... }',
+    );
+    expect(() =>
+      replicate({ cart }, { input: { cart: (key) => ({ key, items: [] }) } }),
+    ).not.toThrow();
+  });
+
+  it('may reject some keys', () => {
+    const numbered = createMachine({
+      context: ({ input }) => {
+        if (!/^\d+$/u.test((input as unknown as { key: string }).key)) throw new Error('a number');
+        return {};
+      },
+    });
+    expect(() => replicate({ numbered })).not.toThrow();
   });
 });

@@ -32,6 +32,7 @@
  * memory, and each step copies the state of its instance, which may be up to 1 MiB of JSON.
  * `sandbox/limits.ts` has the other bounds.
  */
+
 import type { AnyStateMachine, EventFromLogic, InputFrom } from 'xstate';
 import type { MakeStateMachine, Surroundings } from '../../actors/applying/stateMachine.js';
 import type { CallOptions } from '../../actors/client/promisingClient.js';
@@ -42,13 +43,15 @@ import { HostedMachine } from './hostedMachine.js';
 import { type InstanceAnswer, type InstanceView, resolveAddress } from './instanceCommand.js';
 import { Instances } from './instances.js';
 import { limits } from './limits.js';
+import { NotPackable } from './packing/pack.js';
 import { type MachineRelease, type Migrate, Releases } from './releases.js';
 import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
 import { versionsMax } from './rules.js';
 import { upgrade as upgradeLog } from './upgrade.js';
 import { validateMachine } from './validation/examine.js';
-import { NotReplicable } from './validation/notReplicable.js';
-import { dryRun } from './validation/rehearse.js';
+import { type Finding, NotReplicable } from './validation/notReplicable.js';
+import { NotDeterministic } from './validation/platformTraps.js';
+import { now } from './validation/stepContext.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
 
@@ -218,4 +221,65 @@ export const doingWork = Symbol('how activities are done');
 
 function testOptions(options: object): { readonly doWork: DoWork | undefined } {
   return { doWork: (options as { readonly [doingWork]?: DoWork })[doingWork] };
+}
+
+/**
+ * Creates a throwaway instance, to find errors that would reject every first event. `hostWithInput`
+ * is passed if the user gave no `input` option, to detect the input fields that the machine reads.
+ */
+function dryRun(
+  hosted: HostedMachine,
+  rootId: string,
+  hostWithInput?: HostWithInput,
+): readonly Finding[] {
+  try {
+    hosted.begin('a key', { at: now(), seed: 0 });
+  } catch (error) {
+    const finding = diagnose(error, hosted.name, hostWithInput);
+    return finding === undefined
+      ? []
+      : [{ machine: hosted.name, state: `${rootId}, at startup`, ...finding }];
+  }
+  return [];
+}
+
+type Diagnosis = Pick<Finding, 'reason' | 'remedy'>;
+
+function diagnose(
+  error: unknown,
+  name: string,
+  hostWithInput: HostWithInput | undefined,
+): Diagnosis | undefined {
+  if (error instanceof NotPackable || error instanceof NotDeterministic) {
+    const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
+      error.message.split('; ');
+    return { reason, remedy };
+  }
+  // Any other error may be specific to the test key, unless the machine needs more input.
+  const missingFields = hostWithInput === undefined ? [] : missingInputFields(hostWithInput);
+  if (missingFields.length === 0) return undefined;
+  const paths = missingFields.map((field) => `input.${field}`);
+  const reason = `it needs ${paths.join(' and ')}, but the default input is { key }`;
+  return { reason, remedy: `give replicate() the option input: { ${name}: (key) => ... }` };
+}
+
+/** Hosts the same machine with another input function. */
+export type HostWithInput = (input: (key: string) => unknown) => HostedMachine;
+
+/** Returns the fields other than `key` that the machine reads from its input. */
+function missingInputFields(hostWithInput: HostWithInput): readonly string[] {
+  const fields = new Set<string>();
+  const input = (key: string) =>
+    new Proxy({ key } as Readonly<Record<string, unknown>>, {
+      get(target, name) {
+        if (typeof name === 'string' && !(name in target)) fields.add(name);
+        return target[name as string];
+      },
+    });
+  try {
+    hostWithInput(input).begin('a key', { at: now(), seed: 0 });
+  } catch {
+    // Expected: the first dry run threw too.
+  }
+  return [...fields];
 }

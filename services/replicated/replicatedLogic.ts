@@ -23,12 +23,14 @@ import type {
   EmittedFrom,
   EventFromLogic,
   EventObject,
+  Snapshot,
   SnapshotFrom,
 } from 'xstate';
 import type { CallOptions } from '../../actors/client/promisingClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
+import { observersOf, remembered } from '../../machines/xstateInternals.js';
 import type { OperatorCommand } from './activities/systemCommand.js';
 import {
   type ActorConnection,
@@ -36,20 +38,13 @@ import {
   type Subscriber,
   subscribeToInstance,
 } from './changes/follow.js';
-import type { CompactedEvent, RejectedEvent } from './changes/frontEvents.js';
-import { SendQueue } from './changes/inTurn.js';
 import type { Unsubscribe, Update } from './changes/watchable.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { addressOf } from './instance.js';
 import type { InstanceAnswer, ReleaseTag } from './instanceCommand.js';
-import { suppressUnhandledError, withoutError } from './observerErrors.js';
 import { type Packed, pack } from './packing/pack.js';
-import { unpackError } from './packing/packedError.js';
-import { type PackedState, resolvedSnapshot } from './packing/packedState.js';
-import { fromPersistedSnapshot, toPersistedSnapshot } from './persisted.js';
+import { type PackedState, resolvedSnapshot, unpackError } from './packing/packedState.js';
 import { type MachineRelease, migrateState } from './releases.js';
-
-export type { CompactedEvent, RejectedEvent } from './changes/frontEvents.js';
 
 export interface ReplicatedLogic<M extends AnyStateMachine>
   extends ActorLogic<
@@ -313,4 +308,104 @@ class InstanceProxy {
 
 function emitLater(scope: AnyActorScope, event: EventObject): void {
   scope.defer(() => scope.emit(event as never));
+}
+
+/** Emitted when the actor has missed changes, with the state that follows the gap. */
+export interface CompactedEvent {
+  readonly type: '@compacted';
+}
+
+/**
+ * Emitted by the actor whose event was rejected, or by all actors of the instance if a timer or an
+ * activity sent the event.
+ */
+export interface RejectedEvent {
+  readonly type: '@rejected';
+  readonly event: EventObject;
+  readonly error: Error;
+}
+
+/**
+ * Sends each actor's events one at a time. With several in flight, a leader change could reorder
+ * them.
+ */
+export class SendQueue {
+  readonly #lastSend = new WeakMap<object, Promise<void>>();
+
+  /**
+   * Calls `send` once the previous send of `actor` has settled, or immediately if there is none.
+   * `send` must report its own outcome: a rejection is swallowed.
+   */
+  send(actor: object, send: () => Promise<unknown>): void {
+    const previous = this.#lastSend.get(actor);
+    const onSettled = () => {
+      if (this.#lastSend.get(actor) === sent) this.#lastSend.delete(actor);
+    };
+    const sent = (previous === undefined ? send() : previous.then(send)).then(onSettled, onSettled);
+    this.#lastSend.set(actor, sent);
+  }
+}
+
+/**
+ * Gives every observer a no-op error handler. XState rethrows unobserved errors globally, so a
+ * deliberately stopped connection or a failed instance would crash every process that watches it.
+ */
+function suppressUnhandledError(self: AnyActorScope['self']): void {
+  self.subscribe({ error: () => {} });
+  for (const observer of observersOf(self)) observer.error ??= () => {};
+}
+
+/**
+ * Makes an error snapshot active. The actor learns of a failure from its subscription, once its
+ * observers are attached, and the instance may have been retried since the snapshot was taken.
+ */
+function withoutError<S extends object>(snapshot: S): S {
+  const { status } = snapshot as { readonly status?: string };
+  return status === 'error' ? { ...snapshot, status: 'active', error: undefined } : snapshot;
+}
+
+/** The shape of XState's persisted snapshots. */
+interface PersistedSnapshot extends Omit<PackedState, 'context' | 'output' | 'history'> {
+  readonly context: unknown;
+  readonly output: unknown;
+  readonly children: object;
+  readonly historyValue: Readonly<Record<string, readonly { readonly id: string }[]>>;
+}
+
+/**
+ * Implements `getPersistedSnapshot` in XState's format, so `createActor` accepts the result with
+ * either the replicated logic or the plain machine. Its `toJSON` packs the context losslessly.
+ */
+function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
+  const { status, value, context, output } = snapshot;
+  const { error } = snapshot as { readonly error?: unknown };
+  const history = Object.entries(remembered(snapshot));
+  const fields = {
+    status,
+    value: value as Packed,
+    context: context as unknown,
+    output: output as unknown,
+    error: (error instanceof Error ? error.message : error) as Packed,
+    children: {},
+    historyValue: Object.fromEntries(
+      history.map(([id, states]) => [id, states.map((stateId) => ({ id: stateId }))]),
+    ),
+  } satisfies PersistedSnapshot;
+  const toJSON = () => ({ ...fields, ...packedValues(fields) });
+  return Object.defineProperty(fields, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
+}
+
+/** Converts a persisted snapshot of this release or the first, live or parsed from JSON. */
+function fromPersistedSnapshot(state: object): PackedState {
+  const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
+  if (historyValue === undefined) return state as PackedState;
+  const history = remembered({ historyValue });
+  // Only a snapshot that never went through JSON has `toJSON`, and its values are unpacked.
+  const values = Object.hasOwn(state, 'toJSON') ? packedValues(rest) : rest;
+  return { ...rest, ...values, history } as PackedState;
+}
+
+function packedValues({ context, output }: Pick<PersistedSnapshot, 'context' | 'output'>) {
+  const packed = { context: pack(context, 'context') };
+  return output === undefined ? packed : { ...packed, output: pack(output, 'output') };
 }

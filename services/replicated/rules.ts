@@ -12,6 +12,9 @@
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
  */
+import type { Office } from '../../actors/applying/office.js';
+import type { SystemCommand } from './activities/systemCommand.js';
+import type { InstanceStore } from './population.js';
 
 /** The newest rules that this release supports. */
 export const newestRules = 2;
@@ -33,4 +36,42 @@ export function encodeRelease({ release, rules }: ReleaseAndRules): number {
 /** The inverse of `encodeRelease`. */
 export function decodeRelease(encoded: number): ReleaseAndRules {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
+}
+
+/** Poll interval at which the leader checks whether all servers support the newest rules. */
+const featureLevelPollMs = 250;
+
+/**
+ * Returns the command that moves the log to the newest rules, or undefined if the log is there
+ * already or the cluster's feature level is too low. Rules are numbered by the feature level that
+ * introduced them.
+ */
+export function rulesUpgradeCommand(
+  { rules }: InstanceStore,
+  featureLevel: number,
+): SystemCommand | undefined {
+  if (featureLevel < newestRules || rules >= newestRules) return undefined;
+  return { duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestRules }) };
+}
+
+/**
+ * Polls the cluster's feature level during leadership and proposes the newest rules when it allows
+ * them: a server may connect after the election, or restart with newer code. Returns a function
+ * that stops polling.
+ */
+export function adoptNewestRules(
+  leaderContext: Office<SystemCommand>,
+  getInstanceStore: () => InstanceStore,
+): () => void {
+  let cancel = () => {};
+  const schedulePoll = () => {
+    if (leaderContext.level === undefined || getInstanceStore().rules >= newestRules) return;
+    cancel = leaderContext.clock.schedule(featureLevelPollMs, () => {
+      const command = rulesUpgradeCommand(getInstanceStore(), leaderContext.level!());
+      if (command !== undefined) leaderContext.propose(command);
+      schedulePoll();
+    });
+  };
+  schedulePoll();
+  return () => cancel();
 }

@@ -3,8 +3,8 @@ import { assign, setup } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { createCluster } from '../../actors/cluster.js';
 import { InstancesLog } from './instancesLog.fixture.js';
-import { RecentDigests } from './recentDigests.js';
 import { replicate } from './replicate.js';
+import { RecentDigests } from './stateChecks.js';
 
 const counter = setup({ types: { context: {} as { count: number } } }).createMachine({
   context: { count: 0 },

@@ -7,8 +7,7 @@ import type { Office } from '../../actors/applying/office.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import type { SystemCommand } from './activities/systemCommand.js';
-import { formatDigest } from './instance.js';
-import type { RecentDigests } from './recentDigests.js';
+import { formatDigest, type StateDigest } from './instance.js';
 
 export class StateChecks {
   readonly #leaderContext: Office<SystemCommand>;
@@ -58,4 +57,43 @@ export function assertSameDigest(
       'differ between servers. Fix them and restart all servers with the same code; each ' +
       'replays its log. Do not delete any data folder',
   );
+}
+
+/** A ring buffer of state digests by log index, for comparison with the leader's earlier digest. */
+export class RecentDigests {
+  readonly #indexes: Float64Array;
+  readonly #halves: Int32Array;
+  #lastIndex = 0;
+
+  /** `size` is the number of log indexes to remember. */
+  constructor(size = 4_096) {
+    this.#indexes = new Float64Array(size);
+    this.#halves = new Int32Array(2 * size);
+  }
+
+  /** The index of the latest command; 0 before the first. */
+  get lastIndex(): number {
+    return this.#lastIndex;
+  }
+
+  record(index: number, { low, high }: StateDigest): void {
+    const slot = index % this.#indexes.length;
+    this.#indexes[slot] = index;
+    this.#halves[2 * slot] = low;
+    this.#halves[2 * slot + 1] = high;
+    this.#lastIndex = index;
+  }
+
+  /** Returns undefined if the index is too old, precedes a snapshot, or is not a command. */
+  get(index: number): StateDigest | undefined {
+    const slot = index % this.#indexes.length;
+    if (index === 0 || this.#indexes[slot] !== index) return undefined;
+    return { low: this.#halves[2 * slot]!, high: this.#halves[2 * slot + 1]! };
+  }
+
+  /** Called when a snapshot replaces the state. */
+  clear(): void {
+    this.#indexes.fill(0);
+    this.#lastIndex = 0;
+  }
 }

@@ -8,9 +8,9 @@ import type { Office } from '../../../actors/applying/office.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { limits } from '../limits.js';
 import { type Packed, pack } from '../packing/pack.js';
-import { packError } from '../packing/packedError.js';
+import { packError } from '../packing/packedState.js';
+import type { ActivityIndex } from '../population.js';
 import type { ActivityCall, ActivityWork } from './activity.js';
-import type { ActivityIndex } from './activityIndex.js';
 import type { SettleCommand, SystemCommand } from './systemCommand.js';
 
 /** An activity whose claim by this server has been applied. */

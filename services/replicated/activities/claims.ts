@@ -1,7 +1,7 @@
 /** The replicated side of activities: claims, and the events that report outcomes. */
 import type { EventObject } from 'xstate';
 import type { Activity, Instance } from '../instance.js';
-import { unpack } from '../packing/unpack.js';
+import { unpack } from '../packing/pack.js';
 import type { InstanceStore } from '../population.js';
 import type { SettleCommand } from './systemCommand.js';
 

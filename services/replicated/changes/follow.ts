@@ -17,7 +17,7 @@ import type {
   ReleaseTag,
 } from '../instanceCommand.js';
 import type { Packed } from '../packing/pack.js';
-import { unpack } from '../packing/unpack.js';
+import { unpack } from '../packing/pack.js';
 import { localInstances, type Unsubscribe, type Update, type Watchable } from './watchable.js';
 
 /**

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { depthMax, NotPackable, pack } from './pack.js';
-import { unpack } from './unpack.js';
+import { depthMax, NotPackable, pack, unpack } from './pack.js';
 
 function throughJson(value: unknown): unknown {
   return unpack(JSON.parse(JSON.stringify(pack(value, 'context'))), 'context');
@@ -102,5 +101,24 @@ describe('packing', () => {
         'event',
       ),
     ).toThrow(NotPackable);
+  });
+});
+
+describe('unpacking', () => {
+  it.each([
+    [{ $map: [1] }],
+    [{ $map: [[1, 2, 3]] }],
+    [{ $set: {} }],
+    [{ $date: 'x' }],
+    [{ $bytes: 'A' }],
+    [{ $bytes: 7 }],
+    [{ $bigint: '1x' }],
+    [{ $bigint: 7 }],
+    [{ $number: '12' }],
+    [{ $object: 1 }],
+    [{ $function: 'x' }],
+    [JSON.parse('{"a":[{"__proto__":1}]}')],
+  ])('rejects the malformed %j', (packed) => {
+    expect(() => unpack(packed, 'event')).toThrow(NotPackable);
   });
 });

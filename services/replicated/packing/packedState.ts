@@ -1,9 +1,9 @@
 /** Converts between XState snapshots and the JSON state of an instance. */
+
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { remembered } from '../../../machines/xstateInternals.js';
 import { limits } from '../limits.js';
-import { type Packed, pack } from './pack.js';
-import { unpack } from './unpack.js';
+import { type Packed, pack, unpack } from './pack.js';
 
 /** The complete state of an instance, as it is stored and sent to clients. */
 export interface PackedState {
@@ -67,4 +67,26 @@ export function stringifyState(state: PackedState): string {
 /** The inverse of `stringifyState`. */
 export function parseState(text: string): PackedState {
   return JSON.parse(text) as PackedState;
+}
+
+/** Converts a thrown value to JSON: its name, its message, and its code if that is a string. */
+export function packError(error: unknown): Packed {
+  if (!(error instanceof Error)) {
+    const message = typeof error === 'string' ? error : `rejected with ${String(error)}`;
+    return { name: 'Error', message };
+  }
+  const { name, message, code } = error as Error & { readonly code?: unknown };
+  return { name, message, ...(typeof code === 'string' ? { code } : {}) };
+}
+
+/** Rebuilds an Error from the result of `packError`. */
+export function unpackError(packed: unknown): Error {
+  if (packed instanceof Error) return packed;
+  if (typeof packed === 'string') return new Error(packed);
+  const { name = 'Error', message = 'unknown', code } = Object(packed) as Partial<NodeError>;
+  return Object.assign(new Error(message), { name }, code === undefined ? {} : { code });
+}
+
+interface NodeError extends Error {
+  readonly code: string;
 }

@@ -6,7 +6,10 @@ import {
   createMachine,
   emit,
   enqueueActions,
+  fromCallback,
+  fromObservable,
   fromPromise,
+  fromTransition,
   log,
   not,
   raise,
@@ -110,4 +113,17 @@ describe('validateMachine', () => {
     expect(thrown.message.split('\n')).toHaveLength(4);
     expect(thrown.message).toContain('- machine one, one, entry: action x has no implementation');
   });
+});
+
+it.each([
+  ['a promise', fromPromise(async () => 1), 'activity()'],
+  ['a ticker', fromCallback(({ sendBack }) => sendBack({ type: 'tick' })), '`after`'],
+  ['an observable', fromObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) })), '`after`'],
+  ['a reducer', fromTransition((state) => state, {}), '`after`'],
+  ['a machine', createMachine({}), 'a machine of its own'],
+])('the error for invoking %s suggests a replacement', (_, src, remedy) => {
+  const machine = createMachine({ invoke: { src: src as never } });
+  const [finding] = validateMachine('order', machine);
+  expect(finding!.remedy).toContain(remedy);
+  expect(finding!.remedy.includes('activity()')).toBe(remedy === 'activity()');
 });

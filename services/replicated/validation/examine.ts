@@ -3,11 +3,13 @@
  * between servers or run once on each of them. Actions that appear only at run time
  * (`enqueueActions`) are rejected by `hostedMachine.ts`.
  */
+
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import {
   implementationsOf,
   isInline,
   isOwnAction,
+  isPromiseLogic,
   type Line,
   linesByEvent,
   type Made,
@@ -16,7 +18,6 @@ import {
 import { pack } from '../packing/pack.js';
 import { invocationsOf } from './invocations.js';
 import type { Finding } from './notReplicable.js';
-import { remedyFor } from './remedyFor.js';
 
 const useActivityInstead = 'invoke an activity(), or send an event from outside';
 const emitInstead = 'emit() an event, and run the side effect in a listener';
@@ -159,4 +160,13 @@ class MachineValidator {
 function nameOf(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
   return typeof action === 'object' ? (action as { type: string }).type : undefined;
+}
+
+/** Suggests a replacement for an invoked actor that is not an activity. */
+function remedyFor(logic: unknown): string {
+  if (isPromiseLogic(logic)) return 'wrap it in activity(), which runs only on the leader';
+  if (Object(logic).root !== undefined) {
+    return 'replicate it as a machine of its own, and send it events from outside';
+  }
+  return 'use `after` for timers, and send external events with execute()';
 }
