@@ -35,7 +35,6 @@ export {
   mapOf,
   type ReplicatedMap,
 } from '../services/recipes/map.js';
-export type { OwnerOptions } from '../services/recipes/owner.js';
 export {
   itemsMax,
   type Queue,
@@ -51,6 +50,7 @@ export {
   type Taken,
   type TakeOptions,
 } from '../services/recipes/queueOf.js';
+export type { OwnerOptions } from '../services/recipes/recipeClient.js';
 export {
   type CronLogic,
   every,

@@ -14,7 +14,7 @@ import { changeText, type TextChange } from '../properties/mutants/textChange.js
 import type { Found } from '../properties/search/assertLaws.js';
 import type { GroupsSchedule } from '../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../sim/schedule.js';
-import type { MutantSearchRequest } from './huntMutant.js';
+import type { MutantSearchRequest } from './mutantProcess.js';
 
 /** How a mutant was killed, or that it survived. */
 export type MutantVerdict =
@@ -149,7 +149,7 @@ function searchInChildProcess(
   timeoutMs: number,
 ): Promise<Hunted | string> {
   return new Promise((resolve) => {
-    const child = fork(path.join(dist, 'tools', 'huntMutant.js'), {
+    const child = fork(path.join(dist, 'tools', 'mutantProcess.js'), {
       stdio: ['ignore', 2, 2, 'ipc'],
       serialization: 'advanced',
     });

@@ -1,6 +1,6 @@
 /** Draws a chart next to its source code, with the same names in the same colours in both. */
 import { type Chart, statesOf } from '../chart.js';
-import { escapeXml } from '../formats/plainNames.js';
+import { escapeXml } from '../escaping.js';
 
 const lineHeight = 16;
 const fontSize = 11.5;

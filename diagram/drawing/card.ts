@@ -3,7 +3,7 @@
  * order.
  */
 import type { ChartState, ChartTransition } from '../chart.js';
-import { notesOf, propertiesOf, takenLengthMax, takenText } from '../words.js';
+import { notesOf, propertiesOf, takenLengthMax, takenText } from '../descriptions.js';
 import { type Card, lineHeight, nameFontSize, type PlacedLine, textFontSize } from './drawing.js';
 import {
   charactersWidth,

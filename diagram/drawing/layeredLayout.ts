@@ -6,7 +6,7 @@
 
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
-import { hasFrame } from '../words.js';
+import { hasFrame } from '../descriptions.js';
 import { cardOf } from './card.js';
 import {
   type Box,

@@ -3,7 +3,7 @@
  * same chart gives the same bytes.
  */
 
-import { escapeXml as escapeText } from '../formats/plainNames.js';
+import { escapeXml as escapeText } from '../escaping.js';
 import {
   type Box,
   type Card,

@@ -3,9 +3,9 @@
  * arrows end at its border. Internal transitions are listed in the state's box.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
+import { stateLines, transitionTexts } from '../descriptions.js';
 import { edgesOf, isNeverTaken, mainEdges } from '../drawing/edges.js';
-import { stateLines, transitionTexts } from '../words.js';
-import { entityStart, withoutControls } from './plainNames.js';
+import { entityStart, withoutControls } from '../escaping.js';
 
 const font = 'fontname="Helvetica,Arial,sans-serif"';
 const activeFill = 'fillcolor="#fff3c4", penwidth=2.6';

@@ -4,9 +4,9 @@
  * it has children. Mermaid has no history states, so they are labelled as such.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
+import { hasFrame, stateLines, transitionTexts } from '../descriptions.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
-import { hasFrame, stateLines, transitionTexts } from '../words.js';
-import { safeIdentifiers, withoutControls } from './plainNames.js';
+import { safeIdentifiers, withoutControls } from '../escaping.js';
 
 /** Mermaid's keywords, which cannot be state ids. */
 const reserved = [

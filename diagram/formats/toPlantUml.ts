@@ -4,9 +4,9 @@
  * state, so those are listed too.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
+import { hasFrame, stateLines, transitionTexts } from '../descriptions.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
-import { hasFrame, stateLines, transitionTexts } from '../words.js';
-import { safeIdentifiers, withoutControls } from './plainNames.js';
+import { safeIdentifiers, withoutControls } from '../escaping.js';
 
 /** PlantUML's keywords, which cannot be state ids. */
 const reserved = [

@@ -5,9 +5,9 @@
  */
 import { ownEvent } from '../../machines/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
+import { stateLines } from '../descriptions.js';
+import { escapeXml, safeIdentifiers } from '../escaping.js';
 import { type GuardCondition, parseCancel, parseRaise } from '../names.js';
-import { stateLines } from '../words.js';
-import { escapeXml, safeIdentifiers } from './plainNames.js';
 
 type Attributes = Readonly<Record<string, string | undefined>>;
 

@@ -5,7 +5,7 @@
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
-import { type OwnerOptions, RecipeClient } from './owner.js';
+import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 import type { Holder, Semaphore } from './semaphore.js';
 
 /** The actor logic of one lock or semaphore. */

@@ -1,7 +1,7 @@
 /** The invariant of the cron recipe, checked over the applied events. */
 import type { Law } from '../../sim/law.js';
 import type { CronContext, CronEvent, CronRun } from './cron.js';
-import { type AppliedEvent, recipeLaw } from './happenings.fixture.js';
+import { type AppliedEvent, recipeLaw } from './recipeLaw.fixture.js';
 
 const sometimes = {
   'a tick was claimed': 0,

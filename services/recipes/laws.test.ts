@@ -15,11 +15,11 @@ import {
   semaphoreEvent,
   shardsEvent,
 } from './events.fixture.js';
-import { checkLog } from './happenings.fixture.js';
 import { map } from './map.js';
 import { counterLaw, mapLaw } from './mapLaw.fixture.js';
 import { queue } from './queue.js';
 import { queueLaw } from './queueLaw.fixture.js';
+import { checkLog } from './recipeLaw.fixture.js';
 import { lock, semaphore } from './semaphore.js';
 import { semaphoreLaw } from './semaphoreLaw.fixture.js';
 import { shardsLaw } from './shardsLaw.fixture.js';

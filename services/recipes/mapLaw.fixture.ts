@@ -1,7 +1,7 @@
 /** The invariants of the map and counter recipes: they behave like their sequential models. */
 import type { Law } from '../../sim/law.js';
-import { type EventCheck, recipeLaw } from './happenings.fixture.js';
 import type { MapContext, MapEvent } from './map.js';
+import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the map machine with this name. */
 export function mapLaw(machine: string): Law {

@@ -1,7 +1,7 @@
 /** The invariant of the queue recipe, checked over the applied events. */
 import type { Law } from '../../sim/law.js';
-import { type EventCheck, recipeLaw } from './happenings.fixture.js';
 import type { QueueContext, QueueEvent } from './queue.js';
+import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the queue machine with this name. */
 export function queueLaw(machine: string): Law {

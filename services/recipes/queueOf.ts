@@ -1,8 +1,8 @@
 /** The client of a queue: pushes items, and takes them one at a time under a lease. */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';
-import { type OwnerOptions, RecipeClient } from './owner.js';
 import type { Queue, TakenItem } from './queue.js';
+import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 export interface TakeOptions extends OwnerOptions, LeaseTimes {}
 

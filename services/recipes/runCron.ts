@@ -6,7 +6,7 @@ import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
 import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
-import { type OwnerOptions, RecipeClient } from './owner.js';
+import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 /** The actor logic of one job. */
 export type CronLogic = ReplicatedLogic<Cron>;

@@ -1,6 +1,6 @@
 /** The invariant of the semaphore recipe, checked over the applied events. */
 import type { Law } from '../../sim/law.js';
-import { type AppliedEvent, recipeLaw } from './happenings.fixture.js';
+import { type AppliedEvent, recipeLaw } from './recipeLaw.fixture.js';
 import type { Holder, SemaphoreContext, SemaphoreEvent } from './semaphore.js';
 
 type SemaphoreStep = AppliedEvent<SemaphoreEvent, SemaphoreContext>;

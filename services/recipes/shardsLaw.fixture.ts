@@ -4,7 +4,7 @@ import type { Law } from '../../sim/law.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
 import { ownerOf, shardsOfEach } from '../shards/shardRanges.js';
 import type { ShardsContext } from '../shards/shards.js';
-import { type EventCheck, recipeLaw } from './happenings.fixture.js';
+import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the controller with this name and number of shards. */
 export function shardsLaw(machine: string, count: number): Law {

@@ -3,11 +3,11 @@ import { assign, createActor, setup, waitFor } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { activity } from './activities/activity.js';
-import { createActivityLog } from './activities/orderLog.fixture.js';
+import { createActivityLog } from './activities/activityLog.fixture.js';
 import type { Instances } from './instances.js';
 import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
-import { RollingCluster, serverIds } from './rolling.fixture.js';
+import { RollingCluster, serverIds } from './rollingCluster.fixture.js';
 
 /** Stores the receipt of a charge, and has no `onError`. */
 const orderMachine = (receiptOf: (output: unknown) => unknown) =>

@@ -6,10 +6,15 @@
  */
 import type { EventObject } from 'xstate';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
-import { type Activity, type Instance, type InstanceFailure, parseAddress } from './instance.js';
 import { pack } from './packing/pack.js';
 import { packError, parseState, unpackError } from './packing/packedState.js';
-import type { InstanceStore } from './population.js';
+import {
+  type Activity,
+  type Instance,
+  type InstanceFailure,
+  parseAddress,
+} from './state/instance.js';
+import type { InstanceStore } from './state/instanceStore.js';
 
 /** An activity failed, and its machine has no `onError` for it. */
 export class UnhandledActivityError extends Error {}

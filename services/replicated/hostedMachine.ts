@@ -16,12 +16,12 @@ import {
   type Performed,
   reconfigured,
 } from '../../machines/xstateInternals.js';
-import type { Activity } from './instance.js';
-import { limits } from './limits.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
 import { type PackedState, packSnapshot, resolvedSnapshot } from './packing/packedState.js';
+import { limits } from './sandbox/limits.js';
+import { areTrapsEnabled, NotDeterministic, withTraps } from './sandbox/platformTraps.js';
+import type { Activity } from './state/instance.js';
 import { invocationsOf, type Work } from './validation/invocations.js';
-import { areTrapsEnabled, NotDeterministic, withTraps } from './validation/platformTraps.js';
 import { onOccasion, type StepContext } from './validation/stepContext.js';
 
 export interface HostedMachineOptions {

@@ -1,9 +1,9 @@
 /** The commands, queries and results of replicated machines, and their validation. */
 import type { EventObject } from 'xstate';
-import { limits } from './limits.js';
 import type { Packed } from './packing/pack.js';
 import { unpack } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
+import { limits } from './sandbox/limits.js';
 
 /** Sends an event to the instance of `machine` with this key. */
 export interface InstanceCommand {

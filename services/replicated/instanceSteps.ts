@@ -12,7 +12,6 @@ import {
   UnhandledActivityError,
 } from './failure.js';
 import type { HostedMachine, StepResult, TimerCommand } from './hostedMachine.js';
-import { type Activity, addressOf, type Instance, parseAddress, type Timer } from './instance.js';
 import {
   type InstanceCommand,
   type InstanceView,
@@ -20,7 +19,6 @@ import {
   unpackEvent,
 } from './instanceCommand.js';
 import { InstanceViews } from './instanceViews.js';
-import { limits } from './limits.js';
 import { unpack } from './packing/pack.js';
 import {
   type PackedState,
@@ -29,6 +27,14 @@ import {
   unpackError,
 } from './packing/packedState.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './releases.js';
+import { limits } from './sandbox/limits.js';
+import {
+  type Activity,
+  addressOf,
+  type Instance,
+  parseAddress,
+  type Timer,
+} from './state/instance.js';
 import { type StepContext, seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {

@@ -1,12 +1,12 @@
 /** The read side of the instances: their states in the log's version of the machines. */
 import type { Update } from './changes/watchable.js';
 import { Watchers } from './changes/watchers.js';
-import type { Instance } from './instance.js';
 import type { InstanceView, ReleaseTag } from './instanceCommand.js';
-import { limits } from './limits.js';
 import { type PackedState, parseState } from './packing/packedState.js';
-import { InstanceStore } from './population.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './releases.js';
+import { limits } from './sandbox/limits.js';
+import type { Instance } from './state/instance.js';
+import { InstanceStore } from './state/instanceStore.js';
 import type { UpgradeCheckResult, UpgradeQuery } from './upgrade.js';
 import { countIncompatible, upgradeProblem } from './upgrade.js';
 import type { StepContext } from './validation/stepContext.js';

@@ -22,7 +22,7 @@ import {
   parseSystemCommand,
   type SystemCommand,
 } from './activities/systemCommand.js';
-import { ChangeFeed, validateAfter } from './changes/changes.js';
+import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
 import {
   type LocalQuery,
   localInstances,
@@ -30,7 +30,6 @@ import {
   type Watchable,
 } from './changes/watchable.js';
 import { describeFailure, listFailures } from './failure.js';
-import { addressOf, formatDigest, parseAddress } from './instance.js';
 import {
   type InstanceAnswer,
   type InstanceChanges,
@@ -41,7 +40,6 @@ import {
 } from './instanceCommand.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
-import { limits } from './limits.js';
 import { unpack } from './packing/pack.js';
 import {
   adoptNewestRules,
@@ -50,6 +48,8 @@ import {
   type ReleaseAndRules,
   rulesUpgradeCommand,
 } from './rules.js';
+import { limits } from './sandbox/limits.js';
+import { addressOf, formatDigest, parseAddress } from './state/instance.js';
 import { assertSameDigest, RecentDigests, StateChecks } from './stateChecks.js';
 import type { UpgradeQuery } from './upgrade.js';
 

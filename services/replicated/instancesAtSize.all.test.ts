@@ -3,8 +3,8 @@ import { setup } from 'xstate';
 import { triesAll } from '../../properties/support/extent.js';
 import type { Instances } from './instances.js';
 import { InstancesLog } from './instancesLog.fixture.js';
-import { limits } from './limits.js';
 import { replicate } from './replicate.js';
+import { limits } from './sandbox/limits.js';
 
 const turnstile = setup({}).createMachine({
   initial: 'locked',

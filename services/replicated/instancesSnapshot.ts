@@ -9,6 +9,9 @@
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 import type { Restoring } from '../../actors/applying/stateMachine.js';
+import type { Packed } from './packing/pack.js';
+import type { Releases } from './releases.js';
+import { decodeRelease, encodeRelease } from './rules.js';
 import {
   type Activity,
   createInstance,
@@ -17,11 +20,12 @@ import {
   parseAddress,
   serializeHeader,
   type Timer,
-} from './instance.js';
-import type { Packed } from './packing/pack.js';
-import { type FrozenInstanceStore, InstanceStore, type StoreCounters } from './population.js';
-import type { Releases } from './releases.js';
-import { decodeRelease, encodeRelease } from './rules.js';
+} from './state/instance.js';
+import {
+  type FrozenInstanceStore,
+  InstanceStore,
+  type StoreCounters,
+} from './state/instanceStore.js';
 
 const format = 'raftchart instances';
 const formatVersion = 1;

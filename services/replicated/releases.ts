@@ -5,10 +5,10 @@
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { HostedMachine } from './hostedMachine.js';
-import { type Instance, parseAddress } from './instance.js';
 import { pack, unpack } from './packing/pack.js';
 import { type PackedState, parseState } from './packing/packedState.js';
-import { areTrapsEnabled, withTraps } from './validation/platformTraps.js';
+import { areTrapsEnabled, withTraps } from './sandbox/platformTraps.js';
+import { type Instance, parseAddress } from './state/instance.js';
 import { onOccasion, type StepContext } from './validation/stepContext.js';
 
 /** An instance as an earlier version of the machines left it. */

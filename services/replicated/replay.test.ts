@@ -4,7 +4,7 @@ import { assign, createActor, createMachine, emit, setup } from 'xstate';
 import { eventually } from '../../properties/support/eventually.js';
 import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';
-import { RollingCluster, serverIds } from './rolling.fixture.js';
+import { RollingCluster, serverIds } from './rollingCluster.fixture.js';
 
 const shop = setup({ types: { context: {} as { sold: number } } }).createMachine({
   context: { sold: 0 },

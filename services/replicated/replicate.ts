@@ -42,16 +42,16 @@ import type { ActorConnection } from './changes/follow.js';
 import { HostedMachine } from './hostedMachine.js';
 import { type InstanceAnswer, type InstanceView, resolveAddress } from './instanceCommand.js';
 import { Instances } from './instances.js';
-import { limits } from './limits.js';
 import { NotPackable } from './packing/pack.js';
 import { type MachineRelease, type Migrate, Releases } from './releases.js';
 import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
 import { versionsMax } from './rules.js';
+import { limits } from './sandbox/limits.js';
+import { NotDeterministic } from './sandbox/platformTraps.js';
 import { upgrade as upgradeLog } from './upgrade.js';
-import { validateMachine } from './validation/examine.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
-import { NotDeterministic } from './validation/platformTraps.js';
 import { now } from './validation/stepContext.js';
+import { validateMachine } from './validation/validateMachine.js';
 
 export type MachinesByName = Readonly<Record<string, AnyStateMachine>>;
 

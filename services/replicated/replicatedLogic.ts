@@ -40,11 +40,11 @@ import {
 } from './changes/follow.js';
 import type { Unsubscribe, Update } from './changes/watchable.js';
 import type { HostedMachine } from './hostedMachine.js';
-import { addressOf } from './instance.js';
 import type { InstanceAnswer, ReleaseTag } from './instanceCommand.js';
 import { type Packed, pack } from './packing/pack.js';
 import { type PackedState, resolvedSnapshot, unpackError } from './packing/packedState.js';
 import { type MachineRelease, migrateState } from './releases.js';
+import { addressOf } from './state/instance.js';
 
 export interface ReplicatedLogic<M extends AnyStateMachine>
   extends ActorLogic<

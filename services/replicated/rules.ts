@@ -14,7 +14,7 @@
  */
 import type { Office } from '../../actors/applying/office.js';
 import type { SystemCommand } from './activities/systemCommand.js';
-import type { InstanceStore } from './population.js';
+import type { InstanceStore } from './state/instanceStore.js';
 
 /** The newest rules that this release supports. */
 export const newestRules = 2;

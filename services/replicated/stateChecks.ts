@@ -7,7 +7,7 @@ import type { Office } from '../../actors/applying/office.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import type { SystemCommand } from './activities/systemCommand.js';
-import { formatDigest, type StateDigest } from './instance.js';
+import { formatDigest, type StateDigest } from './state/instance.js';
 
 export class StateChecks {
   readonly #leaderContext: Office<SystemCommand>;

@@ -6,9 +6,9 @@
 import type { CallOptions } from '../../actors/client/promisingClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ActorConnection } from './changes/follow.js';
-import { type Instance, parseAddress } from './instance.js';
 import { type PackedState, parseState } from './packing/packedState.js';
 import { type MachineRelease, migrateState } from './releases.js';
+import { type Instance, parseAddress } from './state/instance.js';
 import type { StepContext } from './validation/stepContext.js';
 
 /** Counts the instances that are incompatible with an upgrade, a few pages at a time. */

@@ -7,7 +7,7 @@ import { InstancesLog } from './instancesLog.fixture.js';
 import type { OldInstance } from './releases.js';
 import { type Replicated, replicate } from './replicate.js';
 import type { ReplicatedLogic } from './replicatedLogic.js';
-import { RollingCluster, serverIds } from './rolling.fixture.js';
+import { RollingCluster, serverIds } from './rollingCluster.fixture.js';
 import { now } from './validation/stepContext.js';
 
 /** Counts cups. */

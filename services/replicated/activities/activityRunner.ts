@@ -6,10 +6,10 @@
 
 import type { Office } from '../../../actors/applying/office.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { limits } from '../limits.js';
 import { type Packed, pack } from '../packing/pack.js';
 import { packError } from '../packing/packedState.js';
-import type { ActivityIndex } from '../population.js';
+import { limits } from '../sandbox/limits.js';
+import type { ActivityIndex } from '../state/instanceStore.js';
 import type { ActivityCall, ActivityWork } from './activity.js';
 import type { SettleCommand, SystemCommand } from './systemCommand.js';
 

@@ -1,8 +1,8 @@
 /** The replicated side of activities: claims, and the events that report outcomes. */
 import type { EventObject } from 'xstate';
-import type { Activity, Instance } from '../instance.js';
 import { unpack } from '../packing/pack.js';
-import type { InstanceStore } from '../population.js';
+import type { Activity, Instance } from '../state/instance.js';
+import type { InstanceStore } from '../state/instanceStore.js';
 import type { SettleCommand } from './systemCommand.js';
 
 /** An activity and the instance that invoked it. */

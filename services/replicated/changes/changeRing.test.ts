@@ -1,7 +1,7 @@
 /** Tests the buffer of recent changes. */
 import { describe, expect, it } from 'vitest';
-import { limits } from '../limits.js';
 import type { PackedState } from '../packing/packedState.js';
+import { limits } from '../sandbox/limits.js';
 import { type Change, ChangeRing } from './changeRing.js';
 
 const state: PackedState = { status: 'active', value: 'on', context: {} };

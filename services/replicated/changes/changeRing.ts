@@ -7,9 +7,9 @@
  */
 import type { EventObject } from 'xstate';
 import type { InstanceChange } from '../instanceCommand.js';
-import { limits } from '../limits.js';
 import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
+import { limits } from '../sandbox/limits.js';
 
 /** One change to an instance, as a step produces it. */
 export interface Change {

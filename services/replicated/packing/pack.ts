@@ -17,8 +17,8 @@
  * Anything else (functions, symbols, class instances, sparse arrays, cycles) would not survive
  * replication, and is rejected with its path.
  */
-import { limits } from '../limits.js';
-import { createDate, RealDate } from '../validation/platformTraps.js';
+import { limits } from '../sandbox/limits.js';
+import { createDate, RealDate } from '../sandbox/platformTraps.js';
 import { decodeBase64, encodeBase64 } from './base64.js';
 
 /** A JSON value. */

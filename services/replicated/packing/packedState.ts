@@ -2,7 +2,7 @@
 
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { remembered } from '../../../machines/xstateInternals.js';
-import { limits } from '../limits.js';
+import { limits } from '../sandbox/limits.js';
 import { type Packed, pack, unpack } from './pack.js';
 
 /** The complete state of an instance, as it is stored and sent to clients. */

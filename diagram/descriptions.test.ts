@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { takenLengthMax, takenText } from './words.js';
+import { takenLengthMax, takenText } from './descriptions.js';
 
 describe('takenText', () => {
   it('shows small counts exactly, and rounds large ones', () => {

@@ -2,7 +2,7 @@
  * An instance: the state of one replicated machine under one key. Instances are immutable, so
  * snapshots share them without copying.
  */
-import type { Packed } from './packing/pack.js';
+import type { Packed } from '../packing/pack.js';
 
 /** A delayed event, or the scheduled removal of a final instance. */
 export interface Timer {

@@ -20,8 +20,8 @@ import {
   stopChild,
 } from 'xstate';
 import { replicate } from '../replicate.js';
-import { validateMachine } from './examine.js';
 import { NotReplicable } from './notReplicable.js';
+import { validateMachine } from './validateMachine.js';
 
 const work = fromPromise(async () => 1);
 

@@ -3,7 +3,7 @@
  * current state if those changes have been dropped.
  */
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../instanceCommand.js';
-import type { InstanceStore } from '../population.js';
+import type { InstanceStore } from '../state/instanceStore.js';
 import type { Unsubscribe, Update } from './watchable.js';
 import type { Watchers } from './watchers.js';
 

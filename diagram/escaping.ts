@@ -1,5 +1,5 @@
 /** Sanitizes ids and text for output formats with restricted character sets. */
-import { type Chart, statesOf } from '../chart.js';
+import { type Chart, statesOf } from './chart.js';
 
 /**
  * Maps each state id to a unique identifier: characters that match `invalid` become underscores,

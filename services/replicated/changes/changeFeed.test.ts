@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import type { InstanceChanges } from '../instanceCommand.js';
 import type { Instances } from '../instances.js';
 import { InstancesLog as Log } from '../instancesLog.fixture.js';
-import { limits } from '../limits.js';
 import type { OldInstance } from '../releases.js';
 import { replicate } from '../replicate.js';
+import { limits } from '../sandbox/limits.js';
 import { counter } from './changesCounter.fixture.js';
 
 const query = { machine: 'm', key: 'k', watch: true } as const;
