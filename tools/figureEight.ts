@@ -63,13 +63,13 @@ class EntryHolders {
       watch: () => ({
         sometimes: {},
         step: (server, { event, after }) => {
-          const at = event?.atMs ?? 0;
+          const atMs = event?.atMs ?? 0;
           const holds = after.context.log.termAt(index) === term;
           const since = this.#since.get(server);
-          if (holds && since === undefined) this.#since.set(server, at);
+          if (holds && since === undefined) this.#since.set(server, atMs);
           if (holds || since === undefined) return undefined;
           this.#since.delete(server);
-          this.#spans.push({ server, from: since, to: at });
+          this.#spans.push({ server, from: since, to: atMs });
           return undefined;
         },
       }),
@@ -90,10 +90,10 @@ function notesOf({ case: { schedule } }: Found, runs: number): readonly string[]
     `Run ${runs} of a random search violated the invariant. Shrunk to ${faults}, ${requests}:`,
     ...[
       ...windows.map((window) => [window.at, describeWindow(window)] as const),
-      ...load.map(({ at }) => [at, 'a client adds a number'] as const),
+      ...load.map(({ at: atMs }) => [atMs, 'a client adds a number'] as const),
     ]
       .toSorted(([a], [b]) => a - b)
-      .map(([at, label]) => `${at} ms:  ${label}`),
+      .map(([atMs, label]) => `${atMs} ms:  ${label}`),
   ];
 }
 

@@ -119,8 +119,8 @@ function stateProblems(
   for (const { line, x, y, fontSize, anchor } of card.texts) {
     const width = widthOf(line, fontSize);
     const left = anchor === 'middle' ? x - width / 2 : x;
-    const place = { x: left, y: y - fontSize, width, height: fontSize };
-    if (!isInside(place, { ...box, x: 0, y: 0 }))
+    const index = { x: left, y: y - fontSize, width, height: fontSize };
+    if (!isInside(index, { ...box, x: 0, y: 0 }))
       problems.push(`${line[0]?.text} leaves ${state.id}`);
   }
   const inside = new Set(statesOf(state));

@@ -21,7 +21,7 @@ export function orderMachine({ remindMs, giveUpMs, packMs }) {
       keepItem: assign({ item: ({ event }) => event.item }),
       // `now()` is the time of the log entry, the same on every server and at every replay.
       note: assign({
-        journal: ({ context }, what) => [...context.journal, { what, atMs: now() }],
+        journal: ({ context }, step) => [...context.journal, { step, atMs: now() }],
       }),
     },
   }).createMachine({
@@ -53,6 +53,6 @@ export function orderMachine({ remindMs, giveUpMs, packMs }) {
   });
 }
 
-function record(what) {
-  return { type: 'note', params: what };
+function record(step) {
+  return { type: 'note', params: step };
 }

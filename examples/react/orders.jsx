@@ -65,9 +65,9 @@ function nameOfState({ value }) {
 function Journal({ journal }) {
   return (
     <ol className="journal">
-      {journal.map(({ what, atMs }) => (
-        <li key={what}>
-          {what} <time>{((atMs - journal[0].atMs) / 1_000).toFixed(1)} s</time>
+      {journal.map(({ step, atMs }) => (
+        <li key={step}>
+          {step} <time>{((atMs - journal[0].atMs) / 1_000).toFixed(1)} s</time>
         </li>
       ))}
     </ol>

@@ -54,19 +54,19 @@ class JobChecker {
     if (run !== undefined && run.token !== last?.token)
       return this.#checkRunStart(run, last, applied);
     if (applied.event.type === 'claim' && run === undefined)
-      this.#countRejection(applied.event.tickMs, applied.at);
+      this.#countRejection(applied.event.tickMs, applied.logTimeMs);
     return undefined;
   }
 
-  #onRunEnded(last: CronRun, { event, at }: AppliedEvent<CronEvent, CronContext>): void {
-    const isExpired = last.untilMs <= at;
+  #onRunEnded(last: CronRun, { event, logTimeMs }: AppliedEvent<CronEvent, CronContext>): void {
+    const isExpired = last.untilMs <= logTimeMs;
     if (isExpired) this.#counts['the lease of a run expired']++;
     else if (event.type === 'done') this.#counts['a run was done']++;
     if (isExpired ? last.mayRepeat : event.type === 'decline') this.#reclaimable.add(last.tickMs);
   }
 
-  #countRejection(tickMs: number, at: number): void {
-    const isTooEarly = tickMs > at;
+  #countRejection(tickMs: number, logTimeMs: number): void {
+    const isTooEarly = tickMs > logTimeMs;
     if (isTooEarly) this.#counts['an early claim was rejected']++;
     else this.#counts['an already claimed tick was rejected']++;
   }
@@ -74,13 +74,15 @@ class JobChecker {
   #checkRunStart(
     { tickMs, token }: CronRun,
     last: CronRun | undefined,
-    { event, at, before }: AppliedEvent<CronEvent, CronContext>,
+    { event, logTimeMs, before }: AppliedEvent<CronEvent, CronContext>,
   ): string | undefined {
     this.#counts['a tick was claimed']++;
     if (event.type !== 'claim') return `run ${token} started without a claim`;
-    if (last !== undefined && last.untilMs > at) return `run ${token} overlaps run ${last.token}`;
-    if (tickMs > at) return `tick ${tickMs} was claimed at ${at}`;
-    if ((event.latestMs ?? at) < at) return `tick ${tickMs} was claimed at ${at}, too late`;
+    if (last !== undefined && last.untilMs > logTimeMs)
+      return `run ${token} overlaps run ${last.token}`;
+    if (tickMs > logTimeMs) return `tick ${tickMs} was claimed at ${logTimeMs}`;
+    if ((event.latestMs ?? logTimeMs) < logTimeMs)
+      return `tick ${tickMs} was claimed at ${logTimeMs}, too late`;
     if (token <= (before?.lastToken ?? 0)) return `token ${token} is not a new one`;
     const isReclaim = this.#reclaimable.delete(tickMs);
     if (isReclaim) this.#counts['a tick was claimed again']++;

@@ -21,7 +21,7 @@ const untilAborted: Work = ({ signal }) =>
 describe('an elected leader', () => {
   it('works alone, and is succeeded when its work ends', async () => {
     const cluster = new SimulatedFronts({ office: election });
-    const [one, other] = [cluster.program(), cluster.program()];
+    const [alice, bob] = [cluster.program(), cluster.program()];
     const tokens: number[] = [];
     let [running, runningMax] = [0, 0];
     const work =
@@ -33,7 +33,7 @@ describe('an elected leader', () => {
         running--;
         return token * 10;
       };
-    const both = [campaign(one, work(one)), campaign(other, work(other))];
+    const both = [campaign(alice, work(alice)), campaign(bob, work(bob))];
     await cluster.runUntil(4_000);
     expect(new Set(await Promise.all(both))).toEqual(new Set([10, 20]));
     expect(tokens).toEqual([1, 2]);
@@ -62,19 +62,19 @@ describe('an elected leader', () => {
 
   it('resigns on abort, but only after its work has ended', async () => {
     const cluster = new SimulatedFronts({ office: election });
-    const [one, other] = [cluster.program(), cluster.program()];
+    const [alice, bob] = [cluster.program(), cluster.program()];
     const abortController = new AbortController();
     let isOver = false;
     const slowly: Work = async (leaderContext) => {
       await untilAborted(leaderContext).catch(() => {});
-      await new Promise<void>((resolve) => one.clock.schedule(1_500, resolve));
+      await new Promise<void>((resolve) => alice.clock.schedule(1_500, resolve));
       isOver = true;
       return 'wound up';
     };
-    const first = campaign(one, slowly, { signal: abortController.signal });
+    const first = campaign(alice, slowly, { signal: abortController.signal });
     await cluster.runUntil(1_000);
     let wasOver: boolean | undefined;
-    void campaign(other, async () => {
+    void campaign(bob, async () => {
       wasOver = isOver;
     });
     await cluster.runUntil(1_500);
@@ -86,16 +86,16 @@ describe('an elected leader', () => {
 
   it('rejects with the error of its work, or as a candidate with the abort reason', async () => {
     const cluster = new SimulatedFronts({ office: election });
-    const [one, other] = [cluster.program(), cluster.program()];
+    const [alice, bob] = [cluster.program(), cluster.program()];
     const fail: Work = () => Promise.reject(new Error('broken'));
-    const failed = expect(campaign(one, fail)).rejects.toThrow('broken');
+    const failed = expect(campaign(alice, fail)).rejects.toThrow('broken');
     await cluster.runUntil(1_000);
     await failed;
-    void campaign(one, untilAborted).catch(() => {});
+    void campaign(alice, untilAborted).catch(() => {});
     await cluster.runUntil(1_500);
     const abortController = new AbortController();
     const left = expect(
-      campaign(other, untilAborted, { signal: abortController.signal }),
+      campaign(bob, untilAborted, { signal: abortController.signal }),
     ).rejects.toThrow('no');
     await cluster.runUntil(2_000);
     abortController.abort(new Error('no'));
@@ -104,9 +104,9 @@ describe('an elected leader', () => {
 
   it('is visible to watchers, with its name and token', async () => {
     const cluster = new SimulatedFronts({ office: election });
-    const [one, other] = [cluster.program(), cluster.program()];
-    void campaign(one, untilAborted, { holder: 'ann' }).catch(() => {});
-    const actor = createActor(other.logic<Semaphore>('office')).start();
+    const [alice, bob] = [cluster.program(), cluster.program()];
+    void campaign(alice, untilAborted, { holder: 'ann' }).catch(() => {});
+    const actor = createActor(bob.logic<Semaphore>('office')).start();
     await cluster.runUntil(1_500);
     expect(leaderOf(actor.getSnapshot())).toEqual({ name: 'ann', token: 1 });
     actor.stop();

@@ -12,8 +12,8 @@ const times = { leaseMs: 600, marginMs: 150 };
 const programFault = fc.record({
   at: fc.integer({ min: 500, max: 4_000 }),
   forMs: fc.constantFrom(100, 400, 1_200),
-  who: fc.nat(2),
-  what: fc.constantFrom('stand' as const, 'die' as const, 'release' as const),
+  programIndex: fc.nat(2),
+  kind: fc.constantFrom('stand' as const, 'die' as const, 'release' as const),
 });
 const serverFault: fc.Arbitrary<FaultWindow> = fc.record({
   at: fc.integer({ min: 500, max: 4_000 }),
@@ -87,12 +87,12 @@ describe('the holder of a lock', () => {
         const contest = new Contest(cluster);
         const programs = [cluster.program(), cluster.program(), cluster.program()];
         for (const program of programs) void contest.enter(program).catch(() => {});
-        for (const { at, forMs, who, what } of programFaults) {
-          const program = programs[who]!;
+        for (const { at, forMs, programIndex, kind } of programFaults) {
+          const program = programs[programIndex]!;
           const { clock } = cluster;
           clock.schedule(at, () => {
-            if (what === 'die') return program.die();
-            if (what === 'release') return void contest.holding.get(program)?.release();
+            if (kind === 'die') return program.die();
+            if (kind === 'release') return void contest.holding.get(program)?.release();
             program.stand();
             clock.schedule(forMs, () => program.goOn());
           });
@@ -114,19 +114,19 @@ describe('the holder of a lock', () => {
     const windows = [0, 1, 2].map((server) => ({ at: 1_290, dur: 9_000, fault: fault(server) }));
     const cluster = new SimulatedFronts({ lock }, { windows });
     const contest = new Contest(cluster);
-    const [one, other] = [cluster.program(), cluster.program()];
-    void contest.enter(one).catch(() => {});
+    const [alice, bob] = [cluster.program(), cluster.program()];
+    void contest.enter(alice).catch(() => {});
     await cluster.runUntil(1_280);
-    const held = contest.holding.get(one)!;
-    one.stand();
+    const held = contest.holding.get(alice)!;
+    alice.stand();
     await cluster.runUntil(1_300);
-    void contest.enter(other).catch(() => {});
+    void contest.enter(bob).catch(() => {});
     let believersMax = 0;
     await cluster.runUntil(1_700, () => {
       believersMax = Math.max(believersMax, contest.believers);
     });
     expect(believersMax).toBe(2);
-    one.goOn();
+    alice.goOn();
     await cluster.runUntil(3_000);
     expect(contest.highestToken).toBeGreaterThan(held.token);
     expect(contest.rejectedTokens).toContain(held.token);

@@ -120,10 +120,10 @@ function takeItem(context: QueueContext, event: EventOf<'take'>): Partial<QueueC
   if (taken.some(hasClaim)) {
     return { taken: taken.map((item) => (hasClaim(item) ? extendClaim(item, claim) : item)) };
   }
-  const [first, ...rest] = ready;
+  const [first, ...stillReady] = ready;
   if (first === undefined) return context;
   const token = lastToken + 1;
-  return { lastToken: token, ready: rest, taken: [...taken, { ...first, ...claim, token }] };
+  return { lastToken: token, ready: stillReady, taken: [...taken, { ...first, ...claim, token }] };
 }
 
 function renewItem(context: QueueContext, { token, ...event }: EventOf<'renew'>) {

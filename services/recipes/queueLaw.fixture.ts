@@ -19,7 +19,7 @@ export function queueLaw(machine: string): Law {
     check: (sometimes): EventCheck<QueueEvent, QueueContext> => {
       /** The acknowledged item numbers, by queue key. */
       const acknowledged = new Map<string, Set<number>>();
-      return ({ key, event, at, before = emptyQueue, after }) => {
+      return ({ key, event, logTimeMs, before = emptyQueue, after }) => {
         if (after === undefined) {
           if (event.type === 'acknowledge') {
             sometimes['a late acknowledgement was rejected']++;
@@ -30,7 +30,8 @@ export function queueLaw(machine: string): Law {
         acknowledged.set(key, done);
         if (event.type === 'acknowledge') {
           const item = before.taken.find(({ token }) => token === event.token);
-          if (item === undefined || item.untilMs <= at) return `token ${event.token} had expired`;
+          if (item === undefined || item.untilMs <= logTimeMs)
+            return `token ${event.token} had expired`;
           if (done.has(item.number)) return `item ${item.number} was acknowledged twice`;
           done.add(item.number);
           sometimes['an item was acknowledged']++;
@@ -38,7 +39,7 @@ export function queueLaw(machine: string): Law {
         if (after.ready.some(({ attempts }) => attempts > 0)) {
           sometimes['an item was requeued']++;
         }
-        return checkNoLoss(after, done) ?? checkDeliveries(before, after, at);
+        return checkNoLoss(after, done) ?? checkDeliveries(before, after, logTimeMs);
       };
     },
   });
@@ -57,9 +58,9 @@ function checkNoLoss({ lastNumber, ready, taken }: QueueContext, done: ReadonlyS
   return undefined;
 }
 
-function checkDeliveries(before: QueueContext, after: QueueContext, at: number) {
+function checkDeliveries(before: QueueContext, after: QueueContext, logTimeMs: number) {
   for (const { number, token, untilMs } of after.taken) {
-    if (untilMs <= at) return `item ${number} is held longer than its lease`;
+    if (untilMs <= logTimeMs) return `item ${number} is held longer than its lease`;
     if (before.taken.some((item) => item.token === token)) continue;
     if (token <= before.lastToken) return `item ${number} has the old token ${token}`;
     const passed = after.ready.find((item) => item.number < number && item.attempts === 0);
@@ -67,7 +68,7 @@ function checkDeliveries(before: QueueContext, after: QueueContext, at: number) 
   }
   const taken = before.taken.find(
     (item) =>
-      item.untilMs > at &&
+      item.untilMs > logTimeMs &&
       after.taken.some((current) => current.number === item.number && current.token !== item.token),
   );
   return taken === undefined ? undefined : `item ${taken.number} was taken from its consumer`;

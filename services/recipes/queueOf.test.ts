@@ -105,6 +105,6 @@ describe('a queue', () => {
     await faultyCluster.runUntil(2_500);
     consumers[1]!.goOn();
     await faultyCluster.runUntil(6_000);
-    expect(done.toSorted((one, other) => one - other)).toEqual(items);
+    expect(done.toSorted((a, b) => a - b)).toEqual(items);
   });
 });

@@ -14,7 +14,7 @@ export interface AppliedEvent<Event, Context> {
   readonly key: string;
   readonly event: Event;
   /** The log time, in ms. */
-  readonly at: number;
+  readonly logTimeMs: number;
   /** The context after the previous event; undefined for the first event. */
   readonly before: Context | undefined;
   /** The context after this event; undefined if the machine threw. */
@@ -53,7 +53,13 @@ export function recipeLaw<Event, Context, S extends Record<string, number>>(opti
         const before = contexts.get(key);
         const after = result === 'threw' ? undefined : (contextOf(result) as Context);
         if (after !== undefined) contexts.set(key, after);
-        const violation = check({ key, event: event as Event, at: entry.stampMs, before, after });
+        const violation = check({
+          key,
+          event: event as Event,
+          logTimeMs: entry.stampMs,
+          before,
+          after,
+        });
         return violation === undefined ? undefined : `${machine}/${key}: ${violation}`;
       };
       return {

@@ -77,16 +77,18 @@ describe('a job', () => {
 
   it('repeats a tick whose work threw with atLeastOnce', async () => {
     const cluster = new SimulatedFronts({ cron });
-    const [one, other] = [cluster.program(), cluster.program()];
+    const [alice, bob] = [cluster.program(), cluster.program()];
     let failedMs = 0;
     const fail = ({ tickMs }: Run) => {
       failedMs = tickMs;
       return Promise.reject(new Error('broken'));
     };
-    const failed = expect(start(one, fail, { delivery: 'atLeastOnce' })).rejects.toThrow('broken');
+    const failed = expect(start(alice, fail, { delivery: 'atLeastOnce' })).rejects.toThrow(
+      'broken',
+    );
     await cluster.runUntil(600);
     const runs: Run[] = [];
-    void start(other, (run) => void runs.push(run), { delivery: 'atLeastOnce' });
+    void start(bob, (run) => void runs.push(run), { delivery: 'atLeastOnce' });
     await cluster.runUntil(3_000);
     await failed;
     expect(runs[0]).toMatchObject({ token: 2, tickMs: failedMs });
@@ -94,19 +96,19 @@ describe('a job', () => {
 
   it('declines a tick whose claim was in flight when the runner was aborted', async () => {
     const cluster = new SimulatedFronts({ cron });
-    const [one, other] = [cluster.program(), cluster.program()];
+    const [alice, bob] = [cluster.program(), cluster.program()];
     const ticks: (number | string)[] = [];
     const abortController = new AbortController();
     const schedule = every(2_000);
     const work = (by: string) => (run: Run) => void ticks.push(run.tickMs - beginningMs, by);
     const long = { schedule, leaseMs: 60_000 };
-    const ended = start(one, work('one'), { ...long, signal: abortController.signal });
+    const ended = start(alice, work('one'), { ...long, signal: abortController.signal });
     // The claim has been sent, and its response has not arrived.
     await cluster.runUntil(2_003);
     abortController.abort(new Error('enough'));
     await cluster.runUntil(2_100);
     await ended;
-    void start(other, work('other'), long);
+    void start(bob, work('other'), long);
     await cluster.runUntil(3_500);
     expect(ticks).toEqual([2_000, 'other']);
   });
@@ -156,14 +158,14 @@ describe('a job', () => {
 
   it('resolves on abort, and rejects if its work throws', async () => {
     const cluster = new SimulatedFronts({ cron });
-    const [one, other] = [cluster.program(), cluster.program()];
+    const [alice, bob] = [cluster.program(), cluster.program()];
     const abortController = new AbortController();
-    const aborted = start(one, noop, { signal: abortController.signal });
+    const aborted = start(alice, noop, { signal: abortController.signal });
     await cluster.runUntil(1_200);
     abortController.abort(new Error('enough'));
     await aborted;
     const fail = () => Promise.reject(new Error('broken'));
-    const failed = expect(start(other, fail)).rejects.toThrow('broken');
+    const failed = expect(start(bob, fail)).rejects.toThrow('broken');
     await cluster.runUntil(3_000);
     await failed;
   });

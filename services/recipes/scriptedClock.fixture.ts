@@ -16,10 +16,10 @@ export class ScriptedClock {
   async advance(ms: number): Promise<void> {
     const untilMs = this.nowMs + ms;
     await flushPromises();
-    for (let at = this.#virtual.nextMs; at !== undefined && at <= untilMs; ) {
+    for (let nextMs = this.#virtual.nextMs; nextMs !== undefined && nextMs <= untilMs; ) {
       this.#virtual.step();
       await flushPromises();
-      at = this.#virtual.nextMs;
+      nextMs = this.#virtual.nextMs;
     }
     this.#virtual.runUntil(untilMs);
   }

@@ -29,7 +29,8 @@ export function semaphoreLaw(machine: string, permits: number): Law {
         (held) => !after.holders.some((current) => isSame(current, held)),
       );
       if (endedGrants.length > 0 && event.type === 'release') sometimes['a grant was released']++;
-      if (endedGrants.some(({ untilMs }) => untilMs <= step.at)) sometimes['a lease expired']++;
+      if (endedGrants.some(({ untilMs }) => untilMs <= step.logTimeMs))
+        sometimes['a lease expired']++;
       if (
         event.type === 'renew' &&
         after.holders.some((current) => isExtended(before.holders, current))
@@ -69,13 +70,13 @@ function checkPermits({ holders, waiters }: SemaphoreContext, permits: number) {
   return undefined;
 }
 
-function checkLeases(endedGrants: readonly Holder[], { event, at, after }: SemaphoreStep) {
-  const overdue = after!.holders.find(({ untilMs }) => untilMs <= at);
+function checkLeases(endedGrants: readonly Holder[], { event, logTimeMs, after }: SemaphoreStep) {
+  const overdue = after!.holders.find(({ untilMs }) => untilMs <= logTimeMs);
   if (overdue !== undefined) return `token ${overdue.token} is held longer than its lease`;
   const taken = endedGrants.find(({ claim, token, untilMs }) => {
     const isRelease = event.type === 'release' && event.claim === claim;
     const isGivenBack = isRelease && (event.token ?? token) === token;
-    return untilMs > at && !isGivenBack;
+    return untilMs > logTimeMs && !isGivenBack;
   });
   return taken === undefined ? undefined : `token ${taken.token} was taken from its holder`;
 }
@@ -90,8 +91,8 @@ function checkTokens(before: SemaphoreContext, after: SemaphoreContext) {
 }
 
 /** Checks FIFO order: no waiter with a live lease was overtaken. */
-function checkOrder({ at, before = emptySemaphore, after }: SemaphoreStep) {
-  const waiting = before.waiters.filter(({ untilMs }) => untilMs > at);
+function checkOrder({ logTimeMs, before = emptySemaphore, after }: SemaphoreStep) {
+  const waiting = before.waiters.filter(({ untilMs }) => untilMs > logTimeMs);
   const granted = waiting.findLastIndex(({ claim }) =>
     after!.holders.some((holder) => holder.claim === claim),
   );

@@ -65,7 +65,7 @@ export class SimulatedFronts {
   /** Runs until time `ms`, and calls `afterStep` after each step that involved a program. */
   async runUntil(ms: number, afterStep: () => void = () => {}): Promise<void> {
     const { clock } = this.#simulation.surroundings;
-    for (let at = clock.nextMs; at !== undefined && at <= ms; at = clock.nextMs) {
+    for (let nextMs = clock.nextMs; nextMs !== undefined && nextMs <= ms; nextMs = clock.nextMs) {
       if (!this.#simulation.step()) return;
       if (!this.#hasProgramRun) continue;
       this.#hasProgramRun = false;

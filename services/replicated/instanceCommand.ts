@@ -1,7 +1,6 @@
 /** The commands, queries and results of replicated machines, and their validation. */
 import type { EventObject } from 'xstate';
-import type { Packed } from './packing/pack.js';
-import { unpack } from './packing/pack.js';
+import { type Packed, unpack } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 

@@ -1,6 +1,6 @@
 /**
- * Applies events, timers and activity outcomes to the instances of one server, and serves views of
- * their state. Every change is a deterministic function of the log.
+ * Applies events, timers and activity outcomes to the instances of one server. Each step is
+ * computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
 import type { EventObject } from 'xstate';
 import { findPendingActivity, outcomeEvent } from './activities/claims.js';

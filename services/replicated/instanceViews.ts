@@ -7,11 +7,15 @@ import { type MachineRelease, migratedStateOf, type Releases } from './releases.
 import { limits } from './sandbox/limits.js';
 import type { Instance } from './state/instance.js';
 import { InstanceStore } from './state/instanceStore.js';
-import type { UpgradeCheckResult, UpgradeQuery } from './upgrade.js';
-import { countIncompatible, upgradeProblem } from './upgrade.js';
+import {
+  countIncompatible,
+  type UpgradeCheckResult,
+  type UpgradeQuery,
+  upgradeProblem,
+} from './upgrade.js';
 import type { StepContext } from './validation/stepContext.js';
 
-/** The read side of `InstanceSteps`: presents states in the log's version of the machines. */
+/** The base class of `InstanceSteps`. */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;
@@ -40,7 +44,7 @@ export class InstanceViews {
    * if this server lacks that version.
    */
   release(fallbackVersion = this.#releases.newest.version): MachineRelease {
-    return this.#releases.at(this.#store.release || fallbackVersion);
+    return this.#releases.get(this.#store.release || fallbackVersion);
   }
 
   /** Tags a response with the log's version of the machines. */
@@ -71,7 +75,7 @@ export class InstanceViews {
     const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
     const incompatible = countIncompatible(
       instances,
-      this.#releases.at(upgrade),
+      this.#releases.get(upgrade),
       this.stepContext(this.logTimeMs, 0),
     );
     return { unfit: incompatible, version, ...(next === undefined ? {} : { next }) };
@@ -87,7 +91,7 @@ export class InstanceViews {
     };
     const incompatible = countIncompatible(
       changed(),
-      this.#releases.at(upgrade),
+      this.#releases.get(upgrade),
       this.stepContext(this.logTimeMs, 0),
     );
     const problem = upgradeProblem(upgrade, incompatible);

@@ -63,7 +63,7 @@ export class Releases {
   }
 
   /** Returns a version. Throws {@link CannotApply} if this server lacks it. */
-  at(version: number): MachineRelease {
+  get(version: number): MachineRelease {
     const release = this.#byVersion.get(version);
     if (release !== undefined) return release;
     const versions = [...this.#byVersion.keys()].toReversed().join(' and ');
@@ -107,11 +107,11 @@ export function migrateState(
   const { migrate, version, traps } = release;
   if (from >= version || migrate === undefined) return state;
   const { machine, key } = parseAddress(address);
-  const { value, context, output, error, ...rest } = state;
+  const { value, context, output, error, ...statusAndHistory } = state;
   const old: OldInstance = {
     machine,
     key,
-    ...rest,
+    ...statusAndHistory,
     value: value as StateValue,
     context: unpack(context, 'context'),
     ...(output === undefined ? {} : { output: unpack(output, 'output') }),

@@ -16,8 +16,7 @@ import type {
   InstanceView,
   ReleaseTag,
 } from '../instanceCommand.js';
-import type { Packed } from '../packing/pack.js';
-import { unpack } from '../packing/pack.js';
+import { type Packed, unpack } from '../packing/pack.js';
 import { localInstances, type Unsubscribe, type Update, type Watchable } from './watchable.js';
 
 /**
@@ -122,10 +121,10 @@ class UpdateQueue {
   put(update: Update): void {
     if (this.#isClosed || update.version <= this.#version) return;
     this.#version = update.version;
-    const { isCompacted, ...rest } = update;
+    const { isCompacted, ...withoutFlag } = update;
     // Skip updates for an instance that does not exist yet. A new subscriber has missed nothing.
     if (update.state === undefined && !this.#instanceExists) return;
-    const toDeliver = this.#instanceExists && isCompacted === true ? update : rest;
+    const toDeliver = this.#instanceExists && isCompacted === true ? update : withoutFlag;
     this.#instanceExists = update.state !== undefined;
     if (this.#pending.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
   }

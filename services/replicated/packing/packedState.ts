@@ -1,4 +1,4 @@
-/** Converts between XState snapshots and the JSON state of an instance. */
+/** Converts XState snapshots and errors to and from the JSON that instances store. */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { remembered } from '../../../machines/xstateInternals.js';

@@ -94,7 +94,7 @@ export class InstanceStore {
 
   /** Removes one timer from an instance. */
   forget(instance: Instance, timer: Timer): Instance {
-    const timers = instance.timers.filter((one) => one !== timer);
+    const timers = instance.timers.filter((other) => other !== timer);
     return this.change({ ...instance, timers, lastNumber: this.#lastNumber });
   }
 

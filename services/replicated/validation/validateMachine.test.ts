@@ -98,11 +98,11 @@ describe('validateMachine', () => {
   });
 
   it('reports all machines at once, with one line per finding', () => {
-    const one = createMachine({ id: 'one', entry: 'x', exit: 'y' });
-    const other = createMachine({ id: 'other', invoke: { src: work } });
+    const first = createMachine({ id: 'one', entry: 'x', exit: 'y' });
+    const second = createMachine({ id: 'other', invoke: { src: work } });
     const thrown = (() => {
       try {
-        return replicate({ one, other });
+        return replicate({ one: first, other: second });
       } catch (error) {
         return error as NotReplicable;
       }

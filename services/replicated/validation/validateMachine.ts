@@ -70,8 +70,8 @@ class MachineValidator {
   }
 
   #checkInvocations(machine: AnyStateMachine): void {
-    for (const { state, id, source, work, logic, ...rest } of invocationsOf(machine)) {
-      const { isMissing, systemId } = rest;
+    for (const { state, id, source, work, logic, ...details } of invocationsOf(machine)) {
+      const { isMissing, systemId } = details;
       const label = isInline(source) ? id : source;
       if (isMissing) this.#reportMissing(state, 'actor', label);
       else if (work === undefined) {
