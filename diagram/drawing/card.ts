@@ -112,9 +112,9 @@ function centred(line: TextLine, x: number, y: number, fontSize: number): Placed
 
 /** Formats the properties of a state as wrapped lines. */
 function propertyLines(state: ChartState): readonly TextLine[] {
-  return propertiesOf(state).flatMap(({ label: word, texts, isAction: isRule }) =>
+  return propertiesOf(state).flatMap(({ label, texts, isAction }) =>
     wrap(
-      [{ text: word, tone: 'hint' }, ...commaSeparated(texts, isRule ? 'rule' : 'hint')],
+      [{ text: label, tone: 'hint' }, ...commaSeparated(texts, isAction ? 'rule' : 'hint')],
       2 * cellLengthMax,
     ),
   );

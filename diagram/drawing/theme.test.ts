@@ -8,9 +8,9 @@ describe('a palette', () => {
   ];
 
   it.each(palettes)('%s has a text contrast of at least 4.5 to 1', (_, palette) => {
-    const { background: paper, state, compound: around, final: end, overviewState: step } = palette;
+    const { background, state, compound, final, overviewState } = palette;
     for (const text of Object.values(palette.tones)) {
-      for (const fill of [paper, state, around, end, step]) {
+      for (const fill of [background, state, compound, final, overviewState]) {
         expect(contrast(text, fill), `${text} on ${fill}`).toBeGreaterThanOrEqual(4.5);
       }
     }

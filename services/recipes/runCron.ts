@@ -170,7 +170,7 @@ class CronRunner {
     const mayRepeat = delivery === 'atLeastOnce';
     const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous) };
     const event = { type: 'claim', claim, runner, ...ticks, leaseMs, mayRepeat } as const;
-    const retryOptions = { validForMs, isWhole: true };
+    const retryOptions = { validForMs, isUninterruptible: true };
     const { snapshot, sentMs } = await this.#client.executeWithRetry(
       this.#logic,
       event,

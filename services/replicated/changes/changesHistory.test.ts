@@ -93,7 +93,7 @@ describe('a watcher that switches between servers', () => {
   );
 
   it('receives each change once and in order, or learns that some were dropped', () => {
-    const caseCounts = { told: 0, compacted: 0, several: 0, removed: 0, rejected: 0, waited: 0 };
+    const caseCounts = { delivered: 0, compacted: 0, several: 0, removed: 0, rejected: 0, waited: 0 };
     const make = replicate({ m: counter }, { finalKeptMs: 100, traps: true });
     const fresh = () => make('s') as unknown as Instances;
     const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
@@ -136,7 +136,7 @@ describe('a watcher that switches between servers', () => {
 });
 
 type CaseCounts = Record<
-  'told' | 'compacted' | 'several' | 'removed' | 'rejected' | 'waited',
+  'delivered' | 'compacted' | 'several' | 'removed' | 'rejected' | 'waited',
   number
 >;
 
@@ -208,7 +208,7 @@ class Watcher {
         (update) => update.version > after! && update.version <= version,
       );
       expect(answer.changes).toEqual(expected.map(toWireChange));
-      if (expected.length > 0) this.#caseCounts.told++;
+      if (expected.length > 0) this.#caseCounts.delivered++;
       if (expected.length > 1) this.#caseCounts.several++;
       for (const { state, rejected } of expected) {
         if (state === undefined) this.#caseCounts.removed++;
