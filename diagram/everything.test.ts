@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createMachine } from 'xstate';
 import { chartOf } from './chart.js';
 import { toSvg } from './drawing/toSvg.js';
 import { everything, expectedFragments } from './everything.fixture.js';
@@ -38,9 +39,35 @@ describe('a machine that uses every XState feature', () => {
 });
 
 describe('the JSON of a chart', () => {
-  it('is the chart with a format version', () => {
-    const document = JSON.parse(toJson(chart));
-    expect(document).toMatchObject({ format: 'raftchart-chart', version: 1 });
-    expect(document.chart).toEqual(JSON.parse(JSON.stringify(chart)));
+  it('has a format version, and omits what a state or transition does not have', () => {
+    const states = { a: { on: { go: { guard: 'isUp', target: 'b', actions: 'act' } } }, b: {} };
+    const machine = createMachine({ id: 'm', initial: 'a', states } as never);
+    const document = JSON.parse(toJson(chartOf(machine)));
+    expect(document).toMatchObject({ format: 'raftchart-chart', version: 1, chart: { id: 'm' } });
+    expect(document.chart.states[0]).toEqual({
+      id: 'm.a',
+      name: 'a',
+      type: 'atomic',
+      tags: [],
+      entry: [],
+      exit: [],
+      invokes: [],
+      states: [],
+      transitions: [
+        {
+          line: 'a: go line 1',
+          event: 'go',
+          trigger: 'event',
+          type: 'go',
+          guard: 'isUp',
+          condition: { name: 'isUp' },
+          rules: ['act'],
+          targets: ['m.b'],
+          isInternal: false,
+          isForbidden: false,
+          reenters: false,
+        },
+      ],
+    });
   });
 });

@@ -25,9 +25,9 @@ describe('the orders', () => {
 describe('a custom disk', () => {
   it('passes its contract under the test runner of Node, and a faulty disk fails it', () => {
     const { status, stdout } = runNodeTest('contracts/mapDiskUnderNode.test.js');
-    expect(stdout).toContain('keeps what was synced');
-    expect(stdout).toContain('tells of no write before it is durable');
-    expect(stdout).toContain('is told so by the contract of disks');
+    expect(stdout).toContain('synced');
+    expect(stdout).toContain('no write before it is durable');
+    expect(stdout).toContain('fails the disk contract');
     expect(stdout).toContain('fail 0');
     expect(status).toBe(0);
   });

@@ -150,8 +150,9 @@ describe('the command in a checkout', () => {
 });
 
 describe('the prepare script in a checkout', () => {
-  const prepare = () =>
-    workplace.runScript(pathOf('tools/buildCheckout.js'), '--after-install').ended;
+  const { scripts } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
+  const [, script, ...args] = (scripts.prepare as string).split(' ');
+  const prepare = () => workplace.runScript(pathOf(script!), ...args).ended;
 
   it.runIf(triesAll)('builds, so that the first command does not have to', async () => {
     expect(await prepare()).toBe(0);
@@ -170,11 +171,6 @@ describe('the prepare script in a checkout', () => {
     rmSync(pathOf('node_modules/typescript'));
     expect(await prepare()).toBe(0);
     expect(existsSync(pathOf('dist'))).toBe(false);
-  });
-
-  it('is what package.json says', () => {
-    const { scripts } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'));
-    expect(scripts.prepare).toBe('node tools/buildCheckout.js --after-install');
   });
 });
 

@@ -1,23 +1,53 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Script } from 'node:vm';
-import { describe, expect, it } from 'vitest';
-import { pageScript, pageStyle } from '../sim/page/pageParts.js';
+import { runInNewContext, Script } from 'node:vm';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { pageScript } from '../sim/page/pageParts.js';
+import { pageParts } from './pageParts.js';
 
-const browser = fileURLToPath(new URL('../sim/page/browser', import.meta.url));
+const browserFiles = readdirSync(fileURLToPath(new URL('../sim/page/browser', import.meta.url)));
+const scriptNames = browserFiles.filter((name) => name.endsWith('.js'));
+const styleNames = browserFiles.filter((name) => name.endsWith('.css'));
 
-describe('the code of the page of a run', () => {
-  it('has every file of the folder', () => {
-    const names = readdirSync(browser).filter((name) => /\.(js|css)$/u.test(name));
-    expect(names).toContain('page.js');
-    for (const name of names) {
-      const [opening = ''] = readFileSync(path.join(browser, name), 'utf8').split(/\*\/|\}/u);
-      expect(name.endsWith('.js') ? pageScript : pageStyle).toContain(opening);
-    }
+/** Bundles a folder that has the file names of `sim/page/browser`, and evaluates the result. */
+function bundle(contentOf: (name: string) => string): { pageScript: string; pageStyle: string } {
+  const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-page-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const name of [...scriptNames, ...styleNames]) {
+    writeFileSync(path.join(folder, name), contentOf(name));
+  }
+  const declarations = pageParts(folder).replaceAll(/^export /gmu, '');
+  return runInNewContext(`${declarations}; ({ pageScript, pageStyle })`);
+}
+
+describe('the bundle of the run page', () => {
+  it('runs every script of the folder once, with page.js last', () => {
+    const ran: string[] = [];
+    runInNewContext(bundle((name) => `ran.push('${name}');\n`).pageScript, { ran });
+    expect(ran.toSorted()).toEqual(scriptNames.toSorted());
+    expect(ran.at(-1)).toBe('page.js');
   });
 
-  it('is one script that browsers can read: no name is given twice', () => {
+  it('contains every style sheet of the folder', () => {
+    const { pageStyle } = bundle((name) => `/* ${name} */`);
+    expect(pageStyle.split('\n').toSorted()).toEqual(
+      styleNames.map((name) => `/* ${name} */`).toSorted(),
+    );
+  });
+
+  it('lets a script use what it imports from another, and leaves strings intact', () => {
+    const library = scriptNames.find((name) => name !== 'page.js')!;
+    const text = 'export `a` "b" \\ c';
+    const sources: Record<string, string> = {
+      [library]: `export const text = ${JSON.stringify(text)};\nexport const id = (x) => x;`,
+      'page.js': `import {\n  id,\n  text,\n} from './${library}';\nid(text);\n`,
+    };
+    expect(runInNewContext(bundle((name) => sources[name] ?? '').pageScript)).toBe(text);
+  });
+
+  it('compiles as one classic script, so no top-level constant is declared twice', () => {
     expect(() => new Script(pageScript)).not.toThrow();
   });
 });

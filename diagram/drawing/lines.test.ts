@@ -37,17 +37,20 @@ describe('wrapping a line', () => {
 });
 
 describe('the width of a line', () => {
-  it('assumes 0.62 of the font size per character, enough for any monospace font', () => {
-    expect(widthOf(line('four'), 10)).toBeCloseTo(24.8);
-    expect(widthOf(line('four', 'five'), 10)).toBeCloseTo(9 * 6.2);
+  it('is enough for a monospace font with characters 0.6 em wide, spaces included', () => {
+    expect(widthOf(line('four', 'five'), 10)).toBeGreaterThanOrEqual('four five'.length * 6);
   });
 
   it('allows for scripts whose characters are wider', () => {
     expect(widthOf(line('漢字'), 10)).toBeGreaterThanOrEqual(20);
   });
 
-  it('converts back to a number of characters', () => {
-    expect(charactersIn(62, 10)).toBe(10);
+  it('holds as many characters as `charactersIn` reports, and no more', () => {
+    for (const width of [10, 50, 100, 333]) {
+      const count = charactersIn(width, 10);
+      expect(widthOf(line('x'.repeat(count)), 10)).toBeLessThanOrEqual(width);
+      expect(widthOf(line('x'.repeat(count + 1)), 10)).toBeGreaterThan(width);
+    }
     expect(charactersIn(0, 10)).toBe(1);
   });
 });

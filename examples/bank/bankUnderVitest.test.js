@@ -25,7 +25,5 @@ it('the search finds a bank that reports a wrong balance', () => {
   };
   const buggyBank = fromReducer({ ...bank, apply });
   const search = { stateMachine: buggyBank, command, model: reducerModel(bank), shrinkRunsMax: 40 };
-  expect(() => assertLaws({ ...search, failuresMax: 1 })).toThrow(
-    'One order of all operations explains',
-  );
+  expect(() => assertLaws({ ...search, failuresMax: 1 })).toThrow('Linearizability');
 });

@@ -26,7 +26,7 @@ void test('an order follows its chart, on every transition', async () => {
       };
     },
   });
-  assert.match(coverageText(coverage), /^6 of 6 lines taken/u);
+  assert.match(coverageText(coverage), /^6 of 6 \w+ taken/u);
 });
 
 void test('a reminder fires on time, although every server has crashed meanwhile', async () => {

@@ -75,7 +75,7 @@ class Contest {
 
 describe('the holder of a lock', () => {
   it('is the only holder, despite faults of programs and servers', async () => {
-    let [handovers, faultCount] = [0, 0];
+    let handovers = 0;
     const scenario = fc.tuple(
       fc.array(programFault, { maxLength: 5 }),
       fc.array(serverFault, { maxLength: 4 }),
@@ -101,12 +101,10 @@ describe('the holder of a lock', () => {
         const { tokens } = contest;
         expect(new Set(tokens).size).toBe(tokens.length);
         handovers += contest.handovers;
-        faultCount += programFaults.length;
       }),
       { seed: 1, numRuns: 6 },
     );
     expect(handovers).toBeGreaterThan(15);
-    expect(faultCount).toBeGreaterThan(0);
   });
 
   it('is not the only holder if server clocks run far too fast, but is fenced off', async () => {

@@ -123,7 +123,10 @@ describe('an instance whose activity fails without onError', () => {
     log.adoptNewestRules();
     failActivity(log, runs);
     log.instances.tick(1e9);
-    expect(log.state()).toMatchObject({ status: 'error', error: { message: /bank/u } });
+    expect(log.state()).toMatchObject({
+      status: 'error',
+      error: { message: 'no answer from the bank' },
+    });
     log.apply({ duty: 'retry', machine: 'm', key: 'k' }, 2_500);
     log.commit(2_500);
     expect(runs).toHaveLength(2);
@@ -138,7 +141,10 @@ describe('an instance whose activity fails without onError', () => {
     failActivity(log, runs);
     log.adoptNewestRules();
     log.instances.tick(1e9);
-    expect(log.state()).toMatchObject({ status: 'error', error: { message: /bank/u } });
+    expect(log.state()).toMatchObject({
+      status: 'error',
+      error: { message: 'no answer from the bank' },
+    });
     expect(log.instances.failures().count).toBe(1);
     expect(() => log.apply({ duty: 'retry', machine: 'm', key: 'k' })).toThrow('forget() it');
   });

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
 import {
   assign,
   createActor,
@@ -287,10 +287,9 @@ describe('an actor on a cluster in this process', () => {
 
   it('has the types of its machine', () => {
     type Logic = ReturnType<typeof machines.actor<'order'>>;
-    const event: EventFromLogic<Logic> = { type: 'pay' };
-    // @ts-expect-error: there is no such event
-    const unknown: EventFromLogic<Logic> = { type: 'nothing' };
-    const context = (snapshot: SnapshotFrom<Logic>): Map<string, number> => snapshot.context.lines;
-    expect([event, unknown, context]).toHaveLength(3);
+    expectTypeOf<EventFromLogic<Logic>['type']>().toEqualTypeOf<
+      'add' | 'pay' | 'break' | 'hurry'
+    >();
+    expectTypeOf<SnapshotFrom<Logic>['context']['lines']>().toEqualTypeOf<Map<string, number>>();
   });
 });

@@ -93,7 +93,14 @@ describe('a watcher that switches between servers', () => {
   );
 
   it('receives each change once and in order, or learns that some were dropped', () => {
-    const caseCounts = { delivered: 0, compacted: 0, several: 0, removed: 0, rejected: 0, waited: 0 };
+    const caseCounts = {
+      delivered: 0,
+      compacted: 0,
+      several: 0,
+      removed: 0,
+      rejected: 0,
+      waited: 0,
+    };
     const make = replicate({ m: counter }, { finalKeptMs: 100, traps: true });
     const fresh = () => make('s') as unknown as Instances;
     const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
