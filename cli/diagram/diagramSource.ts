@@ -84,7 +84,7 @@ function selectMachine(
     const isExported = Object.hasOwn(exported, name);
     throw badInput(
       `${file}: ${name} ${isExported ? 'is not an XState 5 machine' : 'is not exported'}; ` +
-        `${available}`,
+        available,
     );
   }
   const machine = machines.get('default') ?? [...machines.values()][0];

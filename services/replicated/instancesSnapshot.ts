@@ -157,7 +157,7 @@ export class InstancesSnapshotReader implements Restoring {
   #readTrailer(line: string): void {
     const { digest } = parseObject(line) as { readonly digest?: unknown };
     const { size } = this.#header!;
-    const { instanceCount: instances } = this.#store;
+    const instances = this.#store.instanceCount;
     if (instances !== size) {
       throw new UnreadableSnapshot(`it has ${instances} instances where ${size} were written`);
     }
