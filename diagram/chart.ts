@@ -63,16 +63,12 @@ export interface ChartTransition {
   readonly isInternal: boolean;
   /** True if it has no target and no actions, and only keeps the event from ancestor states. */
   readonly isForbidden: boolean;
-  /**
-   * True if a compound or parallel state is exited and re-entered, by a target within it or itself.
-   */
+  /** True if a state with children is exited and re-entered by a target within it. */
   readonly reenters: boolean;
   readonly description: string | undefined;
   /** The transition's `meta`, as JSON. */
   readonly meta: string | undefined;
-  /**
-   * How often it was taken, or true if taken an unknown number of times. Absent without coverage.
-   */
+  /** How often it was taken; true if the count is unknown. Absent without coverage data. */
   readonly taken?: number | true;
 }
 
@@ -112,10 +108,7 @@ export interface ChartState {
 /** A statechart as plain values, represented by its root state. */
 export type Chart = ChartState;
 
-/**
- * Converts any XState 5 machine to a chart. Anonymous guards, actions and actors appear as
- * `(unnamed)`.
- */
+/** Converts any XState 5 machine to a chart. Anonymous functions appear as `(unnamed)`. */
 export function chartOf(machine: AnyStateMachine): Chart {
   return stateOf(machine.root);
 }

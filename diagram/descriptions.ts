@@ -48,10 +48,7 @@ export function stateLines(state: ChartState): readonly string[] {
   ];
 }
 
-/**
- * Formats transitions as `event [guard] / actions (notes)`, merging those that differ only in the
- * event.
- */
+/** Formats transitions as `event [guard] / actions (notes)`, merging their events if possible. */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {

@@ -22,9 +22,7 @@ export function safeIdentifiers(
   );
 }
 
-/**
- * Makes text safe for one line: line breaks and tabs become spaces, other control characters `?`.
- */
+/** Replaces line breaks and tabs with spaces, and other control characters with `?`. */
 export function withoutControls(text: string): string {
   return text.replace(/ *[\t\n\v\f\r\u0085\p{Zl}\p{Zp}]+ */gu, ' ').replace(/\p{C}/gu, '?');
 }

@@ -76,10 +76,10 @@ function operandText(part: GuardCondition): string {
 }
 
 /** The placeholder for a value that is known only at run time. */
-export const computedPlaceholder = '(computed)';
+const computedPlaceholder = '(computed)';
 
 /** Names that JavaScript infers for anonymous functions from their property. They mean nothing. */
-export const inferredNames: ReadonlySet<string> = new Set([
+const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',
   'actions',
@@ -104,7 +104,7 @@ export function formatValue(value: unknown): string {
 }
 
 /** The placeholder for an anonymous inline guard, action or actor. */
-export const unnamed = '(unnamed)';
+const unnamed = '(unnamed)';
 
 /** Formats each built-in XState action as a list of words. */
 const builtinFormatters: Readonly<Record<string, (action: Made) => readonly string[]>> = {
@@ -130,9 +130,7 @@ const builtinFormatters: Readonly<Record<string, (action: Made) => readonly stri
   [ownActions.enqueueActions]: () => ['enqueueActions'],
 };
 
-/**
- * Returns the display name of an action, or undefined for XState's internal actions for `after`.
- */
+/** Returns an action's display name; undefined for XState's internal actions for `after`. */
 export function actionName(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
   if (isInternalDelayAction(action as Made)) return undefined;
@@ -184,7 +182,7 @@ function delayText(delay: unknown): string {
 }
 
 /** Formats the input of an actor, if it has one. */
-export function formatInput(input: unknown): readonly string[] {
+function formatInput(input: unknown): readonly string[] {
   return input === undefined ? [] : ['with', formatValue(input)];
 }
 

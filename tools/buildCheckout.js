@@ -56,9 +56,7 @@ function build() {
   return true;
 }
 
-/**
- * Runs a script of this checkout, and returns whether it succeeded. Prints its output on failure.
- */
+/** Runs a script of this checkout, and returns true on success. Prints its output on failure. */
 function runScript(program, ...args) {
   const options = { cwd: root, encoding: 'utf8' };
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], options);

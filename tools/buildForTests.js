@@ -1,6 +1,4 @@
-/**
- * Vitest's global setup: builds `dist`, because tests that start processes run the compiled code.
- */
+/** Vitest's global setup: builds `dist` for the tests that start processes. */
 import { buildCheckout } from './buildCheckout.js';
 
 export default function buildForTests() {

@@ -1,7 +1,4 @@
-/**
- * Tries to kill one mutant: by a search in a child process or, if no invariant can expose it, by
- * its unit test.
- */
+/** Tries to kill one mutant, by a search in a child process or by its unit test. */
 import { fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -80,9 +77,7 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
 /** Bounded by runs, so that CPU contention cannot change the result. `msMax` only catches hangs. */
 const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
-/**
- * A fast `judgeMutant`: uses the pinned schedule or unit test if there is one, else a short search.
- */
+/** A fast `judgeMutant`: prefers the pinned schedule or the unit test to a short search. */
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   const { pinned, unitTest } = mutant;
   if (pinned !== undefined) return searchVerdict(mutant, { ...quickLimits, seeds: [] });

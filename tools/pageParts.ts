@@ -41,9 +41,7 @@ export function pageParts(browser: string): string {
   ].join('\n');
 }
 
-/**
- * Strips imports and exports. The files share one scope, so their top-level names must be unique.
- */
+/** Strips imports and exports. All files share one scope, so top-level names must be unique. */
 function stripModuleSyntax(code: string): string {
   return code.replaceAll(/^import \{[^}]*\} from '[^']*';\n/gmu, '').replaceAll(/^export /gmu, '');
 }

@@ -46,9 +46,7 @@ export interface ScenarioSearch {
   readonly isOver: () => boolean;
 }
 
-/**
- * Runs scenarios until `isOver`, and prints each failure immediately. Returns true if none failed.
- */
+/** Runs scenarios until `isOver`, printing each failure. Returns true if none failed. */
 export async function searchScenarios(search: ScenarioSearch): Promise<boolean> {
   const { seed, shard = { index: 0, of: 1 }, isOver } = search;
   let [played, failed] = [0, 0];

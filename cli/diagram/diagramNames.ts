@@ -1,7 +1,4 @@
-/**
- * The names of the formats and built-in charts, separate so that the CLI can list them without
- * loading them.
- */
+/** The names of the formats and built-in charts, which the CLI lists without loading them. */
 
 export const diagramFormats = ['svg', 'mermaid', 'dot', 'json', 'scxml', 'plantuml'] as const;
 

@@ -18,10 +18,7 @@ export interface BesideSourceOptions {
   readonly svg: string;
 }
 
-/**
- * Returns an SVG with the source on the left and the picture on the right, scaled to fit its
- * height.
- */
+/** Returns an SVG with the source on the left and the scaled picture on the right. */
 export function besideSource({ title, source, chart, svg }: BesideSourceOptions): string {
   const lines = source.trimEnd().split('\n');
   const { inner, width, height } = parseSvg(svg);

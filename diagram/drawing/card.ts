@@ -1,7 +1,4 @@
-/**
- * Lays out the card of a state: its name, its properties, and its table of transitions in source
- * order.
- */
+/** Lays out the card of a state: its name, its properties, and its table of transitions. */
 import type { ChartState, ChartTransition } from '../chart.js';
 import { notesOf, propertiesOf, takenLengthMax, takenText } from '../descriptions.js';
 import { type Card, lineHeight, nameFontSize, type PlacedLine, textFontSize } from './drawing.js';

@@ -55,9 +55,7 @@ export interface PlacedEdge {
   readonly route: readonly Point[];
   readonly label: Box;
   readonly lines: readonly TextLine[];
-  /**
-   * Whether the edge is on the main path, from a state to its next sibling, which is emphasized.
-   */
+  /** Whether the edge is on the emphasized main path, from a state to its next sibling. */
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;

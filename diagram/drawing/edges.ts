@@ -26,10 +26,7 @@ export function edgesOf(chart: Chart): readonly Edge[] {
   return mergeEdges(unmerged);
 }
 
-/**
- * Returns the edges between top-level states. Omits edges within one of them, and the root's own
- * transitions.
- */
+/** Returns the edges between top-level states, without their inner edges or the root's own. */
 export function outerEdgesOf(chart: Chart): readonly Edge[] {
   const outermost = new Map(
     chart.states.flatMap((outer) => statesOf(outer).map(({ id }) => [id, outer.id] as const)),
@@ -76,10 +73,7 @@ export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolea
   return transitions.every(({ taken }) => taken === 0);
 }
 
-/**
- * Returns the label of an edge, grouped by guard. More than `unguardedMax` unguarded events are
- * shown as a count.
- */
+/** Labels an edge, grouped by guard. Beyond `unguardedMax`, unguarded events are only counted. */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
   unguardedMax = Number.POSITIVE_INFINITY,

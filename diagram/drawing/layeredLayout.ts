@@ -72,9 +72,7 @@ export async function layeredLayout(chart: Chart, hasTables = true): Promise<Dra
   return drawingOf(chart, input, graph, ownLayouts[layoutKey(graph)] ?? (await runElk(graph)));
 }
 
-/**
- * Computes a chart's layout with `elkjs`, ignoring shipped layouts, and returns it with its key.
- */
+/** Returns a chart's layout key and its layout from `elkjs`, ignoring shipped layouts. */
 export async function computeLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
   const graph = graphOf(chart, layoutInputOf(chart));
   return [layoutKey(graph), await runElk(graph)];
@@ -122,9 +120,7 @@ function layoutInputOf(chart: Chart, hasTables = true): LayoutInput {
   };
 }
 
-/**
- * Orders siblings from the left: states on the main path, then the others, each in source order.
- */
+/** Orders siblings from the left: states on the main path first, otherwise in source order. */
 function siblingOptionsOf(state: ChartState, edges: readonly EdgeToPlace[]) {
   const regions = regionsOf(state);
   return state.states.map((child, index) => {
@@ -225,9 +221,7 @@ function initialDotId(id: string): string {
   return startPrefix + id;
 }
 
-/**
- * Returns all edges, sorted by the source order of their targets, which the layout then preserves.
- */
+/** Returns all edges in the source order of their targets, which the layout preserves. */
 function edgesToPlace(
   chart: Chart,
   linesOf: (edge: Edge) => readonly TextLine[],
@@ -246,9 +240,7 @@ function edgesToPlace(
   return [...statesOf(chart).flatMap(initialEdgesOf), ...edges];
 }
 
-/**
- * Returns the edges from a compound state's initial dot, or from a history state to its default.
- */
+/** Returns the edges from a state's initial dot, or from a history state to its default. */
 function initialEdgesOf(state: ChartState): readonly EdgeToPlace[] {
   const { id, initial, type } = state;
   if (initial === undefined) return [];

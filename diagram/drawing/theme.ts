@@ -5,18 +5,14 @@
 import { textFontSize } from './drawing.js';
 import type { Tone } from './lines.js';
 
-/**
- * `auto` follows the viewer's colour scheme if the renderer supports that, and is light otherwise.
- */
+/** `auto` follows the viewer's colour scheme, or is light if the renderer cannot detect it. */
 export type Theme = 'light' | 'dark' | 'auto';
 
 /** The colours of one theme. */
 export interface ChartPalette {
   /** The background. */
   readonly background: string;
-  /**
-   * The fills of a leaf state, a state with children, a final state, and a state in an overview.
-   */
+  /** The fills of leaf, compound and final states, and of the states in an overview. */
   readonly state: string;
   readonly compound: string;
   readonly final: string;

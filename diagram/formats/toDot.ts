@@ -61,9 +61,7 @@ function linesOf(state: ChartState): readonly string[] {
   ];
 }
 
-/**
- * Returns the edges from a compound state's initial dot, or from a history state to its default.
- */
+/** Returns the edges from a state's initial dot, or from a history state to its default. */
 function initialEdgesOf(
   state: ChartState,
   statesById: ReadonlyMap<string, ChartState>,

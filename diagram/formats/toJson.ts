@@ -1,7 +1,4 @@
-/**
- * Writes a statechart as JSON: the `Chart` itself, with a format version. Undefined fields are
- * omitted.
- */
+/** Writes a statechart as JSON: the `Chart` with a format version, without undefined fields. */
 import type { Chart } from '../chart.js';
 
 /** The version of the JSON format. Increment it for any change that could break a reader. */

@@ -6,9 +6,7 @@
 /** @typedef {Readonly<Record<string, number>>} Accounts */
 /** @typedef {{ readonly from?: string, readonly to: string, readonly amount: number }} Transfer */
 
-/**
- * A reducer for `fromReducer`. A transfer returns the source's new balance, a deposit the target's.
- */
+/** A reducer. A transfer returns the source's new balance, and a deposit the target's. */
 export const bank = {
   /** @type {Accounts} */
   initial: {},

@@ -13,10 +13,7 @@ export interface MapEntry<V = unknown> {
 }
 
 export type MapEvent =
-  /**
-   * `version` is the expected version of the entry, 0 for none. Without it the write is
-   * unconditional.
-   */
+  /** If `version` is given, the write requires the entry to have it (0: to be absent). */
   | {
       readonly type: 'set';
       readonly key: string;
@@ -71,10 +68,7 @@ export interface ReplicatedMap<V> {
   entries(): Promise<ReadonlyMap<string, MapEntry<V>>>;
   set(key: string, value: V): Promise<void>;
   delete(key: string): Promise<void>;
-  /**
-   * Sets the value if the entry has this version (0: if there is no entry). Otherwise resolves with
-   * false.
-   */
+  /** Sets the value if the entry has this version (0: is absent). Resolves with false if not. */
   setIf(key: string, value: V, version: number): Promise<boolean>;
   /**
    * Replaces a value with the result of `change`, and resolves with that result. Calls `change`

@@ -108,7 +108,7 @@ export class RecipeClient {
 }
 
 /** Whether a command may not have been applied and a retry could succeed. */
-export function isRetryable(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   return (
     error instanceof RaftError && error.outcome !== 'done' && !permanentErrorCodes.has(error.code)
   );

@@ -12,9 +12,7 @@ import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 export type CronLogic = ReplicatedLogic<Cron>;
 
 export interface Schedule {
-  /**
-   * Returns the first tick after `ms`, both in ms since the Unix epoch. Must be a pure function.
-   */
+  /** Returns the first tick after `ms`, in ms since the Unix epoch. Must be a pure function. */
   next(ms: number): number;
 }
 
@@ -22,10 +20,7 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   readonly schedule: Schedule;
   /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
-  /**
-   * What to do with missed ticks: run once for all that are due (*once*, the default), or skip
-   * them.
-   */
+  /** Whether missed ticks are covered by one run (*once*, the default) or skipped. */
   readonly missed?: 'once' | 'skip' | undefined;
   /** With *skip*: how late a tick may still be claimed, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
@@ -153,9 +148,7 @@ class CronRunner {
     return snapshot.context;
   }
 
-  /**
-   * The deadline for claiming a tick. A tick that is owed was once claimed in time, so it has none.
-   */
+  /** The deadline for claiming a tick. A requeued tick was claimed in time, so it has none. */
   #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;

@@ -205,10 +205,7 @@ export class HostedMachine {
 
 const emitInstead = 'emit() an event, and run the side effect in a listener';
 
-/**
- * Copies a machine so that each instance gets its own initial context and the number of microsteps
- * is bounded.
- */
+/** Copies a machine, with a fresh initial context per instance and a limit on microsteps. */
 function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   const { config } = machine;
   const context = config.context as unknown;
@@ -256,7 +253,7 @@ type Step = () => StepResult | undefined;
  * Runs the first step of each kind twice and compares the results. This catches nondeterminism that
  * traps cannot, such as an imported random generator or a variable outside the machine.
  */
-export class DeterminismCheck {
+class DeterminismCheck {
   readonly #checkedKinds = new Set<string>();
 
   /**

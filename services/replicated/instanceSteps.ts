@@ -66,10 +66,7 @@ export class InstanceSteps extends InstanceViews {
     this.#finalKeptMs = finalKeptMs;
   }
 
-  /**
-   * Applies an event, and creates the instance if needed. If the machine throws, the event has no
-   * effect.
-   */
+  /** Applies an event, creating the instance if needed. An event that throws has no effect. */
   send(command: InstanceCommand, index: number, logTimeMs: number): InstanceView {
     const release = this.release(command.release ?? 1);
     this.store.release = release.version;
@@ -89,10 +86,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /**
-   * Applies the outcome of an activity. Ignores it if its claim is stale or the activity was
-   * cancelled.
-   */
+  /** Applies the outcome of an activity, unless its claim is stale or it was cancelled. */
   settle(outcome: SettleCommand, logTimeMs: number): void {
     const { number, token } = outcome;
     const pending = findPendingActivity(this.store, number);
@@ -297,7 +291,7 @@ function byDeadline(a: Timer, b: Timer): number {
 }
 
 /** The tentative next state of an instance. It is discarded if a step throws. */
-export interface Draft {
+interface Draft {
   readonly state: PackedState;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
@@ -307,17 +301,14 @@ export interface Draft {
 }
 
 /** The log time of a step, and how long a final instance is retained, both in ms. */
-export interface DraftOptions {
+interface DraftOptions {
   readonly at: number;
   readonly finalKeptMs: number;
   /** The version of the step semantics; see `rules.ts`. */
   readonly rules: number;
 }
 
-/**
- * Applies the result of a step to a draft. Throws if the instance exceeds its timer or activity
- * limit.
- */
+/** Applies a step's result to a draft. Throws if there are too many timers or activities. */
 function applyStep(draft: Draft, result: StepResult, options: DraftOptions): Draft {
   const { state } = result;
   const emitted = [...draft.emitted, ...result.emitted];

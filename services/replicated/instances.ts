@@ -55,9 +55,7 @@ import type { UpgradeQuery } from './upgrade.js';
 
 /** Must be identical on every server. */
 export interface InstancesOptions extends InstanceStepsOptions {
-  /**
-   * Interval between comparisons of the servers' state digests, in ms. An idle cluster skips them.
-   */
+  /** Interval between comparisons of the servers' state digests while the state changes. */
   readonly compareEveryMs: number;
   /** Runs activities. The default awaits their promises. */
   readonly doWork?: DoWork | undefined;
@@ -196,9 +194,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     });
   }
 
-  /**
-   * The digest of all instances. Servers that have applied the same entries have the same digest.
-   */
+  /** The digest of all instances, equal on servers that have applied the same entries. */
   digest(): string {
     return formatDigest(this.#steps.store.digest);
   }
@@ -264,10 +260,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     return this.#steps.retry(instance, index, logTimeMs);
   }
 
-  /**
-   * Starts a claimed activity if this server is the leader. The claim belongs to the leader of its
-   * entry's term.
-   */
+  /** Starts a claimed activity if this server is the leader, and so the claim's owner. */
   #startClaimed({ instance, activity }: PendingActivity): void {
     if (this.#leaderTasks === undefined) return;
     const { number, source, input, claim } = activity;

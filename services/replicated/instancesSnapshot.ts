@@ -242,10 +242,7 @@ export class LineReader {
     return this.#partialLineBytes > 0;
   }
 
-  /**
-   * Calls `onLine` for each line that ends in this chunk. Throws if a line is too long or not
-   * UTF-8.
-   */
+  /** Calls `onLine` for each completed line. Throws if a line is too long or not UTF-8. */
   push(chunk: Uint8Array): void {
     let from = 0;
     for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, from)) {

@@ -96,9 +96,7 @@ export interface VersionedState {
   readonly from: number;
 }
 
-/**
- * Migrates a state to `release` if it comes from an older version. Errors from `migrate` propagate.
- */
+/** Migrates a state from an older version to `release`. Errors from `migrate` propagate. */
 export function migrateState(
   release: Omit<MachineRelease, 'machines'>,
   { address, state, from }: VersionedState,

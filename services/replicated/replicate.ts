@@ -264,7 +264,7 @@ function diagnose(
 }
 
 /** Hosts the same machine with another input function. */
-export type HostWithInput = (input: (key: string) => unknown) => HostedMachine;
+type HostWithInput = (input: (key: string) => unknown) => HostedMachine;
 
 /** Returns the fields other than `key` that the machine reads from its input. */
 function missingInputFields(hostWithInput: HostWithInput): readonly string[] {

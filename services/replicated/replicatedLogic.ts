@@ -325,11 +325,8 @@ export interface RejectedEvent {
   readonly error: Error;
 }
 
-/**
- * Sends each actor's events one at a time. With several in flight, a leader change could reorder
- * them.
- */
-export class SendQueue {
+/** Sends each actor's events one at a time, since a leader change could reorder them. */
+class SendQueue {
   readonly #lastSend = new WeakMap<object, Promise<void>>();
 
   /**

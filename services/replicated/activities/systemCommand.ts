@@ -10,10 +10,7 @@ export type SystemCommand =
   | SettleCommand
   /** The leader's state digest after the command at `index`. */
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
-  /**
-   * Switches the log to the version of the machines, or the rules, encoded in `release` (see
-   * `rules.ts`).
-   */
+  /** Switches the log to the machine version or the rules in `release` (see `rules.ts`). */
   | {
       readonly duty: 'upgrade';
       readonly release: number;

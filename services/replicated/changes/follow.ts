@@ -102,9 +102,7 @@ function localWatchables(connection: ActorConnection, query: InstanceQuery): rea
   return watchables;
 }
 
-/**
- * Deduplicates the updates from one or more servers by version, and delivers them asynchronously.
- */
+/** Deduplicates updates from one or more servers by version, and defers their delivery. */
 class UpdateQueue {
   readonly #clock: Clock;
   readonly #subscriber: Subscriber;

@@ -33,9 +33,7 @@ export type Packed =
 /** Maximum nesting depth. Deeper values could overflow the stack on some servers only. */
 export const depthMax = 100;
 
-/**
- * Thrown for a value that cannot be packed or unpacked. The message gives its path and a remedy.
- */
+/** Thrown, with its path and a remedy, for a value that cannot be packed or unpacked. */
 export class NotPackable extends Error {
   constructor(path: string, problem: string) {
     super(`${path}: ${problem}`);
@@ -140,7 +138,7 @@ function isPlainNumber(value: number): boolean {
 }
 
 /** A fast check for values that need no encoding. */
-export function isPlainLeaf(value: unknown): value is string | boolean | null {
+function isPlainLeaf(value: unknown): value is string | boolean | null {
   return typeof value === 'string' || typeof value === 'boolean' || value === null;
 }
 
@@ -151,7 +149,7 @@ function isPlainObject(value: object): boolean {
 }
 
 /** Throws if `depth` exceeds `max`. */
-export function assertDepth(path: string, depth: number, max: number): void {
+function assertDepth(path: string, depth: number, max: number): void {
   if (depth <= max) return;
   const problem = `nested deeper than ${max}, or circular; flatten it`;
   throw new NotPackable(`${path.slice(0, 60)}…`, problem);

@@ -32,10 +32,7 @@ export function resolvedSnapshot(machine: AnyStateMachine, state: PackedState): 
   });
 }
 
-/**
- * Packs an XState snapshot. Throws for unserializable values, and for children other than
- * activities.
- */
+/** Packs an XState snapshot. Throws for unserializable values and non-activity children. */
 export function packSnapshot(
   snapshot: AnyMachineSnapshot,
   isActivity: (id: string) => boolean = () => false,

@@ -16,7 +16,7 @@ const localDateMethods = [
  * Traps for the Date methods that depend on the server's time zone or locale. There are many and
  * most steps use no date, so they are installed only once a date is created.
  */
-export class DateTraps {
+class DateTraps {
   readonly #methods: Record<string, unknown>;
   readonly #traps: readonly (() => never)[];
   #hasDates = false;

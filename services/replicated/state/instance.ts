@@ -25,9 +25,7 @@ export interface Activity {
   readonly input?: Packed;
   /** A unique, increasing sequence number, shared with timers. */
   readonly number: number;
-  /**
-   * The term of the leader that runs the activity, and a fencing token that grows with each claim.
-   */
+  /** The term of the leader that runs the activity, and the fencing token of its claim. */
   readonly claim?: { readonly term: number; readonly token: number };
 }
 
@@ -43,10 +41,7 @@ export interface InstanceFailure {
 export interface Instance {
   /** `machine/key`. */
   readonly address: string;
-  /**
-   * The number of the last change to this instance. One counter numbers the changes to all
-   * instances.
-   */
+  /** The number of this instance's last change, from a counter shared by all instances. */
   readonly version: number;
   /** The `PackedState` as JSON. */
   readonly text: string;
@@ -65,10 +60,7 @@ export interface Instance {
   readonly digest: StateDigest;
 }
 
-/**
- * A 64-bit hash in two halves. The digest of a set is the sum of its members' digests, so order
- * does not matter.
- */
+/** A 64-bit hash in two halves. A set's digest is the sum of its members' digests. */
 export interface StateDigest {
   readonly low: number;
   readonly high: number;

@@ -1,7 +1,4 @@
-/**
- * The replicated state of all instances: the instances, their timer and activity indexes, and the
- * counters.
- */
+/** The replicated state: the instances, their timer and activity indexes, and the counters. */
 import { createInstance, type Instance, type Timer } from './instance.js';
 import { type FrozenTable, InstanceTable } from './instanceTable.js';
 import { TimerQueue } from './timerQueue.js';

@@ -57,9 +57,7 @@ export function onOccasion<T>(context: StepContext, step: () => T): T {
   }
 }
 
-/**
- * Derives a seed from an instance's address and a log index or a negated timer or activity number.
- */
+/** Derives a seed from an address and a log index or a negated timer or activity number. */
 export function seedOf(number: number, address: string): number {
   let seed = Math.imul(number | 0, 0x9e3779b1) ^ Math.imul((number / twoTo32) | 0, 0x85ebca6b);
   for (let index = 0; index < address.length; index++) {
