@@ -1,7 +1,7 @@
 /**
- * The way of a test cluster's own client to the server that leads: at once, and past the network,
- * so that no fault stands between a test and the cluster that it asks. Whoever has committed a
- * command has answered it, too, before anybody can see what it has changed.
+ * Connects a test cluster's own client directly to the leader. Requests bypass the simulated
+ * network, so no injected fault affects them. A leader responds to a command in the step that
+ * commits it, before the command's effects can be observed.
  */
 import { NEVER } from 'rxjs';
 import { jsonCodec } from '../actors/applying/stateMachine.js';
@@ -12,12 +12,12 @@ import type { Clock } from '../actors/time/clock.js';
 import type { ForwardRequest, Transport } from '../actors/transport/transport.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 
-/** A server that has not answered for so long is asked no more; virtual ms. */
+/** Timeout for a server's response, in virtual ms. */
 const silenceMs = 250;
-/** Watches are answered by so much at the latest, virtual ms: their server may be gone by then. */
+/** A watch returns after `holdMs` virtual ms at the latest, since its server may have crashed. */
 const watches = { holdMs: 100 };
 
-const nobody = { type: 'notDone', reason: 'no server runs that could take it' } as const;
+const nobody = { type: 'notDone', reason: 'no server is running' } as const;
 const moved = { type: 'notDone', reason: 'another server leads now' } as const;
 
 export class ClusterPort implements RequestPort {
@@ -36,7 +36,7 @@ export class ClusterPort implements RequestPort {
     this.#routerOf(actor).request(what, done);
   }
 
-  /** The server that leads; else one that runs, and may know better before long. */
+  /** Returns the leader or, if there is none, any running server. */
   entrance(): ServerActor | undefined {
     const running = this.#servers.filter(({ actor, isPaused }) => actor?.snapshot && !isPaused);
     return (leaderOf(this.#servers) ?? running[0])?.actor;
@@ -58,7 +58,9 @@ export class ClusterPort implements RequestPort {
   }
 }
 
-/** What is not for the server itself goes back to whoever asked, who knows the others. */
+/**
+ * A transport that rejects every forwarded request, so that the client retries at the new leader.
+ */
 const unconnected: Transport = {
   messages$: NEVER,
   notices$: NEVER,

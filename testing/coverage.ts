@@ -1,16 +1,16 @@
-/** What tests from a machine have covered of its chart, and what they have not. */
+/** Transition coverage of model-based tests. A "line" is one transition of the chart. */
 
 export interface Coverage {
-  /** Paths or runs, and the events in them. */
+  /** Number of paths (or runs), and the total number of events in them. */
   readonly paths: number;
   readonly events: number;
-  /** States that are different by the abstraction, or as JSON. */
+  /** Number of distinct states, compared by `abstract` or else as JSON. */
   readonly states: number;
-  /** False: there are more states than `limit`. */
+  /** Whether the exploration was complete. False if there are more states than `limit`. */
   readonly isWhole: boolean;
-  /** How often each line of the chart was taken, by its name. */
+  /** How often each transition was taken, by name. */
   readonly lines: Readonly<Record<string, number>>;
-  /** The names of those that were never. */
+  /** Names of the transitions that were never taken. */
   readonly untaken: readonly string[];
 }
 
@@ -19,12 +19,12 @@ export class CoverageCount {
   #paths = 0;
   #events = 0;
 
-  /** `lines`: the names of all. */
+  /** `transitionNames` lists every transition of the chart. */
   constructor(lines: readonly string[]) {
     this.#lines = new Map(lines.map((name) => [name, 0]));
   }
 
-  /** One path more, by the lines that each of its steps has taken; the first is its beginning. */
+  /** Counts a path, given the transitions of each step. The first element is the initial state. */
   add(path: readonly { readonly lines: readonly string[] }[]): void {
     this.#paths++;
     this.#events += path.length - 1;
@@ -45,7 +45,7 @@ export class CoverageCount {
   }
 }
 
-/** Coverage for people: one line in all, and one for each line of the chart that was not taken. */
+/** Formats coverage: a summary line, then one line for each transition that was never taken. */
 export function coverageText({ paths, events, states, isWhole, lines, untaken }: Coverage): string {
   const total = Object.keys(lines).length;
   const taken = `${total - untaken.length} of ${total} lines taken`;

@@ -30,7 +30,7 @@ function counting(options: { servers?: number; seed?: number } = {}) {
 }
 
 describe('a test cluster', () => {
-  it('applies commands and answers queries while its time moves', async () => {
+  it('applies commands and serves queries while virtual time advances', async () => {
     const cluster = counting();
     expect(await cluster.settled(cluster.execute(41))).toBe(41);
     expect(await cluster.settled(cluster.execute(1))).toBe(42);
@@ -38,7 +38,7 @@ describe('a test cluster', () => {
     expect(await cluster.query(undefined, { consistency: 'local' })).toBe(42);
   });
 
-  it('moves time in advance and eventually, and nowhere else', async () => {
+  it('advances time only when the test asks for it', async () => {
     const cluster = counting();
     const before = cluster.clock.monotonicMs();
     let isAnswered = false;
@@ -49,24 +49,24 @@ describe('a test cluster', () => {
     expect([isAnswered, cluster.clock.monotonicMs()]).toEqual([true, before + 1_000]);
   });
 
-  it('answers what a condition answers once it holds', async () => {
+  it('returns the value of a condition once it is truthy', async () => {
     const cluster = counting();
     expect(await cluster.eventually(() => cluster.leader())).toMatch(/^s[123]$/u);
   });
 
-  it('says what did not hold in time, and how the servers are', async () => {
+  it('reports the unmet condition and the state of the servers on timeout', async () => {
     const cluster = counting();
     await cluster.eventually(() => cluster.leader());
     cluster.crash('s1');
     const waiting = cluster.eventually(() => false, 300);
     await expect(waiting).rejects.toThrow(
-      /within 300 ms of virtual time this did not hold: \(\) => false\nAt \d+ ms: s1 is down, s2/u,
+      /condition not met within 300 ms of virtual time: \(\) => false\nAt \d+ ms: s1 is down, s2/u,
     );
     const never = cluster.settled(new Promise(() => {}), 100);
     await expect(never).rejects.toThrow('within 100 ms of virtual time the promise did not settle');
   });
 
-  it('keeps what a condition threw last', async () => {
+  it('reports the last error of a condition as the cause', async () => {
     const cluster = counting();
     const cause = new Error('not yet');
     const waiting = cluster.eventually(() => {
@@ -75,23 +75,23 @@ describe('a test cluster', () => {
     await expect(waiting).rejects.toMatchObject({ cause });
   });
 
-  it('refuses a promise as a condition, and two that move time at once', async () => {
+  it('rejects an async condition, and concurrent attempts to advance time', async () => {
     const cluster = counting();
     const always = cluster.eventually(async () => false);
-    await expect(always).rejects.toThrow('give it to settled()');
+    await expect(always).rejects.toThrow('use settled()');
     const first = cluster.advance(50);
-    await expect(cluster.advance(50)).rejects.toThrow('time is moving already');
+    await expect(cluster.advance(50)).rejects.toThrow('time is already advancing');
     await first;
   });
 
-  it('moves time on, and by a number of ms', async () => {
+  it('rejects a negative or non-finite duration', async () => {
     const cluster = counting();
     for (const ms of [-1, Number.NaN, Number.POSITIVE_INFINITY]) {
-      await expect(cluster.advance(ms)).rejects.toThrow(`${ms} ms: time moves on`);
+      await expect(cluster.advance(ms)).rejects.toThrow(`cannot advance time by ${ms} ms`);
     }
   });
 
-  it('tells what befalls its servers, also those that start again', async () => {
+  it('emits the events of its servers, including restarted ones', async () => {
     const cluster = counting();
     const types: string[] = [];
     cluster.events$.subscribe(({ type }) => types.push(type));
@@ -105,13 +105,13 @@ describe('a test cluster', () => {
     expect(types).toContain('changed');
   });
 
-  it('refuses sizes and servers that are not there', () => {
-    expect(() => counting({ servers: 8 })).toThrow('servers: 8 is not a whole number from 1 to 7');
+  it('rejects invalid sizes and unknown servers', () => {
+    expect(() => counting({ servers: 8 })).toThrow('servers: 8 is not an integer from 1 to 7');
     expect(() => counting().crash('s4')).toThrow('there is no server s4, only s1, s2, s3');
     expect(() => counting().partition(['s1'], ['s1'])).toThrow('s1 is in two groups');
   });
 
-  it('does not mind fake timers', async () => {
+  it('works with fake timers', async () => {
     const cluster = counting();
     vi.useFakeTimers();
     try {
@@ -121,7 +121,7 @@ describe('a test cluster', () => {
     }
   });
 
-  it('works where nobody tells of timers and sockets', async () => {
+  it('works on a platform without async hooks', async () => {
     const platform = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined as never);
     const cluster = counting();
     platform.mockRestore();
@@ -130,7 +130,7 @@ describe('a test cluster', () => {
     clearTimeout(timer);
   });
 
-  it('stops at once, and twice', async () => {
+  it('stops immediately, and may be stopped twice', async () => {
     const cluster = counting();
     const unanswered = cluster.execute(1);
     await cluster.stop();
@@ -140,8 +140,8 @@ describe('a test cluster', () => {
   });
 });
 
-describe('what befalls a test cluster', () => {
-  it('is a crash: another server takes over, and the first recovers from its disk', async () => {
+describe('faults in a test cluster', () => {
+  it('a crash: another server takes over, and the old leader recovers from its disk', async () => {
     const cluster = counting();
     await cluster.settled(cluster.execute(1));
     const first = cluster.leader()!;
@@ -156,7 +156,7 @@ describe('what befalls a test cluster', () => {
     cluster.check();
   });
 
-  it('is a partition: the majority goes on, and heals what the others have missed', async () => {
+  it('a partition: the majority continues, and the minority catches up after healing', async () => {
     const cluster = counting({ servers: 5 });
     const first = await cluster.eventually(() => cluster.leader());
     const others = ['s1', 's2', 's3', 's4', 's5'].filter((id) => id !== first);
@@ -168,7 +168,7 @@ describe('what befalls a test cluster', () => {
     expect(await cluster.settled(cluster.execute(1))).toBe(6);
   });
 
-  it('is a partition without any majority: nothing is committed until it heals', async () => {
+  it('a partition without a majority: nothing is committed until it heals', async () => {
     const cluster = counting();
     await cluster.eventually(() => cluster.leader());
     cluster.partition();
@@ -181,7 +181,7 @@ describe('what befalls a test cluster', () => {
     expect(await cluster.settled(asked)).toBe(1);
   });
 
-  it('is a pause: who stood still finds another leading', async () => {
+  it('a pause: the resumed leader finds that another server leads', async () => {
     const cluster = counting();
     const first = await cluster.eventually(() => cluster.leader());
     cluster.pause(first);
@@ -194,7 +194,7 @@ describe('what befalls a test cluster', () => {
 });
 
 describe('two runs of a test', () => {
-  /** A program of a user with promises of its own, between commands and within its conditions. */
+  /** A user program that awaits its own promises between commands. */
   async function story(seed: number): Promise<string> {
     const cluster = counting({ seed });
     const seen: number[] = [];
@@ -214,7 +214,7 @@ describe('two runs of a test', () => {
     return `${cluster.digest} ${seen.join()} ${cluster.clock.monotonicMs()}`;
   }
 
-  it('are the same to the byte, with promises of its own in between', async () => {
+  it('are identical, even if the test awaits its own promises', async () => {
     const first = await story(1);
     expect(await story(1)).toBe(first);
     expect(await story(2)).not.toBe(first);
@@ -222,7 +222,7 @@ describe('two runs of a test', () => {
 });
 
 describe('a real timer or socket', () => {
-  it('that is pending fails the test by its name and place', async () => {
+  it('fails the test if it is pending, with its type and source location', async () => {
     const cluster = counting();
     const timer = setTimeout(() => {}, 60_000);
     await expect(cluster.advance(10)).rejects.toThrow(
@@ -235,7 +235,7 @@ describe('a real timer or socket', () => {
     clearInterval(interval);
   });
 
-  it('that is opened while time moves fails it as well', async () => {
+  it('fails the test if it is opened while time advances', async () => {
     const cluster = counting();
     let timer: NodeJS.Timeout | undefined;
     cluster.clock.schedule(5, () => (timer = setTimeout(() => {}, 60_000)));
@@ -243,7 +243,7 @@ describe('a real timer or socket', () => {
     clearTimeout(timer);
   });
 
-  it('is named if it is a socket', async () => {
+  it('is reported by type if it is a socket', async () => {
     const cluster = counting();
     const server = createTcpServer().listen(0);
     await expect(cluster.advance(10)).rejects.toThrow(/a TCP server at \S*createTestCluster/u);
@@ -251,7 +251,7 @@ describe('a real timer or socket', () => {
     await cluster.advance(10);
   });
 
-  it('is not its business if a timer of before opens it, as one of another test', async () => {
+  it('is ignored if a timer from an earlier test opens it', async () => {
     let fired = 0;
     const again = () => {
       fired++;
@@ -263,7 +263,7 @@ describe('a real timer or socket', () => {
     clearTimeout(timer);
   });
 
-  it('that is over is none of its business, nor what is due at once', async () => {
+  it('is ignored if it has finished or is due immediately', async () => {
     const cluster = counting();
     await aMoment();
     let turns = 0;
@@ -273,10 +273,10 @@ describe('a real timer or socket', () => {
   });
 });
 
-describe('a broken law', () => {
-  it('fails whatever moves time, and check', async () => {
+describe('a violated invariant', () => {
+  it('fails check() and every call that advances time', async () => {
     let differing = 0;
-    /** Its servers answer differently, which no law allows. */
+    /** A nondeterministic state machine: each server returns a different result. */
     const stateMachine = () => {
       const number = ++differing;
       return {

@@ -1,7 +1,7 @@
 /**
- * A cluster for tests: the servers that ship, in virtual time, with a network, disks and processes
- * that do what the test says. Nothing in it depends on how fast the machine is; two runs of a test
- * are the same run.
+ * An in-process cluster for tests: the production servers in virtual time, on a simulated network
+ * and simulated disks, with faults that the test injects. It is deterministic: two runs of a test
+ * are identical, whatever the speed of the machine.
  */
 import { Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
@@ -28,60 +28,61 @@ import { Plight } from './injectedFaults.js';
 import { TimeKeeper } from './timeKeeper.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {
-  /** How many, 1 to 7 (3): `s1`, `s2` and so on. */
+  /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
-  /** How many more can be added later, 0 to 7 (0): they get the ids that follow. */
+  /** Number of spare servers that can join later, 0 to 7 (default 0). They get the next ids. */
   readonly newcomers?: number;
-  /** Of all that chance decides: how long messages and disks take, who stands for election (0). */
+  /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
 }
 
 /** Virtual time moves only inside `advance`, `eventually` and `settled`. */
 export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R, Q, A> {
-  /** Servers of different groups do not hear each other; whoever is in none is alone. */
+  /** Partitions the network into `groups`. A server that is in no group is isolated. */
   partition(...groups: readonly (readonly ServerId[])[]): void;
   /** Ends every partition. */
   heal(): void;
-  /** The server loses power, and what its disk had not synced. */
+  /** Simulates a power failure: the server stops and loses all writes that were not fsynced. */
   crash(id: ServerId): void;
-  /** Starts a server that has crashed; it recovers from its disk. */
+  /** Restarts a crashed server, which recovers from its disk. */
   restart(id: ServerId): void;
-  /** The process stands still, until it is resumed: then it goes on as if nothing had been. */
+  /** Suspends the server's process, like SIGSTOP, until `resume` is called. */
   pause(id: ServerId): void;
   resume(id: ServerId): void;
   /**
-   * Changes who belongs to the cluster, for example `{ add: ['s4'], remove: ['s1'] }`: newcomers
-   * are started, and those that left stop. Answers and rejects as `server.changeMembers` does,
-   * while time moves.
+   * Changes the membership, for example `{ add: ['s4'], remove: ['s1'] }`. Added servers are
+   * started, and removed ones stop. Resolves and rejects like `server.changeMembers`, but only
+   * while virtual time advances.
    */
   changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void>;
-  /** Lets so much virtual time pass, ms. Rejects as `eventually` does. */
+  /** Advances virtual time by `ms`. Rejects on the same errors as `eventually`. */
   advance(ms: number): Promise<void>;
   /**
-   * Lets virtual time pass until the condition answers something that is neither false, 0, empty
-   * nor missing, and answers that. A condition that throws does not hold yet. Rejects if it does
-   * not hold within so long (10,000 virtual ms), if a law is broken, and where a real timer or
-   * socket is pending.
+   * Advances virtual time until `condition` returns a truthy value, and returns that value. A
+   * condition that throws counts as false. Rejects after `withinMs` (default 10,000 virtual ms), if
+   * an invariant is violated, or if a real timer or socket is pending.
    */
   eventually<T>(condition: () => T, withinMs?: number): Promise<NonNullable<T>>;
-  /** Lets virtual time pass until a promise has settled, as in `settled(cluster.execute(1))`. */
+  /** Advances virtual time until `promise` settles, as in `settled(cluster.execute(1))`. */
   settled<T>(promise: PromiseLike<T>, withinMs?: number): Promise<T>;
-  /** The server that leads; of several, the one of the highest term. */
+  /**
+   * Returns the leader. If several servers claim to lead, returns the one with the highest term.
+   */
   leader(): ServerId | undefined;
-  /** Throws `LawBrokenInTest` if the servers have broken a law of Raft. */
+  /** Throws `LawBrokenInTest` if the servers have violated a Raft invariant. */
   check(): void;
-  /** The time of the cluster. */
+  /** The cluster's virtual clock. */
   readonly clock: Clock;
-  /** Of all that has happened so far: two runs that differ have different ones. */
+  /** A hash of all events so far. Runs that differ have different digests. */
   readonly digest: string;
 }
 
-/** By then they have been founded and are starting, virtual ms. */
+/** The virtual time by which the servers are bootstrapped and starting, in ms. */
 const foundedMs = 10;
 const withinMsDefault = 10_000;
 
-/** Makes a cluster whose servers start. Its time stands still: nobody leads yet. */
+/** Creates a cluster and starts its servers. There is no leader until virtual time advances. */
 export function createTestCluster<C, R, Q = never, A = never>(
   options: TestClusterOptions<C, R, Q, A>,
 ): TestCluster<C, R, Q, A> {
@@ -97,7 +98,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly #port: ClusterPort;
   readonly #client: PromisingClient<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
-  /** Machines of newcomers, until they are added. */
+  /** Spare servers, which stay powered off until they are added. */
   readonly #off: Set<ServerId>;
   readonly #heard = new Map<ServerId, readonly [actor: ServerActor, heard: Subscription]>();
 
@@ -172,7 +173,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     const known = this.#simulation.servers.map(({ id }) => id);
     const stranger = add.find((id) => !known.includes(id));
     if (stranger !== undefined) {
-      const remedy = 'say how many can be added with the option newcomers';
+      const remedy = 'set the option newcomers to provide spare servers';
       throw new RangeError(`there is no ${stranger}, only ${known.join(', ')}; ${remedy}`);
     }
     for (const id of add) if (this.#off.delete(id)) this.#plight.end('crash', id);
@@ -197,11 +198,11 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       } catch (error) {
         [answer, cause] = [undefined, error];
       }
-      if (isPromise(answer)) throw new TypeError('a promise is always true: give it to settled()');
+      if (isPromise(answer)) throw new TypeError('the condition returned a promise; use settled()');
       return Boolean(answer);
     };
     if (await this.#time.move(withinMs, holds)) return answer!;
-    const message = `within ${withinMs} ms of virtual time this did not hold: ${String(condition)}`;
+    const message = `condition not met within ${withinMs} ms of virtual time: ${String(condition)}`;
     throw new Error(`${message}\n${this.#plight.told()}`, { cause });
   }
 
@@ -224,9 +225,9 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#time.check();
   }
 
-  /** Ends at once; what was asked and has no answer rejects with RAFT_STOPPED. */
+  /** Stops immediately. Pending requests reject with RAFT_STOPPED. */
   async stop(): Promise<void> {
-    // Its session would end in virtual time, of which there is no more.
+    // Not awaited: closing the session needs virtual time, which has stopped.
     void this.#client.stop();
     this.#time.stop();
     this.#events.complete();
@@ -236,7 +237,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     return this.stop();
   }
 
-  /** Listens to each process that has been started since. */
+  /** Subscribes to the events of every server process started since the last call. */
   #listen(): void {
     for (const { id, actor } of this.#simulation.servers) {
       const [known, heard] = this.#heard.get(id) ?? [];
@@ -250,14 +251,14 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
 
 function assertCount(name: string, count: number, least: number): void {
   if (Number.isInteger(count) && count >= least && count <= 7) return;
-  throw new RangeError(`${name}: ${count} is not a whole number from ${least} to 7`);
+  throw new RangeError(`${name}: ${count} is not an integer from ${least} to 7`);
 }
 
 function isPromise(value: unknown): boolean {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
 }
 
-/** As an answer crosses between servers. */
+/** Encodes and decodes `value`, as happens to a result that is sent between servers. */
 function carried(value: unknown): unknown {
   return jsonCodec.decode(jsonCodec.encode(value));
 }

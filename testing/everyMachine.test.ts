@@ -1,4 +1,4 @@
-/** No machine of the project is without tests out of its own chart. */
+/** Checks that every statechart of the project has model-based tests. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -15,7 +15,7 @@ function sourcesIn(folder: string): readonly string[] {
   });
 }
 
-it('tests every machine that ships from its own chart', () => {
+it('has model-based tests for every shipped machine', () => {
   const made = ['machines', 'services']
     .flatMap(sourcesIn)
     .filter((path) => textOf(path).includes('createMachine('));
@@ -24,6 +24,6 @@ it('tests every machine that ships from its own chart', () => {
   );
   const text = tests.map((name) => textOf(`testing/${name}`)).join('\n');
   const untested = made.filter((path) => !text.includes(`'../${path.replace(/\.ts$/u, '.js')}'`));
-  // It makes copies of the machines of others.
+  // This file only copies machines that are defined elsewhere.
   expect(untested).toEqual(['machines/xstateInternals.ts']);
 });

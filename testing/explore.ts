@@ -1,23 +1,23 @@
 /**
- * Finds the states of a machine, breadth first, and the shortest way to each. States that are the
- * same text count as one; the way to it is that of the first, and leads there in earnest: what is
- * told of it was seen by stepping the machine along this very way.
+ * Breadth-first exploration of a machine's states, with the shortest path to each. States with the
+ * same abstraction count as one, represented by the first that is found. Every path is real: its
+ * snapshots come from stepping the machine along exactly that path.
  *
- * `xstate/graph` has such a search, too. Under an abstraction its paths join the states of
- * different histories and do not replay, it passes by lines without an event, and does not tell
- * which lines a step has taken.
+ * `xstate/graph` has a similar search, but under an abstraction its paths splice states from
+ * different histories and cannot be replayed. It also skips eventless transitions and does not
+ * report which transitions a step took.
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { canCome, type Model, type Stepped } from './model.js';
 import { clockBeforeNext } from './modelClock.js';
 import { eventsText, historyText } from './stateText.js';
 
-/** One event, and what it has made of the state before. */
+/** An event and the state that it leads to. */
 export interface Step extends Stepped {
   readonly event: EventObject;
 }
 
-/** A way from the beginning. */
+/** A sequence of steps from the initial state. */
 export interface Way {
   readonly begin: Stepped;
   readonly steps: readonly Step[];
@@ -25,9 +25,9 @@ export interface Way {
 
 export interface Exploration {
   readonly states: number;
-  /** One for each event in each state, without those that another one begins with. */
+  /** One path for each event in each state, except paths that are a prefix of another. */
   readonly ways: readonly Way[];
-  /** States that were seen, and not gone on from, since `limit` states were known. */
+  /** Whether some states were left unexplored because `limit` was reached. */
   readonly isCut: boolean;
 }
 
@@ -65,19 +65,19 @@ export function explore({ model, events, abstract, limit }: ExploreOptions): Exp
       if (isNew) isCut = true;
       ways.push({ begin, steps: way });
     }
-    // Where it goes on, this way is the beginning of others.
+    // A state with successors needs no path of its own: it is a prefix of theirs.
     if (acts.length === 0) ways.push({ begin, steps });
   }
   return { states: known.size, ways, isCut };
 }
 
-/** One thing that may happen next, now or later. */
+/** A possible next step: sending an event, or firing the next timer. */
 interface Act {
   readonly eventIn: (before: Stepped) => EventObject;
   readonly step: (before: Stepped) => Stepped;
 }
 
-/** What may happen in a state: each event, and the timer that is due next. */
+/** Returns the moves that are possible in a state: each event, and the next timer. */
 function actsIn(
   model: Model,
   { snapshot, clock }: Stepped,
@@ -94,13 +94,13 @@ function actsIn(
   return clock.timers.length === 0 ? acts : [...acts, fire];
 }
 
-/** So often the same is done again at most, for a timer that others always come before. */
+/** Maximum number of times that a move is repeated to reach a starved timer. */
 const againMax = 10_000;
 
 /**
- * Where a step leads to a state that is known, a timer may wait there whose turn never comes, as
- * others are armed anew: the same happens again, as late as it can, until another timer is next.
- * Undefined if that changes nothing.
+ * A move that leads to a known state may hide a starved timer, which never fires because earlier
+ * timers keep being re-armed. Repeats the move, each time as late as possible, until another timer
+ * is next. Returns undefined if that reaches no new state.
  */
 function persisting(
   way: readonly Step[],
@@ -131,6 +131,6 @@ function extended(steps: readonly Step[], begin: Stepped, act: Act): readonly St
   } catch (cause) {
     const events = eventsText([...steps.map((step) => step.event), event]);
     const message = cause instanceof Error ? cause.message : String(cause);
-    throw new Error(`the machine itself throws after ${events}: ${message}`, { cause });
+    throw new Error(`the machine threw after ${events}: ${message}`, { cause });
   }
 }

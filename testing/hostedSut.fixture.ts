@@ -1,6 +1,6 @@
 /**
- * For tests: an instance of a machine as servers host it, unpacked and packed at every step, as a
- * system under test.
+ * A system under test that runs a machine as servers host it: its state is deserialized before each
+ * step and serialized afterwards.
  */
 import { expect } from 'vitest';
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject, SnapshotFrom } from 'xstate';
@@ -8,7 +8,7 @@ import { HostedMachine } from '../services/replicated/hostedMachine.js';
 import { packSnapshot, resolvedSnapshot } from '../services/replicated/packing/packedState.js';
 import type { Sut } from './sut.js';
 
-/** Log time of all steps; the machine that is compared with it has to have the same. */
+/** The log time of every step. The model must see the same time. */
 export const at = 1_600_000_000_000;
 const occasion = { at, seed: 0 };
 

@@ -1,4 +1,4 @@
-/** What a test does to its servers: who is cut off, down, or stands still; and how that ends. */
+/** The faults that a test has injected into its cluster: partitions, crashes and pauses. */
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
 import type { SimulatedServer } from '../sim/simulatedServer.js';
@@ -9,7 +9,7 @@ type End = () => void;
 
 export class Plight {
   readonly #simulation: Simulation<any, any>;
-  /** What ends each trouble, by its kind and server. */
+  /** The function that ends each active fault, keyed by kind and server id. */
   readonly #ends = new Map<string, End>();
   #partitions: readonly End[] = [];
 
@@ -17,7 +17,7 @@ export class Plight {
     this.#simulation = simulation;
   }
 
-  /** Nothing passes between servers of different groups; whoever is in none is alone. */
+  /** Drops all messages between different groups. A server that is in no group is isolated. */
   partition(groups: readonly (readonly ServerId[])[]): void {
     const groupOf = new Map<number, number>();
     groups.forEach((ids, group) => {
@@ -40,7 +40,7 @@ export class Plight {
     this.#partitions = [];
   }
 
-  /** Idempotent, as its end is. */
+  /** Starts a fault. Idempotent, like `end`. */
   begin(kind: Trouble, id: ServerId): void {
     const { number: server } = this.#server(id);
     const key = `${kind} ${id}`;
@@ -54,10 +54,10 @@ export class Plight {
     this.#ends.delete(key);
   }
 
-  /** Every server in a few words, and what was done to it. */
+  /** Summarizes the state of the servers and the network, for error messages. */
   told(): string {
     const servers = this.#simulation.servers.map((server) => `${server.id} ${stateOf(server)}`);
-    const parted = this.#partitions.length > 0 ? '; the network is parted' : '';
+    const parted = this.#partitions.length > 0 ? '; the network is partitioned' : '';
     return `At ${Math.round(this.#simulation.nowMs)} ms: ${servers.join(', ')}${parted}`;
   }
 
@@ -74,6 +74,6 @@ function stateOf({ actor, isPaused }: SimulatedServer): string {
   const { snapshot } = actor;
   if (snapshot === undefined) return 'is starting';
   const { currentTerm, commitIndex } = snapshot.context;
-  const stands = isPaused ? ', and stands still' : '';
+  const stands = isPaused ? ', and is paused' : '';
   return `is ${roleOf(snapshot)} in term ${currentTerm}, committed to ${commitIndex}${stands}`;
 }

@@ -1,4 +1,4 @@
-/** What a test cluster throws when its servers have broken a law of Raft. */
+/** The error that a test cluster throws when its servers violate a Raft invariant. */
 import type { Violation } from '../sim/law.js';
 
 export class LawBrokenInTest extends Error {

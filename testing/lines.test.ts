@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
 import { linesOf } from './lines.js';
 
-describe('the lines of a chart', () => {
-  it('are named by state, event and place; those without an event and timers as well', () => {
+describe('the transitions of a chart', () => {
+  it('are named by state, event and position, including eventless and delayed ones', () => {
     const machine = createMachine({
       id: 'door',
       initial: 'shut',
@@ -23,7 +23,7 @@ describe('the lines of a chart', () => {
     ]);
   });
 
-  it('are named by the id of their state where two have one key', () => {
+  it('are named by the id of their state if two states share a key', () => {
     const half = { initial: 'on', states: { on: { on: { stop: {} } } } } as const;
     const machine = createMachine({
       id: 'pair',

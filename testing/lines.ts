@@ -1,13 +1,13 @@
-/**
- * The lines of a machine's chart: each is one candidate of one event in one state. A line is named
- * by its state, event and place, as in `open: pay line 1`, which is the name that diagrams count
- * it by; where two states have one key, by the state's id, as in `order.open: pay line 1`.
- */
+/** Names the transitions of a chart. */
 import type { AnyStateMachine, AnyTransitionDefinition } from 'xstate';
 
 type StateNode = AnyStateMachine['root'];
 
-/** Every line of a machine with its name, in the order of the chart. */
+/**
+ * Returns every transition of a machine with its name, in chart order. The name consists of state,
+ * event and position, as in `open: pay line 1`; diagrams use the same names. If two states share a
+ * key, the state's id is used, as in `order.open: pay line 1`.
+ */
 export function linesOf(machine: AnyStateMachine): ReadonlyMap<AnyTransitionDefinition, string> {
   const states = statesIn(machine.root);
   const nameOf = ({ key, id }: StateNode) =>

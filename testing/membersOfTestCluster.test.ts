@@ -1,4 +1,4 @@
-/** Tests of members that change in virtual time. */
+/** Membership changes in a test cluster. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import { createTestCluster } from './createTestCluster.js';
@@ -8,7 +8,7 @@ const counter = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-/** Three servers, to which so many can be added. */
+/** Creates a cluster of three servers, plus `newcomers` spare ones. */
 function counting(newcomers: number) {
   const cluster = createTestCluster({ stateMachine: counter, newcomers });
   onTestFinished(() => cluster.stop());
@@ -16,7 +16,7 @@ function counting(newcomers: number) {
 }
 
 describe('members of a test cluster', () => {
-  it('are replaced one by one, also while a server is down', async () => {
+  it('can be replaced one by one, even while a server is down', async () => {
     const cluster = counting(3);
     await cluster.settled(cluster.execute(1));
     for (const number of [1, 2, 3]) {
@@ -36,7 +36,7 @@ describe('members of a test cluster', () => {
     cluster.check();
   });
 
-  it('are those that there are', async () => {
+  it('can only be added from the spare servers', async () => {
     const cluster = counting(1);
     const refused = {
       code: 'RAFT_CHANGE_REFUSED',
@@ -45,8 +45,8 @@ describe('members of a test cluster', () => {
     const twice = cluster.changeMembers({ add: ['s1'] });
     await expect(cluster.settled(twice)).rejects.toMatchObject(refused);
     await expect(cluster.changeMembers({ add: ['s5'] })).rejects.toThrow(
-      'there is no s5, only s1, s2, s3, s4; say how many can be added with the option newcomers',
+      'there is no s5, only s1, s2, s3, s4; set the option newcomers to provide spare servers',
     );
-    expect(() => counting(8)).toThrow('newcomers: 8 is not a whole number');
+    expect(() => counting(8)).toThrow('newcomers: 8 is not an integer');
   });
 });

@@ -1,6 +1,7 @@
 /**
- * A machine as a model: it steps without an actor, does nothing of what it wants to be done, and
- * tells which lines of its chart each step has taken, also those without an event.
+ * Runs a machine as a pure model: it steps without an actor, executes no side effects, and reports
+ * the transitions that each step takes, including eventless ones. The model keeps its own clock, on
+ * which events take no time and only timers or explicit waits advance it.
  */
 import type {
   AnyActorScope,
@@ -26,17 +27,17 @@ import {
   type ModelTimer,
 } from './modelClock.js';
 
-/** A state, and the lines that have led to it from the one before. */
+/** A state of the model, with the transitions (`lines`) that led to it from the previous state. */
 export interface Stepped {
   readonly snapshot: AnyMachineSnapshot;
   readonly lines: readonly string[];
   readonly clock: ModelClock;
 }
 
-/** How a machine begins. */
+/** The starting point of a model. */
 export interface Beginning {
   readonly input?: unknown;
-  /** Instead of its initial state. */
+  /** A state to start in, instead of the machine's initial state. */
   readonly from?: AnyMachineSnapshot | undefined;
 }
 
@@ -56,24 +57,24 @@ export class Model {
     onLinesTaken(this.#scope, (lines) => this.#take(lines));
   }
 
-  /** The names of all lines. */
+  /** The names of all transitions. */
   get lines(): readonly string[] {
     return [...this.#lines.values()];
   }
 
-  /** Throws what the machine throws. */
+  /** Returns the starting state. Rethrows errors of the machine. */
   begin(): Stepped {
     const { input, from } = this.#beginning;
     const clock = from === undefined ? beginning : { nowMs: 0, timers: this.#timersOf(from) };
     return this.#stepped(clock, () => from ?? this.#machine.getInitialSnapshot(this.#scope, input));
   }
 
-  /** What an event makes of a state, at once. Throws what the machine throws. */
+  /** Returns the state after `event`, without advancing time. Rethrows errors of the machine. */
   step({ snapshot, clock }: Stepped, event: EventObject): Stepped {
     return this.#stepped(clock, () => this.#machine.transition(snapshot, event, this.#scope));
   }
 
-  /** What the next timer makes of a state, when it comes. Throws what the machine throws. */
+  /** Advances time to the next timer and fires it. Rethrows errors of the machine. */
   fire({ snapshot, clock }: Stepped): Stepped {
     const { event } = clock.timers[0]!;
     const after = clockAtNext(clock);
@@ -88,7 +89,7 @@ export class Model {
     return { snapshot, lines: this.#taken, clock: clockAfter(clock, this.#performed) };
   }
 
-  /** Those that run in a state that was given: they begin with it. */
+  /** Returns the timers of a custom starting state, all armed at time 0. */
   #timersOf(snapshot: AnyMachineSnapshot): readonly ModelTimer[] {
     const { delays } = implementationsOf(this.#machine);
     const { context } = snapshot;
@@ -112,15 +113,15 @@ export class Model {
   #take(transitions: readonly AnyTransitionDefinition[]): void {
     for (const line of transitions) {
       const name = this.#lines.get(line);
-      // That the machine begins is no line of its chart.
+      // The initial transition has no name and is not counted.
       if (name !== undefined) this.#taken.push(name);
     }
   }
 }
 
 /**
- * Whether an event can come in a state: what becomes of an actor is heard only where that actor is
- * invoked, and a timer comes by itself.
+ * Whether `event` can be sent in a state. An actor's events need that actor to be invoked, and
+ * timer events cannot be sent at all: they are fired by the clock.
  */
 export function canCome({ type }: EventObject, snapshot: AnyMachineSnapshot): boolean {
   const own = ownEvent(type);

@@ -1,7 +1,4 @@
-/**
- * The time of a machine that steps as a model: which timers run, and when each is due. Events take
- * no time; it passes when a timer comes, or when somebody waits.
- */
+/** The clock of a model. */
 import type { EventObject } from 'xstate';
 import { type OwnParams, ownActions, type Performed } from '../machines/xstateInternals.js';
 
@@ -13,13 +10,13 @@ export interface ModelTimer {
 
 export interface ModelClock {
   readonly nowMs: number;
-  /** In the order in which they come. */
+  /** The armed timers, ordered by due time. */
   readonly timers: readonly ModelTimer[];
 }
 
 export const beginning: ModelClock = { nowMs: 0, timers: [] };
 
-/** The clock after a step that wants this done: delayed events are sent, or taken back. */
+/** Returns the clock after a step's actions have armed or cancelled timers. */
 export function clockAfter(clock: ModelClock, performed: readonly Performed[]): ModelClock {
   let { timers } = clock;
   for (const { type, params } of performed) {
@@ -34,12 +31,12 @@ export function clockAfter(clock: ModelClock, performed: readonly Performed[]): 
   return { ...clock, timers: timers.toSorted((one, other) => one.dueMs - other.dueMs) };
 }
 
-/** The clock when its next timer comes, which is none of its timers then. */
+/** Advances the clock to its next timer and removes that timer. */
 export function clockAtNext({ nowMs, timers }: ModelClock): ModelClock {
   return { nowMs: Math.max(nowMs, timers[0]!.dueMs), timers: timers.slice(1) };
 }
 
-/** The clock just before its next timer. */
+/** Advances the clock to 1 ms before its next timer. */
 export function clockBeforeNext(clock: ModelClock): ModelClock {
   const nowMs = Math.max(clock.nowMs, (clock.timers[0]?.dueMs ?? 0) - 1);
   return { ...clock, nowMs };

@@ -5,7 +5,7 @@ import { paths } from './paths.js';
 import type { Sut } from './sut.js';
 import { testPaths } from './testPaths.js';
 
-/** The machine itself, or another one, in a time of its own: an event comes when it is due. */
+/** Runs `machine` on a simulated clock, on which its timers fire by themselves. */
 function actorSut(machine: any): Sut<any> {
   const clock = new SimulatedClock();
   const actor = createActor(machine, { clock }).start();
@@ -18,7 +18,7 @@ function actorSut(machine: any): Sut<any> {
   };
 }
 
-describe('states that differ in their history alone', () => {
+describe('states that differ only in their history', () => {
   const player = (last: object) =>
     createMachine({
       initial: 'on',
@@ -34,7 +34,7 @@ describe('states that differ in their history alone', () => {
   const right = player({ target: 'on.h' });
   const events = () => ['pause', 'next', 'resume'].map((type) => ({ type }));
 
-  it('are two states: a program that always begins anew fails', async () => {
+  it('are distinct, so a system that ignores history fails', async () => {
     await testPaths(right, { events, sut: () => actorSut(right) });
     const wrong = player({ target: 'on' });
     await expect(testPaths(right, { events, sut: () => actorSut(wrong) })).rejects.toThrow(
@@ -47,7 +47,7 @@ describe('states that differ in their history alone', () => {
 });
 
 describe('timers', () => {
-  it('come in the order in which they are due', async () => {
+  it('fire in order of due time', async () => {
     const states = { early: {}, late: {}, wait: { after: { 5_000: 'late', 1_000: 'early' } } };
     const machine = createMachine({ id: 'm', initial: 'wait', states });
     expect(paths(machine, { events: () => [] }).map(({ description }) => description)).toEqual([
@@ -55,7 +55,7 @@ describe('timers', () => {
     ]);
   });
 
-  it('that are armed by events over and over let those of outer states come', async () => {
+  it('of outer states fire even if events keep re-arming inner ones', async () => {
     const machine = createMachine({
       id: 'm',
       initial: 'open',
@@ -90,7 +90,7 @@ describe('timers', () => {
   });
 });
 
-describe('what becomes of an actor', () => {
+describe('the done and error events of an actor', () => {
   const order = setup({
     types: { context: {} as { tries: number } },
     actors: { charge: activity(async () => 1) },
@@ -116,7 +116,7 @@ describe('what becomes of an actor', () => {
     },
   });
 
-  it('comes only where it runs, so a plain list of events covers onError', async () => {
+  it('are sent only where it is invoked, so a plain list of events covers onError', async () => {
     const events = () => [
       { type: 'pay' },
       { type: 'xstate.done.actor.card', output: 1 },

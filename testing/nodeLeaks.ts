@@ -1,19 +1,21 @@
 /**
- * Real timers and sockets that are opened while virtual time rules, each by its name and the line
- * that opened it. Node tells of them (`node:async_hooks`); elsewhere nobody does.
+ * Detects real timers and sockets that a test opens while it runs in virtual time, and reports each
+ * with its source location. Uses `node:async_hooks`, so it works only on Node.
  */
 import type { AsyncHook } from 'node:async_hooks';
 
-/** Watches what is opened from its making on, until it is stopped; not by timers set before. */
+/** Tracks resources opened between its creation and `stop`, except by timers set earlier. */
 export interface Leaks {
-  /** What is open now, as in `setTimeout at bank.test.ts:12:5`. */
+  /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
-  /** Whether something is due in the very next turns: it is waited for. */
+  /**
+   * Whether an open resource may finish within a few event-loop ticks, and is worth waiting for.
+   */
   readonly isDueSoon: boolean;
   stop(): void;
 }
 
-/** What waits for real time, or for the world, by the names that Node gives it. */
+/** Display names of the resources that wait for real time or I/O, by Node's resource type. */
 const names: Readonly<Record<string, string>> = {
   Timeout: 'setTimeout',
   Immediate: 'setImmediate',
@@ -26,17 +28,17 @@ const names: Readonly<Record<string, string>> = {
   PROCESSWRAP: 'a child process',
 };
 
-/** What they set for themselves is none of the test's. */
+/** Matches stack frames of test runners, whose own resources are ignored. */
 const runners = /[\\/]node_modules[\\/](@?vitest|vite|@?jest|tinypool|birpc|mocha)\b/u;
 
-/** Lines of a stack that are the platform's, or this file's. */
+/** Matches stack frames of Node itself and of this file. */
 const platformFrame = /\(?node:|(at |\()<anonymous>|\bnodeLeaks\.[jt]s/u;
 
 interface Opened {
   readonly type: string;
-  /** As Node's timers are. */
+  /** The resource, with the internal fields of Node's timers. */
   readonly resource: { readonly _destroyed?: boolean; readonly _repeat?: number | null };
-  /** Knows its stack, which takes long to write out. */
+  /** Captures the stack. It is formatted lazily, because formatting is slow. */
   readonly origin: Error;
   place?: string;
 }
@@ -46,19 +48,21 @@ type Hooks = Pick<typeof import('node:async_hooks'), 'createHook' | 'executionAs
 const isTimer = (resource: object): boolean =>
   ['Timeout', 'Immediate'].includes(resource.constructor?.name);
 
-/** Undefined where the platform cannot tell. */
+/** Starts tracking. Returns undefined on platforms without `node:async_hooks`. */
 export function nodeLeaks(): Leaks | undefined {
   const { process: platform } = globalThis as { process?: Partial<NodeJS.Process> };
   const hooks = platform?.getBuiltinModule?.('node:async_hooks');
   if (hooks === undefined) return undefined;
-  // The process opens its own output when that is first asked for: before, and not by the test.
+  // Node opens stdout and stderr lazily. Open them now, so that they do not count as leaks.
   for (const output of ['stdout', 'stderr'] as const) void platform![output];
   return new NodeLeaks(hooks);
 }
 
 class NodeLeaks implements Leaks {
   readonly #opened = new Map<number, Opened>();
-  /** Whose callbacks may open something: what runs now, and whatever it leads to. */
+  /**
+   * The async resources whose callbacks belong to this test: the current one and its descendants.
+   */
   readonly #own = new WeakSet<object>();
   readonly #hook: AsyncHook;
 
@@ -68,7 +72,7 @@ class NodeLeaks implements Leaks {
       init: (id, type, _trigger, resource) => {
         if (!Object.hasOwn(names, type)) return;
         const opener = executionAsyncResource();
-        // A timer of a test before, which nobody ended, and which sets itself again.
+        // Ignore a leaked timer from an earlier test that keeps re-arming itself.
         if (isTimer(opener) && !this.#own.has(opener)) return;
         this.#own.add(resource);
         this.#opened.set(id, { type, resource, origin: new Error('opened') });
@@ -95,7 +99,7 @@ class NodeLeaks implements Leaks {
 
   #open(): readonly Opened[] {
     for (const [id, opened] of this.#opened) {
-      // Node tells of timers that are over some turns late; they know it themselves.
+      // Node calls `destroy` a few ticks late, but the timer's own flag is up to date.
       if (opened.resource._destroyed === true) this.#opened.delete(id);
       else if (opened.place === undefined) {
         opened.place = placeIn(opened.origin.stack ?? '', opened.type);
@@ -106,7 +110,7 @@ class NodeLeaks implements Leaks {
   }
 }
 
-/** Who opened it; undefined if that was the runner of the tests, or Node for its own ends. */
+/** Returns where a resource was opened, or undefined if the test runner or Node opened it. */
 function placeIn(stack: string, type: string): string | undefined {
   const frames = stack.split('\n').slice(2);
   const isOfConsole = frames.some((frame) => frame.includes('node:internal/console'));

@@ -1,6 +1,6 @@
 /**
- * One turn of the platform's event loop: of Node's, or of a browser's. It is the platform's own,
- * also where a test has put fake timers in its place since.
+ * Waits for one event-loop tick, in Node or in a browser. The platform's functions are captured on
+ * import, so fake timers that a test installs later have no effect.
  */
 import { type Deferring, deferOf } from '../actors/time/clock.js';
 
@@ -11,7 +11,7 @@ interface Platform extends Pick<Deferring, 'MessageChannel'> {
 const { setImmediate, MessageChannel } = globalThis as unknown as Platform;
 const defer = deferOf({ setImmediate, MessageChannel });
 
-/** Ends when all promises have gone on that can, and what they have begun, and so on. */
+/** Resolves after the microtask queue has drained. */
 export function nodeTurn(): Promise<void> {
   return new Promise((resolve) => defer(resolve));
 }

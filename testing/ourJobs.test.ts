@@ -1,4 +1,4 @@
-/** The machines of MapReduce, over every line of their charts, as servers host them. */
+/** Model-based tests of the MapReduce machines as servers host them, over every transition. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { board } from '../services/mapReduce/job/board.js';
 import { examplePlan } from '../services/mapReduce/job/examplePlan.fixture.js';
@@ -10,8 +10,8 @@ import { testPaths } from './testPaths.js';
 beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(at));
 afterEach(() => void vi.restoreAllMocks());
 
-describe('a hosted instance is its machine, on every line', () => {
-  it('of a job', async () => {
+describe('a hosted instance matches its machine on every transition', () => {
+  it('for a job', async () => {
     const plan = examplePlan({ files: 2, reduceCount: 1, attemptsMax: 2 });
     const coverage = await testPaths(job, {
       sut: () => hostedSut(job),
@@ -30,7 +30,7 @@ describe('a hosted instance is its machine, on every line', () => {
     expect(coverage.isWhole).toBe(true);
   });
 
-  it('of a board', async () => {
+  it('for a board', async () => {
     await testPaths(board, {
       sut: () => hostedSut(board),
       events: () =>

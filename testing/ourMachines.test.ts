@@ -1,6 +1,6 @@
 /**
- * The machines of the protocol, over every line of their charts. What is compared with each is what
- * ships: the functions by which a server steps its parts, and the stepper of clients.
+ * Model-based tests of the protocol's machines, over every transition. Each machine is compared
+ * with the production code: the server's step functions and the client stepper.
  */
 import { describe, expect, it } from 'vitest';
 import type { SnapshotFrom } from 'xstate';
@@ -44,7 +44,7 @@ import { logBase, members, threeServers } from '../properties/support/script.js'
 import type { Sut } from './sut.js';
 import { testPaths } from './testPaths.js';
 
-describe('a change of members', () => {
+describe('a membership change', () => {
   const wishes = [
     ['S1', 'S2', 'S3'],
     ['S1', 'S2'],
@@ -74,7 +74,7 @@ describe('a change of members', () => {
     };
   }
 
-  it('is its chart, on every line', async () => {
+  it('matches its chart on every transition', async () => {
     const coverage = await testPaths(changeMachine, {
       input: { members: members(threeServers) },
       sut: changeSut,
@@ -94,7 +94,7 @@ describe('a change of members', () => {
   });
 });
 
-describe('what a leader knows of a follower', () => {
+describe('the progress of a follower', () => {
   const nowMs = 1;
   const base = logBase(2, 1);
 
@@ -122,12 +122,12 @@ describe('what a leader knows of a follower', () => {
     };
   }
 
-  it('is the chart of progress, on every line', async () => {
+  it('matches its chart on every transition', async () => {
     const coverage = await testPaths(progressMachine, {
       input: { nextIndex: 2 },
       sut: progressSut,
       events: ({ value, context: { progress } }) => [
-        // Entries are not sent while a snapshot is.
+        // Entries are not sent during a snapshot transfer.
         ...(value !== 'snapshotting' && progress.nextIndex <= 3
           ? ([{ type: 'sent', lastIndex: progress.nextIndex, bytes: 10, nowMs }] as const)
           : []),
@@ -135,7 +135,7 @@ describe('what a leader knows of a follower', () => {
         ...[0, progress.nextIndex - 1].map(
           (prevLogIndex) => ({ type: 'refused', prevLogIndex, nextIndex: 1 }) as const,
         ),
-        // Only who lacks what it covers gets a snapshot.
+        // A follower gets a snapshot only if it lacks entries that the snapshot covers.
         ...(progress.matchIndex < base.index
           ? ([{ type: 'compacted', base, nowMs }] as const)
           : []),
@@ -147,7 +147,7 @@ describe('what a leader knows of a follower', () => {
   });
 });
 
-describe('a snapshot on its way in', () => {
+describe('the installation of a snapshot', () => {
   const bytes = new Uint8Array(4);
   const bases = [logBase(2, 1), logBase(5, 1)];
   const chunks = [1, 2].flatMap((term) =>
@@ -182,7 +182,7 @@ describe('a snapshot on its way in', () => {
     };
   }
 
-  it('is the chart of installations, on every line', async () => {
+  it('matches its chart on every transition', async () => {
     const coverage = await testPaths(installationMachine, {
       sut: installationSut,
       events: () => [
@@ -245,7 +245,7 @@ describe('a client', () => {
     return JSON.stringify([value, sessionId, waiting.map(requestOf), inFlight.map(requestOf)]);
   }
 
-  it('steps as its chart says, on every line', async () => {
+  it('matches its chart on every transition', async () => {
     const coverage = await testPaths(clientMachine, {
       input: settings,
       sut: clientSut,

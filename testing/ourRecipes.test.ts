@@ -1,6 +1,6 @@
 /**
- * The machines of the recipes, over every line of their charts: what is compared with each is an
- * instance of it as servers host it, unpacked and packed at every step.
+ * Model-based tests of the recipes, over every transition. Each machine is compared with a hosted
+ * instance of itself, which is serialized and deserialized at every step.
  */
 import { afterEach, beforeEach, describe, it, vi } from 'vitest';
 import { counter } from '../services/recipes/counter.js';
@@ -21,8 +21,8 @@ afterEach(() => void vi.restoreAllMocks());
 const claims = ['ann', 'bob'] as const;
 const leaseMs = 1_000;
 
-describe('a hosted instance is its machine, on every line', () => {
-  it.each([1, 2])('of a semaphore of %i', async (permits) => {
+describe('a hosted instance matches its machine on every transition', () => {
+  it.each([1, 2])('for a semaphore with %i permits', async (permits) => {
     const machine = semaphore(permits);
     await testPaths(machine, {
       sut: () => hostedSut(machine),
@@ -45,15 +45,15 @@ describe('a hosted instance is its machine, on every line', () => {
     });
   });
 
-  it('of a shard controller', async () => {
+  it('for a shard controller', async () => {
     const machine = shards(4);
-    // It has taken over from one that was lost, and that had told somebody of more than it knows.
+    // This controller replaced a lost one, which had published a newer plan than this one knows.
     const latest = { ...unplanned, number: 2, takeovers: [2] };
     const from = machine.resolveState({ value: 'empty', context: { latest, earlier: [] } });
     await testPaths(machine, {
       from,
       sut: () => hostedSut(machine, from),
-      // What names a group that is not there is refused, which no chart shows.
+      // Events that name an unknown group throw, and the chart has no transition for that.
       events: ({ context }) => claims.flatMap((group) => shardsEvents(context.latest, group)),
       abstract: ({ value, context: { latest } }) => {
         const { ranges, leaving = {}, lost = {}, takeovers } = latest;
@@ -62,7 +62,7 @@ describe('a hosted instance is its machine, on every line', () => {
     });
   });
 
-  it('of a job', async () => {
+  it('for a cron job', async () => {
     const context: CronContext = { lastMs: at - 10_000, lastToken: 0 };
     const from = cron.resolveState({ value: 'waiting', context });
     await testPaths(cron, {
@@ -87,7 +87,7 @@ describe('a hosted instance is its machine, on every line', () => {
     });
   });
 
-  it('of a queue', async () => {
+  it('for a queue', async () => {
     await testPaths(queue, {
       sut: () => hostedSut(queue),
       events: ({ context: { ready, taken, lastToken } }): readonly QueueEvent[] => [
@@ -109,12 +109,12 @@ describe('a hosted instance is its machine, on every line', () => {
           taken.map(({ claim, token }) => [claim, token === lastToken]),
         ]),
       unreachable: {
-        'queue: acknowledge line 1': 'it refuses what is not there: its action throws, always',
+        'queue: acknowledge line 1': 'it rejects an unknown token: its action always throws',
       },
     });
   });
 
-  it('of a map', async () => {
+  it('for a map', async () => {
     await testPaths(map, {
       sut: () => hostedSut(map),
       events: ({ context: { entries } }) =>
@@ -127,7 +127,7 @@ describe('a hosted instance is its machine, on every line', () => {
     });
   });
 
-  it('of a counter', async () => {
+  it('for a counter', async () => {
     await testPaths(counter, {
       sut: () => hostedSut(counter),
       events: () => [
@@ -139,7 +139,7 @@ describe('a hosted instance is its machine, on every line', () => {
   });
 });
 
-/** All that can happen to a group, where the plan is this one. */
+/** Returns the events that are valid for `group` under the plan `latest`. */
 function shardsEvents(latest: ShardConfiguration, group: string): readonly ShardsEvent[] {
   const { groups, leaving = {}, lost = {}, ranges, seeking, takeovers = [] } = latest;
   const [name, address] = [[group], { [group]: [`${groups[group]?.[0] ?? ''}1`] }];

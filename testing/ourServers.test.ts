@@ -1,6 +1,6 @@
 /**
- * The roles of a server, over every line of their charts. What is compared with each is the stepper
- * that ships, which takes short ways past XState.
+ * Model-based tests of the server roles, over every transition. Each role is compared with the
+ * production stepper, whose fast paths bypass XState.
  */
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
@@ -35,21 +35,22 @@ describe('a server', () => {
     const terms = [1, 1, 2];
     return {
       id: 'S1',
-      // Followers that keep leases would vote for nobody at first.
+      // With leases, a follower would reject all votes right after it starts.
       settings: { ...defaultSettings, leaseReads: role === 'leader' },
       currentTerm: 2,
       votedFor: undefined,
       base: logStart,
       snapshot: noSnapshot,
       nowMs: 0,
-      // A leader in the midst of a change comes to its end, and to another one.
+      // The leader starts mid-change, so that it can finish one change and begin another.
       entries: logOfTerms(terms, members(threeServers), role === 'leader' ? leaving : undefined),
     };
   }
 
   /**
-   * A role that is mounted alone is entered by no event. So a leader does not know when that was,
-   * and who stands for election has none of the snapshot that it may have been getting.
+   * Completes a role's starting state. A role that runs alone is not entered through an event, so a
+   * leader lacks contact times, and a candidate lacks the partial snapshot that it may have been
+   * receiving as a follower.
    */
   function begun(role: Role, snapshot: ServerSnapshot): ServerSnapshot {
     const { context } = snapshot;
@@ -71,13 +72,13 @@ describe('a server', () => {
         const [is, due] = [stepper.snapshot, expected as ServerSnapshot].map(
           ({ value, context }) => ({ value, context }),
         );
-        // Most agree, and comparing by `expect` takes ten times as long.
+        // Most states match, and `expect` is ten times slower than comparing JSON.
         if (JSON.stringify(is) !== JSON.stringify(due)) expect(is).toEqual(due);
       },
     };
   }
 
-  /** What it hears from its own disk about snapshots. */
+  /** The events that a server gets from its own disk about snapshots. */
   function ownSnapshots({ log, commitIndex, installation }: ServerContext): ServerEvent[] {
     const base = installation?.base ?? logBase(log.lastIndex + 5, 2);
     const snapshot = { ...snapshotAt(1, 1), base };
@@ -94,12 +95,12 @@ describe('a server', () => {
     `${abstractServer(snapshot, 4)} ${snapshot.context.installation?.state}`;
 
   const unreachableForLeaders = {
-    'raft: snapshotStored line 1': 'a leader has a line of its own for that',
-    'raft: chunkStored line 1': 'a server that takes office abandons what it was receiving',
+    'raft: snapshotStored line 1': 'the leader has its own transition for this event',
+    'raft: chunkStored line 1': 'a new leader abandons any snapshot that it was receiving',
   };
 
   it.each(['follower', 'preCandidate', 'candidate', 'leader'] as const)(
-    'steps as the chart of the %s says, on every line',
+    'matches the chart of the %s on every transition',
     async (role) => {
       const machine = roleMachine(role);
       const input = inputOf(role);

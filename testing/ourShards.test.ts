@@ -1,4 +1,4 @@
-/** The charts by which shards move, and transactions over several groups go on, on every line. */
+/** Model-based tests of the charts for shard moves and cross-group transactions. */
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import { type GivingEvent, givingMachine } from '../services/shards/giving.js';
@@ -6,8 +6,8 @@ import { moveMachine } from '../services/shards/move.js';
 import { type TransactionEvent, transactionMachine } from '../services/transactions/transaction.js';
 import { testPaths } from './testPaths.js';
 
-describe('a move of shards', () => {
-  it('is its chart, on every line', async () => {
+describe('a shard move', () => {
+  it('matches its chart on every transition', async () => {
     const coverage = await testPaths(moveMachine, {
       sut: () => {
         const actor = createActor(moveMachine).start();
@@ -30,8 +30,8 @@ describe('a move of shards', () => {
   });
 });
 
-describe('giving shards to another group', () => {
-  it('is its chart, on every line', async () => {
+describe('the source group of a shard move', () => {
+  it('matches its chart on every transition', async () => {
     const types = ['alive', 'silent', 'begun', 'notBegun', 'nothingDue', 'taken', 'refused'];
     const coverage = await testPaths(givingMachine, {
       sut: () => {
@@ -47,8 +47,8 @@ describe('giving shards to another group', () => {
   });
 });
 
-describe('a transaction over several groups', () => {
-  it('is its chart, on every line', async () => {
+describe('a cross-group transaction', () => {
+  it('matches its chart on every transition', async () => {
     const input = { between: ['second', 'third'] };
     const types = ['held', 'refused', 'closed', 'over', 'busy', 'lost', 'wake', 'late'] as const;
     const coverage = await testPaths(transactionMachine, {

@@ -38,7 +38,7 @@ const events = () => [
 const abstract = ({ value, context }: SnapshotFrom<typeof gate>) =>
   `${value} ${Math.min(context.coins, 4)}`;
 
-/** An actor of this machine, or of a wrong one. */
+/** Wraps an actor of `gate`, or of a faulty variant, as the system under test. */
 function actorSut(machine: typeof gate = gate): Sut<typeof gate> {
   const actor = createActor(machine).start();
   return {
@@ -58,7 +58,7 @@ describe('paths', () => {
     await test(actorSut());
   });
 
-  it('try every event in every state, timers among them, each once at the end of a path', () => {
+  it('end with each event and each timer of each state exactly once', () => {
     const descriptions = all.map(({ description }) => description);
     expect(new Set(descriptions).size).toBe(all.length);
     expect(descriptions).toContain('coin {"worth":1} → coin {"worth":2} → push: locked');
@@ -68,16 +68,16 @@ describe('paths', () => {
     expect(descriptions).toContain('push: locked');
   });
 
-  it('leave out those that others begin with', () => {
+  it('omit paths that are a prefix of another', () => {
     const descriptions = all.map(({ description }) => description);
     expect(descriptions).not.toContain('coin {"worth":1}: locked');
   });
 
-  it('end where the machine ends', () => {
+  it('end at a final state', () => {
     expect(all.filter(({ description }) => /shut → /u.test(description))).toEqual([]);
   });
 
-  it('tell after which events a system differs, and why', async () => {
+  it('report after which events a system diverges, and why', async () => {
     const wrong = gate.provide({ guards: { isEnough: ({ context }) => context.coins > 3 } });
     const failing = all.find(({ description }) =>
       /worth":1\} → coin \{"worth":2\} → push/u.test(description),
@@ -87,7 +87,7 @@ describe('paths', () => {
     );
   });
 
-  it('await what a system does, and stop it however they end', async () => {
+  it('await the system, and stop it even if they fail', async () => {
     const done: string[] = [];
     const sut: Sut<typeof gate> = {
       send: async ({ type }) => {
@@ -106,20 +106,20 @@ describe('paths', () => {
     expect(done).toEqual(['locked', 'coin', 'locked', 'coin', 'open', 'stopped']);
   });
 
-  it('are the beginning alone where nothing can happen', () => {
+  it('consist of the initial state alone if no event is possible', () => {
     const still = createMachine({ initial: 'here', states: { here: {} } });
     expect(paths(still, { events: () => [] }).map(({ description }) => description)).toEqual([
       'here',
     ]);
   });
 
-  it('visit as many states as the limit says', () => {
+  it('visit at most `limit` states', () => {
     const counted = paths(gate, { events: () => [{ type: 'coin', worth: 0.5 }], limit: 3 });
     expect(counted.map(({ description }) => description.split('→').length)).toEqual([3]);
-    expect(() => paths(gate, { events, limit: 0 })).toThrow('limit: 0 is no whole number');
+    expect(() => paths(gate, { events, limit: 0 })).toThrow('limit: 0 is not a positive integer');
   });
 
-  it('tell states apart by all of the context, maps and sets as well', () => {
+  it('distinguish states by their whole context, including maps and sets', () => {
     const seen = setup({
       types: { context: {} as { names: Set<string> }, events: {} as { type: 'a' | 'b' } },
       actions: {

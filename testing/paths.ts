@@ -1,6 +1,6 @@
 /**
- * Tests out of a machine: paths that take it through every event in every state that can be
- * reached. Each is replayed on a fresh system, which is compared with the machine after each event.
+ * Generates test paths that send every event in every reachable state of a machine. Each path is
+ * replayed on a fresh system, which is compared with the machine after each event.
  */
 import type {
   AnyMachineSnapshot,
@@ -19,36 +19,36 @@ export interface PathOptions<
   M extends AnyStateMachine,
   E extends readonly EventFromLogic<M>[] = readonly EventFromLogic<M>[],
 > {
-  /** What may happen in a state. Timers need not be told: those of the state are tried, too. */
+  /** Returns the events to try in a state. The state's timers are tried automatically. */
   events(snapshot: SnapshotFrom<M>): E;
   /**
-   * What of a state decides how it goes on, as a text (its value and context as JSON). States of
-   * one text are one state: so a machine that counts for ever has an end.
+   * Maps a state to a key (default: its value and context as JSON). States with the same key count
+   * as one, which makes a machine with an unbounded counter finite.
    */
   abstract?(snapshot: SnapshotFrom<M>): string;
   /**
-   * `events`: paths for every event in every state. `lines`: those of them that it takes to have
-   * taken each line of the chart once, for machines with too many states.
+   * `events` (default): a path for every event in every state. `lines`: only enough of those paths
+   * to take each transition once, for machines with many states.
    */
   readonly cover?: 'events' | 'lines';
-  /** So many states are visited at most (500). */
+  /** Maximum number of states to visit (default 500). */
   readonly limit?: number;
-  /** What the machine begins with. */
+  /** The machine's input. */
   readonly input?: InputFrom<M>;
-  /** Where it begins, and the system with it, if not in the machine's initial state. */
+  /** The state in which the machine and the system start, if not the machine's initial state. */
   readonly from?: SnapshotFrom<M>;
 }
 
 export interface Path<M extends AnyStateMachine> {
-  /** Its events, and where they lead, as in `coin → push: locked`. */
+  /** The path's events and final state, as in `coin → push: locked`. */
   readonly description: string;
-  /** Replays it. Rejects with {@link PathFailed}. */
+  /** Replays the path on `sut`. Rejects with {@link PathFailed}. */
   readonly test: (sut: Sut<M>) => Promise<void>;
 }
 
 const limitDefault = 500;
 
-/** The paths of a machine, as `it.each` takes them. */
+/** Returns the paths of a machine, in a form that `it.each` accepts. */
 export function paths<M extends AnyStateMachine, const E extends readonly EventFromLogic<M>[]>(
   machine: M,
   options: PathOptions<NoInfer<M>, E>,
@@ -59,14 +59,14 @@ export function paths<M extends AnyStateMachine, const E extends readonly EventF
   }));
 }
 
-/** What there is to be tested. */
+/** Explores the model and selects the paths that `options.cover` asks for. */
 export function explored<M extends AnyStateMachine>(
   model: Model,
   options: PathOptions<M>,
 ): Exploration {
   const { limit = limitDefault, cover = 'events' } = options;
   if (!(Number.isSafeInteger(limit) && limit >= 1)) {
-    throw new RangeError(`limit: ${limit} is no whole number from 1 on`);
+    throw new RangeError(`limit: ${limit} is not a positive integer`);
   }
   const events = (snapshot: AnyMachineSnapshot) => options.events(snapshot as never);
   const abstract = (snapshot: AnyMachineSnapshot) =>
@@ -75,7 +75,7 @@ export function explored<M extends AnyStateMachine>(
   return cover === 'events' ? all : { ...all, ways: waysToEachLine(all.ways) };
 }
 
-/** Of the ways, in their order, those that take a line that no way before has taken. */
+/** Keeps each path that takes a transition which no earlier path takes. */
 function waysToEachLine(ways: readonly Way[]): readonly Way[] {
   const taken = new Set<string>();
   return ways.filter(({ begin, steps }) => {
@@ -85,7 +85,7 @@ function waysToEachLine(ways: readonly Way[]): readonly Way[] {
   });
 }
 
-/** Takes a system this way, and compares it with the machine at each step. */
+/** Replays a path on a system, and compares the system with the machine after each step. */
 export async function replay(way: Way, sut: Sut<AnyStateMachine>): Promise<void> {
   const taken: EventObject[] = [];
   try {
@@ -104,9 +104,9 @@ export async function replay(way: Way, sut: Sut<AnyStateMachine>): Promise<void>
   }
 }
 
-/** The system under test is not what its machine says. */
+/** The system under test diverged from its machine. */
 export class PathFailed extends Error {
-  /** What it was sent, up to where they differ. */
+  /** The events that were sent, up to the divergence. */
   readonly events: readonly EventObject[];
   constructor(events: readonly EventObject[], cause: unknown) {
     const after = events.length === 0 ? 'at the beginning' : `after ${eventsText(events)}`;

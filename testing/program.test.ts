@@ -1,4 +1,4 @@
-/** A statechart under random faults, and under one that is chosen: the program that users copy. */
+/** The example that users copy: a statechart under random faults, and under one chosen fault. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createActor, type EventFromLogic, setup } from 'xstate';
@@ -16,7 +16,7 @@ const turnstile = setup({}).createMachine({
 });
 const machines = replicate({ turnstile });
 
-test('no fault breaks a promise', () => {
+test('no fault violates a client guarantee', () => {
   assertLaws({
     stateMachine: machines,
     servers: [3, 5],
@@ -31,7 +31,7 @@ test('no fault breaks a promise', () => {
   });
 });
 
-test('a paid coin outlives the leader that took it', async () => {
+test('a paid coin survives the crash of the leader', async () => {
   const cluster = createTestCluster({ servers: 3, seed: 1, stateMachine: machines });
   const gate = machines.actor(cluster, 'turnstile', 'north');
   const view = createActor(gate).start();

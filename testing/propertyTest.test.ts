@@ -32,15 +32,15 @@ function sut(machine: Tally = tally): Sut<Tally> {
 }
 
 describe('propertyTest', () => {
-  it('tries as many lists of events as it is told, and reports what they took', async () => {
+  it('tries the requested number of sequences, and reports their coverage', async () => {
     const coverage = await propertyTest(tally, { event, sut, runs: 20 });
     expect(coverage.paths).toBe(20);
     expect(coverage.untaken).toEqual(['on: end line 1']);
     expect(coverage.lines['on: up line 1']).toBeGreaterThan(20);
   });
 
-  it('shrinks what fails to the shortest list of events', async () => {
-    /** It cannot count beyond two. */
+  it('shrinks a failure to the shortest event sequence', async () => {
+    /** A faulty counter that stops at two. */
     const small = tally.provide({
       actions: { up: assign({ n: ({ context }) => Math.min(2, context.n + 1) }) },
     });
@@ -49,11 +49,11 @@ describe('propertyTest', () => {
     );
     expect((failed as PropertyFailed).events.map(({ type }) => type)).toEqual(['up', 'up', 'up']);
     expect((failed as Error).message).toMatch(
-      /^after up → up → up: expected [\s\S]*\nShrunk \d+ times; found again with \{ seed: 1 \}$/u,
+      /^after up → up → up: expected [\s\S]*\nShrunk \d+ times; reproduce with \{ seed: 1 \}$/u,
     );
   });
 
-  it('goes on to nothing once its machine has ended', async () => {
+  it('sends no events after the machine reaches a final state', async () => {
     const ending = fc.constant({ type: 'end' as const });
     const coverage = await propertyTest(tally, { event: ending, sut, runs: 10 });
     expect(coverage.lines['on: end line 1']).toBeLessThanOrEqual(10);

@@ -1,6 +1,6 @@
 /**
- * Tests a system by events that fast-check draws: what fails is shrunk to the shortest list of
- * events that still does.
+ * Tests a system against its machine with random event sequences from fast-check. A failing
+ * sequence is shrunk to a minimal one.
  */
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom, SnapshotFrom } from 'xstate';
@@ -12,23 +12,23 @@ import { eventsText, stateText } from './stateText.js';
 import type { Sut } from './sut.js';
 
 export interface PropertyTestOptions<M extends AnyStateMachine> {
-  /** What may happen, at any time. */
+  /** Generates an event, regardless of the current state. */
   readonly event: fc.Arbitrary<EventFromLogic<M>>;
-  /** A fresh system under test. */
+  /** Creates a fresh system under test. */
   sut(): Sut<M> | Promise<Sut<M>>;
-  /** So many lists of events are tried (100). */
+  /** Number of event sequences to try (default 100). */
   readonly runs?: number;
-  /** Of what is drawn (1). */
+  /** Random seed (default 1). */
   readonly seed?: number;
-  /** A list has at most so many events (30). */
+  /** Maximum length of an event sequence (default 30). */
   readonly eventsMax?: number;
-  /** What the machine begins with. */
+  /** The machine's input. */
   readonly input?: InputFrom<M>;
-  /** Where it begins, and the system with it, if not in the machine's initial state. */
+  /** The state in which the machine and the system start, if not the machine's initial state. */
   readonly from?: SnapshotFrom<M>;
 }
 
-/** Rejects with {@link PropertyFailed}. What was never taken is reported, and fails nothing. */
+/** Returns the coverage; untaken transitions are no error. Rejects with {@link PropertyFailed}. */
 export async function propertyTest<M extends AnyStateMachine>(
   machine: M,
   options: PropertyTestOptions<NoInfer<M>>,
@@ -54,13 +54,13 @@ export async function propertyTest<M extends AnyStateMachine>(
   return count.result(states.size, true);
 }
 
-/** Up to where the machine ends. */
+/** Steps the model through `events`. Skips impossible events, and stops at a final state. */
 function stepsOf(model: Model, begin: Stepped, events: readonly EventObject[]): readonly Step[] {
   const steps: Step[] = [];
   for (const event of events) {
     const last = steps.at(-1) ?? begin;
     if (last.snapshot.status !== 'active') break;
-    // A timer comes when it is due, and no other before it.
+    // A timer event is possible only if that timer is the next one due.
     const isNext = last.clock.timers[0]?.event.type === event.type;
     if (isNext) steps.push({ event, ...model.fire(last) });
     else if (canCome(event, last.snapshot)) steps.push({ event, ...model.step(last, event) });
@@ -68,13 +68,13 @@ function stepsOf(model: Model, begin: Stepped, events: readonly EventObject[]): 
   return steps;
 }
 
-/** The system under test is not what its machine says after these events, and no fewer. */
+/** The system under test diverged from its machine after `events`, a minimal sequence. */
 export class PropertyFailed extends Error {
   readonly events: readonly EventObject[];
   constructor(events: readonly EventObject[], cause: unknown, seed: number, shrinks: number) {
     const shown =
       cause instanceof PathFailed ? cause.message : `${eventsText(events)}: ${String(cause)}`;
-    super(`${shown}\nShrunk ${shrinks} times; found again with { seed: ${seed} }`, { cause });
+    super(`${shown}\nShrunk ${shrinks} times; reproduce with { seed: ${seed} }`, { cause });
     this.name = 'PropertyFailed';
     this.events = events;
   }

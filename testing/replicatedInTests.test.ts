@@ -36,7 +36,7 @@ describe('replicated machines in a test cluster', () => {
   });
   const machines = replicate({ parcel });
 
-  it('have timers and activities in virtual time', async () => {
+  it('run timers and activities in virtual time', async () => {
     const cluster = createTestCluster({ stateMachine: machines });
     const logic = machines.actor(cluster, 'parcel', 'one');
     const view = createActor(logic).start();
@@ -50,7 +50,7 @@ describe('replicated machines in a test cluster', () => {
     await cluster.stop();
   });
 
-  it('are seen on after every server has been started again', async () => {
+  it('stay observable after every server has restarted', async () => {
     const cluster = createTestCluster({ stateMachine: machines });
     const logic = machines.actor(cluster, 'parcel', 'two');
     const view = createActor(logic).start();
@@ -66,7 +66,7 @@ describe('replicated machines in a test cluster', () => {
     await cluster.stop();
   });
 
-  it('fail a test where an activity waits for real time', async () => {
+  it('fail a test if an activity waits for real time', async () => {
     let timer: NodeJS.Timeout | undefined;
     const sleeper = setup({
       actors: {
@@ -85,7 +85,7 @@ describe('replicated machines in a test cluster', () => {
     await cluster.stop();
   });
 
-  it('are what their own charts say, on every path', async () => {
+  it('match their own charts on every path', async () => {
     const gate = setup({ types: { events: {} as { type: 'coin' } | { type: 'push' } } });
     const turnstile = gate.createMachine({
       initial: 'locked',

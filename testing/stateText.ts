@@ -1,24 +1,24 @@
-/** States and events as texts: to tell states apart, and for people to read. */
+/** Formats states and events, both as keys for comparison and for error messages. */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { remembered } from '../machines/xstateInternals.js';
 
-/** All of a state: its value and its context, as JSON. */
+/** Returns a state's value and context as JSON. */
 export function stateText({ value, context }: AnyMachineSnapshot): string {
   return JSON.stringify({ value, context }, plain);
 }
 
-/** What a machine remembers of states that it has left, and may come back to; often nothing. */
+/** Formats the values of a machine's history states. Empty if there are none. */
 export function historyText(snapshot: AnyMachineSnapshot): string {
   const entries = Object.entries(remembered(snapshot));
   return entries.map(([id, states]) => `${id}=${states.join()}`).join(' ');
 }
 
-/** Events, in their order. */
+/** Formats a sequence of events. */
 export function eventsText(events: readonly EventObject[]): string {
   return events.map(eventText).join(' → ');
 }
 
-/** Longer ones are cut. */
+/** Event payloads are truncated to this many characters. */
 const eventTextMax = 80;
 
 function eventText({ type, ...rest }: EventObject): string {
@@ -27,7 +27,7 @@ function eventText({ type, ...rest }: EventObject): string {
   return `${type} ${text.length > eventTextMax ? `${text.slice(0, eventTextMax)}…` : text}`;
 }
 
-/** What JSON would leave out, or refuse. */
+/** A JSON replacer for values that `JSON.stringify` would drop or reject. */
 function plain(_key: string, value: unknown): unknown {
   if (value instanceof Map || value instanceof Set) return [...value];
   if (typeof value === 'bigint') return `${value}n`;

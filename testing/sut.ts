@@ -1,19 +1,19 @@
-/** The system under test, as tests from a machine see it. */
+/** The system under test (SUT) of a model-based test. */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
 
 /**
- * One fresh system for one path. What its functions answer is awaited; what they throw, or reject
- * with, fails the path.
+ * A fresh system for one path. The results of its methods are awaited. An error or a rejection
+ * fails the path.
  */
 export interface Sut<M extends AnyStateMachine> {
   /**
-   * Does to the system what the event stands for. A timer of the machine comes as its event, such
-   * as `xstate.after.1000.order.placed`: let the time pass that it stands for, which is `afterMs`
-   * since the event before. Most events come at once, after 0 ms.
+   * Performs `event` on the system. A timer arrives as its event, such as
+   * `xstate.after.1000.order.placed`: the system must then advance its clock by `afterMs`, the time
+   * since the previous event. For most other events `afterMs` is 0.
    */
   send(event: EventFromLogic<M>, time: { readonly afterMs: number }): unknown;
-  /** Compares the system with the state in which the machine is now; throws where they differ. */
+  /** Compares the system with the machine's current state, and throws if they differ. */
   check(expected: SnapshotFrom<M>): unknown;
-  /** Called at the end of each path, however it ends. */
+  /** Called at the end of each path, whether it passed or failed. */
   stop?(): unknown;
 }

@@ -38,8 +38,8 @@ const order = setup({
 type Order = typeof order;
 
 const unreachable = {
-  'open: audit line 1': 'nobody pays less than nothing',
-  'paid: always line 1': 'nobody pays less than nothing',
+  'open: audit line 1': 'payments are never negative',
+  'paid: always line 1': 'payments are never negative',
 };
 
 function sut(machine = order): Sut<Order> {
@@ -58,7 +58,7 @@ const options: TestPathsOptions<Order> = {
 };
 
 describe('testPaths', () => {
-  it('takes every line that is not listed, and tells how often', async () => {
+  it('takes every transition that is not listed as unreachable, and counts each', async () => {
     const coverage = await testPaths(order, options);
     expect(coverage.untaken).toEqual(Object.keys(unreachable));
     expect(coverage).toMatchObject({ isWhole: true, states: 7 });
@@ -68,35 +68,37 @@ describe('testPaths', () => {
     );
   });
 
-  it('fails for a line that was not taken, by its name', async () => {
+  it('fails with the name of a transition that was never taken', async () => {
     const events = () => [{ type: 'cancel' } as const];
     await expect(testPaths(order, { ...options, events })).rejects.toThrow(
-      'open: pay line 2 was never taken: give events that do, or list it as unreachable',
+      'open: pay line 2 was never taken: add events that take it, or list it as unreachable',
     );
   });
 
-  it('fails for a line that is listed and was taken, and for one that does not exist', async () => {
+  it('fails if a transition listed as unreachable was taken or does not exist', async () => {
     const listed = { ...unreachable, 'open: cancel line 1': 'a reason', 'no: line': 'none' };
     const failing = testPaths(order, { ...options, unreachable: listed });
-    await expect(failing).rejects.toThrow('open: cancel line 1 was taken, although: a reason');
-    await expect(failing).rejects.toThrow('no: line is listed as unreachable, and does not exist');
+    await expect(failing).rejects.toThrow(
+      'cancel line 1 was taken but is listed as unreachable: a',
+    );
+    await expect(failing).rejects.toThrow('no: line is listed as unreachable but does not exist');
   });
 
-  it('fails for a system that is not what its machine says', async () => {
+  it('fails if the system diverges from its machine', async () => {
     const generous = order.provide({ guards: { isWhole: () => true } });
     await expect(testPaths(order, { ...options, sut: () => sut(generous) })).rejects.toThrow(
       /^after pay \{"amount":4\}: expected 'paid' to be 'open'/u,
     );
   });
 
-  it('fails for an invariant that does not hold, with the shortest way there', async () => {
+  it('fails with the shortest path to a state that violates the invariant', async () => {
     const invariant = ({ context }: { context: { paid: number } }) => context.paid < 8;
     await expect(testPaths(order, { ...options, invariant })).rejects.toThrow(
       'the invariant does not hold after pay {"amount":4} → pay {"amount":4}',
     );
   });
 
-  it('says where there are more states than its limit', async () => {
+  it('reports that there are more states than `limit`', async () => {
     const cut = testPaths(order, { ...options, limit: 2 });
     await expect(cut).rejects.toThrow('2 states, and there are more');
   });

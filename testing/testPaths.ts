@@ -1,6 +1,32 @@
 /**
- * Tests a system by every path of its machine, and fails where a line of the chart was not taken:
- * what no path can take is to be listed, each with the reason.
+ * Model-based testing: an XState machine is the specification, and the user's implementation is the
+ * system under test (SUT). Event sequences are derived from the machine and replayed on a fresh
+ * SUT, which is compared with the machine's snapshot after every event.
+ *
+ * There are three entry points:
+ * - `testPaths` (this file) replays all paths and enforces transition coverage.
+ * - `paths` (paths.ts) returns the same paths, so that each can be a test of its own.
+ * - `propertyTest` (propertyTest.ts) uses random sequences from fast-check and shrinks failures.
+ *
+ * They share these parts:
+ * - model.ts steps the machine without side effects, on a model clock.
+ * - explore.ts searches the states breadth first, so that paths are short.
+ * - coverage.ts counts transitions, which the public API calls "lines".
+ * - sut.ts is the interface that the user implements.
+ *
+ * Invariants:
+ * - Every path can be replayed: its snapshots come from stepping the machine along that path.
+ * - Timers fire in order of due time, and an actor's events are sent only while it is invoked.
+ * - `testPaths` passes only if each transition is either taken or listed in `unreachable`, not
+ *   both.
+ *
+ * Limits: exploration stops at `limit` states, so a machine with an unbounded context needs
+ * `abstract`. Only the first state with a given abstraction is explored further. Invoked actors do
+ * not run: the test supplies their done and error events. Events are sent one at a time, so races
+ * inside the SUT are not explored.
+ *
+ * This folder also holds `createTestCluster`, a deterministic cluster that can serve as the SUT,
+ * and the contract suites for the pluggable interfaces (contracts/).
  */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
 import { type Coverage, CoverageCount, coverageText } from './coverage.js';
@@ -14,17 +40,17 @@ export interface TestPathsOptions<
   M extends AnyStateMachine,
   E extends readonly EventFromLogic<M>[] = readonly EventFromLogic<M>[],
 > extends PathOptions<M, E> {
-  /** A fresh system under test. */
+  /** Creates a fresh system under test. */
   sut(): Sut<M> | Promise<Sut<M>>;
-  /** Holds of every state of the machine. */
+  /** Must be true in every reachable state of the machine. */
   invariant?(snapshot: SnapshotFrom<M>): boolean;
-  /** Lines that no path takes, by name, each with the reason. */
+  /** Transitions that no path can take: maps each name to the reason. */
   readonly unreachable?: Readonly<Record<string, string>>;
 }
 
 /**
- * Replays all paths, one after another. Rejects with `PathFailed` for a system that is not what its
- * machine says, with {@link InvariantFailed}, and with {@link NotAllTaken}.
+ * Replays all paths sequentially. Rejects with `PathFailed` if the system diverges from its
+ * machine, with {@link InvariantFailed}, or with {@link NotAllTaken}.
  */
 export async function testPaths<
   M extends AnyStateMachine,
@@ -43,10 +69,10 @@ export async function testPaths<
   return coverage;
 }
 
-/** A state that can be reached breaks the invariant. */
+/** A reachable state violates the invariant. */
 export class InvariantFailed extends Error {}
 
-/** Lines that no path took, or that one took though they are listed as unreachable. */
+/** Coverage failed: a transition was never taken, or one listed as unreachable was taken. */
 export class NotAllTaken extends Error {
   readonly coverage: Coverage;
   constructor(coverage: Coverage, wrong: readonly string[]) {
@@ -72,10 +98,10 @@ function assertTaken(coverage: Coverage, unreachable: Readonly<Record<string, st
   const wrong = [
     ...untaken
       .filter((name) => unreachable[name] === undefined)
-      .map((name) => `${name} was never taken: give events that do, or list it as unreachable`),
+      .map((name) => `${name} was never taken: add events that take it, or list it as unreachable`),
     ...Object.entries(unreachable).flatMap(([name, reason]) => {
-      if (lines[name] === undefined) return `${name} is listed as unreachable, and does not exist`;
-      return lines[name] === 0 ? [] : `${name} was taken, although: ${reason}`;
+      if (lines[name] === undefined) return `${name} is listed as unreachable but does not exist`;
+      return lines[name] === 0 ? [] : `${name} was taken but is listed as unreachable: ${reason}`;
     }),
   ];
   if (wrong.length > 0) throw new NotAllTaken(coverage, wrong);

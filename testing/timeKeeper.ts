@@ -1,22 +1,21 @@
 /**
- * Moves the virtual time of a run on behalf of a test, and lets the test's own promises go on
- * between any two events. So whatever a test awaits happens at one instant of virtual time, the
- * same in every run.
+ * Advances a simulation's virtual time for a test, and drains the test's own promises between any
+ * two events. So everything that a test awaits happens at the same virtual instant in every run.
  */
 import type { Simulation } from '../sim/simulation.js';
 import { LawBrokenInTest } from './lawBrokenInTest.js';
 import { type Leaks, nodeLeaks } from './nodeLeaks.js';
 import { nodeTurn } from './nodeTurn.js';
 
-/** What is due in the next turns of the event loop gets so many of them. */
+/** Maximum number of event-loop ticks to wait for a resource that is due soon. */
 const turnsMax = 20;
 
-/** Nobody needs a watch over a cluster that was not stopped, and that nobody can reach any more. */
+/** Stops the leak detector of a cluster that is garbage-collected without being stopped. */
 const forgotten = new FinalizationRegistry<Leaks>((leaks) => leaks.stop());
 
 export class TimeKeeper {
   readonly #simulation: Simulation<any, any>;
-  /** Told after each event. */
+  /** Called after each simulation event. */
   readonly #stepped: () => void;
   readonly #leaks: Leaks | undefined = nodeLeaks();
   #isMoving = false;
@@ -29,15 +28,15 @@ export class TimeKeeper {
   }
 
   /**
-   * Lets happen what happens within so many ms, or until `isDone`, which it answers. Rejects when a
-   * law is broken, and for a real timer or socket that is pending.
+   * Runs the simulation for `ms`, or until `isDone` returns true, and returns whether it did.
+   * Rejects if an invariant is violated or a real timer or socket is pending.
    */
   async move(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) {
-      throw new RangeError(`${ms} ms: time moves on, by a number of ms`);
+      throw new RangeError(`cannot advance time by ${ms} ms: expected a finite number >= 0`);
     }
-    if (this.#isStopped) throw new Error('the test cluster was stopped: its time moves no more');
-    if (this.#isMoving) throw new Error('time is moving already: await what moves it first');
+    if (this.#isStopped) throw new Error('the test cluster was stopped, so time cannot advance');
+    if (this.#isMoving) throw new Error('time is already advancing: await the previous call first');
     this.#isMoving = true;
     try {
       return await this.#moveOn(this.#simulation.nowMs + ms, isDone);
@@ -51,7 +50,7 @@ export class TimeKeeper {
     this.#leaks?.stop();
   }
 
-  /** Throws if a law is broken. */
+  /** Throws if an invariant has been violated. */
   check(): void {
     const [violation] = this.#simulation.result().violations;
     if (violation !== undefined) throw new LawBrokenInTest(violation);
@@ -70,12 +69,12 @@ export class TimeKeeper {
       this.#stepped();
       if (this.#simulation.isBroken) this.check();
       await this.#settle();
-      if (this.#isStopped) throw new Error('the test cluster was stopped while its time moved');
+      if (this.#isStopped) throw new Error('the test cluster was stopped while time was advancing');
     }
     return true;
   }
 
-  /** Lets promises go on until none can. Throws if something waits for real time, or the world. */
+  /** Drains pending promises. Throws if a real timer or socket is pending. */
   async #settle(): Promise<void> {
     await nodeTurn();
     for (let turns = 0; this.#leaks?.isDueSoon === true && turns < turnsMax; turns++)
@@ -85,14 +84,14 @@ export class TimeKeeper {
   }
 }
 
-/** Virtual time would pass by what waits for real time, in another order each run. */
+/** A real timer or socket is pending, which would make a run in virtual time nondeterministic. */
 export class RealTimePending extends Error {
-  /** What is pending, and where it was opened. */
+  /** Each pending resource, with the source location that opened it. */
   readonly pending: readonly string[];
   constructor(pending: readonly string[]) {
     const what = pending.length === 1 ? pending[0] : pending.map((one) => `\n- ${one}`).join('');
     const remedy =
-      'End it before time moves; for a time to pass, use `advance`, or the clock of the cluster.';
+      'Close it before time advances. To wait, use `advance` or the clock of the cluster.';
     super(`Virtual time does not wait for real timers and sockets; pending: ${what}\n${remedy}`);
     this.name = 'RealTimePending';
     this.pending = pending;

@@ -1,7 +1,7 @@
-/** How it is shown that a contract can fail: implementations with a fault, and what they break. */
+/** Helpers that show that a contract suite can fail, by running it on faulty implementations. */
 import type { Runner } from './runner.js';
 
-/** Why `promise` is broken, in the words of the contract; undefined if it is kept. */
+/** Runs the contract test named `title`. Returns its error message, or undefined if it passes. */
 export async function breach(
   promise: string,
   register: (runner: Runner) => void,
@@ -14,21 +14,21 @@ export async function breach(
     },
   });
   const [body, ...others] = bodies;
-  if (body === undefined || others.length > 0) throw new Error(`not one promise: ${promise}`);
+  if (body === undefined || others.length > 0) throw new Error(`no unique test: ${promise}`);
   return body().then(
     () => undefined,
     (error: Error) => error.message,
   );
 }
 
-/** A fault for a table of them: what it is, which promise it breaks, and how it comes about. */
+/** A row in a table of faults: its description, the test that must catch it, and its injector. */
 export type Fault<Port extends object> = readonly [
   fault: string,
   promise: string,
   make: (honest: Port) => Partial<Port>,
 ];
 
-/** The same, but for what `fault` has. */
+/** Returns a proxy of `original` in which the members of `fault` take precedence. */
 export function faulty<T extends object>(honest: T, fault: Partial<T>): T {
   return new Proxy(honest, {
     get(target, name) {

@@ -1,6 +1,6 @@
-/** Says what of a contract does not hold. */
+/** The assertion of the contract suites. */
 
-/** Throws unless `held`; `what` should hold. */
+/** Throws unless `condition` is true. `expectation` describes the condition in the error. */
 export function check(held: boolean, what: string): asserts held {
   if (!held) throw new Error(`does not hold: ${what}`);
 }

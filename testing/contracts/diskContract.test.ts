@@ -6,7 +6,7 @@ import { breach, type Fault, faulty } from './breaks.fixture.js';
 import { diskContract } from './diskContract.js';
 import type { DiskUnderTest } from './diskUnderTest.js';
 
-/** An honest disk with a fault that stays with it over crashes. */
+/** A correct disk with an injected fault that persists across crashes. */
 async function diskWith(fault: Fault<Disk>[2]): Promise<DiskUnderTest> {
   const honest = new SectorDisk((_kind, _file, run) => queueMicrotask(run));
   const disk = faulty<Disk>(honest, fault(honest));
@@ -20,8 +20,8 @@ async function diskWith(fault: Fault<Disk>[2]): Promise<DiskUnderTest> {
 
 const faults: readonly Fault<Disk>[] = [
   [
-    'forgets what was synced',
-    'keeps what was synced',
+    'loses synced data',
+    'keeps synced data across a crash',
     (honest) => ({
       create: (name, size, done) =>
         honest.create(name, size, (error, file) =>
@@ -30,29 +30,29 @@ const faults: readonly Fault<Disk>[] = [
     }),
   ],
   [
-    'lists in any order',
-    'lists its files by name',
+    'lists files unsorted',
+    'lists its files sorted by name',
     (honest) => ({
       list: (done) => honest.list((error, names) => done(error, names.toReversed())),
     }),
   ],
   [
-    'lets everyone in',
-    'is claimed by one at a time',
+    'ignores the folder lock',
+    'is held by one owner at a time',
     (honest) => ({
       prepare: (done) => honest.prepare((_, release) => done(undefined, release)),
     }),
   ],
   [
-    'creates over what is there',
-    'never creates a file over another',
+    'overwrites a file on create',
+    'fails with EEXIST when creating an existing file',
     (honest) => ({
       create: (name, size, done) => honest.remove(name, () => honest.create(name, size, done)),
     }),
   ],
   [
-    'leaves what was written aside',
-    'puts in place what was written aside',
+    'leaves the temporary file behind',
+    'appear under their final name on commit',
     (honest) => ({
       grow(name, done) {
         const parts: number[] = [];
@@ -69,8 +69,8 @@ const faults: readonly Fault<Disk>[] = [
     }),
   ],
   [
-    'looks for a file anew at each read',
-    'goes on reading what was removed, or replaced',
+    'reopens a file for each read',
+    'keep working after the file is removed or replaced',
     (honest) => ({
       openToRead(name, done) {
         const file = (length: number): ReadableFile => ({
@@ -87,8 +87,8 @@ const faults: readonly Fault<Disk>[] = [
     }),
   ],
   [
-    'does not say what is wrong',
-    'answers for a file that is not there',
+    'omits the error code',
+    'fails with ENOENT for a missing file',
     (honest) => ({
       read: (name, done) =>
         honest.read(name, (error, bytes) => done(error && new Error('it failed'), bytes)),
@@ -96,7 +96,7 @@ const faults: readonly Fault<Disk>[] = [
   ],
 ];
 
-describe('a disk breaks its contract that', () => {
+describe('the contract fails for a disk that', () => {
   it.each(faults)('%s', async (_, promise, fault) => {
     const why = await breach(promise, (runner) => diskContract(() => diskWith(fault), runner));
     expect(why).toMatch(/^does not hold: /u);

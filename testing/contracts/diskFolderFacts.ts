@@ -1,4 +1,4 @@
-/** What every disk must do with its folder: with whole files, with names, with who may write. */
+/** Contract tests for the folder of a disk. */
 import type { DiskFile, Release } from '../../actors/store/disk.js';
 import { ask, codeOf, refusal } from './ask.js';
 import { bytesOf, textOf } from './bytesOf.js';
@@ -6,85 +6,83 @@ import { check } from './check.js';
 import { content, type DiskUnderTest, names } from './diskUnderTest.js';
 import type { Facts } from './runner.js';
 
-/** Files as a whole. */
 export const folderFacts: Facts<DiskUnderTest> = {
-  async 'lists its files by name'({ disk }) {
-    check((await names(disk)).length === 0, 'none at first');
+  async 'lists its files sorted by name'({ disk }) {
+    check((await names(disk)).length === 0, 'a new disk has no files');
     for (const name of ['c', 'a', 'b'])
       await ask((done) => disk.replace(name, bytesOf(name), done));
     check(String(await names(disk)) === 'a,b,c', 'sorted');
   },
 
-  async 'replaces a file as a whole'({ disk, reopen }) {
+  async 'replaces the whole content of a file'({ disk, reopen }) {
     await ask((done) => disk.replace('identity', bytesOf('a long first text'), done));
     await ask((done) => disk.replace('identity', bytesOf('second'), done));
     const again = await reopen();
-    check(textOf(await content(again, 'identity')) === 'second', 'the second replaced the first');
-    check(String(await names(again)) === 'identity', 'nothing is left beside it');
+    check(textOf(await content(again, 'identity')) === 'second', 'the content is replaced');
+    check(String(await names(again)) === 'identity', 'no temporary file remains');
   },
 
-  async 'replaces a file by nothing'({ disk, reopen }) {
+  async 'replaces a file with empty content'({ disk, reopen }) {
     await ask((done) => disk.replace('empty', new Uint8Array(0), done));
-    check((await content(await reopen(), 'empty')).length === 0, 'it is there, and empty');
+    check((await content(await reopen(), 'empty')).length === 0, 'the file exists and is empty');
   },
 
-  async 'removes a file for good'({ disk, reopen }) {
+  async 'removes a file durably'({ disk, reopen }) {
     await ask<DiskFile>((done) => disk.create('log', 10, done));
     await ask((done) => disk.remove('log', done));
-    check((await names(disk)).length === 0, 'at once');
+    check((await names(disk)).length === 0, 'the file is gone immediately');
     const again = await reopen();
-    check((await names(again)).length === 0, 'and after a crash');
+    check((await names(again)).length === 0, 'the file is gone after a crash');
   },
 };
 
-/** Who may write to the folder. */
+/** The lock that gives one owner write access to the folder. */
 export const claimFacts: Facts<DiskUnderTest> = {
-  async 'is claimed by one at a time'({ disk }) {
+  async 'is held by one owner at a time'({ disk }) {
     const error = await refusal<Release>((done) => disk.prepare(done));
     check(
       codeOf(error) === 'RAFT_STORE_LOCKED',
-      `refused with RAFT_STORE_LOCKED, not ${String(error)}`,
+      `rejected with RAFT_STORE_LOCKED, not ${String(error)}`,
     );
-    check(error?.message.includes(disk.place) === true, 'the message names the place');
-    check(!error!.message.includes('\n'), 'in one line');
+    check(error?.message.includes(disk.place) === true, 'the message names the folder');
+    check(!error!.message.includes('\n'), 'the message is one line');
   },
 
-  async 'is claimed anew when it was given up, without harm'({ disk, release }) {
+  async 'can be acquired again after release, with the files intact'({ disk, release }) {
     await ask((done) => disk.replace('identity', bytesOf('kept'), done));
     await new Promise<void>((resolve) => release(resolve));
     await ask<Release>((done) => disk.prepare(done));
-    check(textOf(await content(disk, 'identity')) === 'kept', 'what is there stays');
+    check(textOf(await content(disk, 'identity')) === 'kept', 'the file is intact');
   },
 
-  async 'is given up as often as one likes, and by none but its owner'({ disk, release }) {
+  async 'stays with its new owner if a former owner releases it again'({ disk, release }) {
     await new Promise<void>((resolve) => release(resolve));
     await ask<Release>((done) => disk.prepare(done));
     await new Promise<void>((resolve) => release(resolve));
     const error = await refusal<Release>((done) => disk.prepare(done));
-    check(error !== undefined, 'the second claim holds');
+    check(error !== undefined, 'the second owner still holds the lock');
   },
 
-  async 'may be looked at by anybody'({ disk }) {
+  async 'does not prevent listing the folder'({ disk }) {
     await refusal<Release>((done) => disk.prepare(done));
-    check((await names(disk)).length === 0, 'it is listed');
+    check((await names(disk)).length === 0, 'the folder can be listed');
   },
 };
 
-/** What is refused, with which code. */
 export const errorFacts: Facts<DiskUnderTest> = {
-  async 'answers for a file that is not there'({ disk }) {
+  async 'fails with ENOENT for a missing file'({ disk }) {
     const codes = [
       codeOf(await refusal((done) => disk.read('absent', done))),
       codeOf(await refusal((done) => disk.open('absent', done))),
       codeOf(await refusal((done) => disk.remove('absent', done))),
     ];
-    check(String(codes) === 'ENOENT,ENOENT,ENOENT', `with ENOENT, not ${String(codes)}`);
+    check(String(codes) === 'ENOENT,ENOENT,ENOENT', `ENOENT, not ${String(codes)}`);
   },
 
-  async 'never creates a file over another'({ disk }) {
+  async 'fails with EEXIST when creating an existing file'({ disk }) {
     await ask((done) => disk.replace('log', bytesOf('dear'), done));
     const code = codeOf(await refusal((done) => disk.create('log', 100, done)));
     check(code === 'EEXIST', `EEXIST, not ${code}`);
-    check(textOf(await content(disk, 'log')) === 'dear', 'what was there stays');
+    check(textOf(await content(disk, 'log')) === 'dear', 'the file is intact');
   },
 };

@@ -1,29 +1,27 @@
-/** A disk that is held to its contract, and how a file of it is looked at. */
+/** The subject of the disk contract, and helpers that read its files. */
 import type { Disk, Release } from '../../actors/store/disk.js';
 import { ask } from './ask.js';
 
-/** A prepared, empty disk, and how it is found again after a crash. */
+/** A prepared, empty disk, and a way to reopen it after a crash. */
 export interface DiskUnderTest {
-  /** Its {@link Disk.prepare} has answered, and nobody else uses it. */
+  /** The disk. {@link Disk.prepare} has completed, and the test has exclusive use of it. */
   readonly disk: Disk;
-  /** What `prepare` answered. */
+  /** The result of `prepare`. */
   readonly release: Release;
   /**
-   * The same place, prepared anew, after a crash of the machine that lost whatever was not synced.
-   * Where no machine can be made to crash: after the end of the process, or of all that has a hand
-   * in it; then less is shown. The disk before is dead from here on. Called several times.
+   * Simulates a machine crash that loses all unsynced data, and returns a newly prepared disk on
+   * the same folder. If a crash cannot be simulated, end the process or close all handles instead;
+   * the tests then prove less. The previous disk is not used again. May be called several times.
    */
   readonly reopen: () => Promise<Disk>;
-  /** Called at the end of a test, however that ends: removes whatever was made for it. */
+  /** Cleans up after a test, whether it passed or failed. */
   readonly close?: () => Promise<void>;
 }
 
-/** The whole content of a file. */
 export function content(disk: Disk, name: string): Promise<Uint8Array> {
   return ask((done) => disk.read(name, done));
 }
 
-/** The names of all files. */
 export function names(disk: Disk): Promise<readonly string[]> {
   return ask((done) => disk.list(done));
 }

@@ -1,6 +1,6 @@
 /**
- * What every transport must do with forwarded requests: answer each exactly once, and say *unknown*
- * only of those that may have been carried out.
+ * Contract tests for request forwarding. A transport must respond to each request exactly once, and
+ * may report `unknown` only for a request that might have been executed.
  */
 import type {
   ForwardAnswer,
@@ -12,12 +12,11 @@ import { check } from './check.js';
 import type { Facts } from './runner.js';
 import { asked, eventually, openPair, stopped, type TransportPair } from './transportPair.js';
 
-/** The term for which every stream here is opened. */
+/** The term of every stream in these tests. */
 const leaderTerm = 3;
 
-/** How requests are answered. */
 export const answeringFacts: Facts<TransportPair> = {
-  async 'answers every request exactly once, in whatever order the answers come'(pair) {
+  async 'responds to every request exactly once, even if responses come out of order'(pair) {
     const { stream, arrived } = await openStream(pair);
     const count = 100;
     const answers: ForwardAnswer[][] = [];
@@ -26,29 +25,32 @@ export const answeringFacts: Facts<TransportPair> = {
     await eventually(() => arrived.length === count, 'all requests arrive');
     check(
       arrived.every(({ bytes }, i) => bytes[0] === i),
-      'in their order',
+      'requests arrive in order',
     );
     check(
       arrived.every(({ kind }, i) => kind === (i % 2 === 0 ? 'command' : 'query')),
-      'by kind',
+      'requests keep their kind',
     );
     for (const request of arrived.toReversed()) {
       request.answer({ type: 'done', index: request.bytes[0]!, bytes: request.bytes });
       request.answer({ type: 'threw', message: 'answered twice' });
     }
-    await eventually(() => answers.every((taken) => taken.length > 0), 'all are answered');
+    await eventually(
+      () => answers.every((taken) => taken.length > 0),
+      'all requests get a response',
+    );
     stream.close();
     check(
       answers.every((taken) => taken.length === 1),
-      'once each',
+      'each request gets one response',
     );
     const own = answers.every(
       ([answer], i) => answer?.type === 'done' && answer.index === i && answer.bytes[0] === i,
     );
-    check(own, 'with its own answer');
+    check(own, 'each request gets its own response');
   },
 
-  async 'carries all that a request says, and the term that the stream is for'(pair) {
+  async 'transmits every field of a request, and the term of the stream'(pair) {
     const { stream, arrived } = await openStream(pair);
     const session = { sessionId: 2 ** 53 - 1, sequence: 12, firstUnacknowledged: 5 };
     const kinds = ['command', 'query', 'openSession', 'closeSession', 'watch'] as const;
@@ -56,18 +58,18 @@ export const answeringFacts: Facts<TransportPair> = {
     for (const kind of kinds) stream.request({ kind, ...session, bytes }, () => {});
     await eventually(() => arrived.length === kinds.length, 'all requests arrive');
     const [first] = arrived;
-    check(String(arrived.map(({ kind }) => kind)) === String(kinds), 'by kind');
+    check(String(arrived.map(({ kind }) => kind)) === String(kinds), 'requests keep their kind');
     for (const name of ['sessionId', 'sequence', 'firstUnacknowledged'] as const)
       check(first![name] === session[name], name);
-    check(String(first!.bytes) === String(bytes), 'its bytes');
+    check(String(first!.bytes) === String(bytes), 'the bytes are unchanged');
     check(
       arrived.every(({ term }) => term === leaderTerm),
-      'the term',
+      'requests carry the term',
     );
     stream.close();
   },
 
-  async 'carries every kind of answer'(pair) {
+  async 'transmits every kind of response'(pair) {
     const { stream, arrived } = await openStream(pair);
     const kinds: ForwardAnswer[] = [
       { type: 'threw', message: 'WRONGTYPE \u00e4' },
@@ -78,69 +80,71 @@ export const answeringFacts: Facts<TransportPair> = {
     const taken = kinds.map((_, i) => answersTo(stream, 'command', i));
     await eventually(() => arrived.length === kinds.length, 'all requests arrive');
     arrived.forEach((request, i) => request.answer(kinds[i]!));
-    await eventually(() => taken.every((answers) => answers.length > 0), 'all are answered');
-    check(JSON.stringify(taken.flat()) === JSON.stringify(kinds), 'as they were given');
+    await eventually(() => taken.every((answers) => answers.length > 0), 'all responses arrive');
+    check(JSON.stringify(taken.flat()) === JSON.stringify(kinds), 'responses are unchanged');
   },
 
-  async 'answers nothing inside the call that asks'(pair) {
+  async 'never responds synchronously'(pair) {
     const { a } = pair;
     const early = a.forward('b', leaderTerm);
     await openPair(pair);
     for (const stream of [early, a.forward('b', leaderTerm), a.forward('nobody', leaderTerm)]) {
       const answers = answersTo(stream, 'command', 1);
-      check(answers.length === 0, 'no answer comes inside request');
-      await eventually(() => answers.length > 0, 'it is answered');
-      check(types(answers) === 'notDone', 'not done: nobody takes requests');
+      check(answers.length === 0, 'no response arrives inside request');
+      await eventually(() => answers.length > 0, 'the response arrives');
+      check(types(answers) === 'notDone', 'notDone, since the peer has no request handler');
     }
   },
 };
 
-/** What becomes of requests when a stream or a transport ends. */
+/** The outcome of requests when a stream or a transport closes. */
 export const endingFacts: Facts<TransportPair> = {
-  async 'answers unknown what a closed stream leaves unanswered, and then not done'(pair) {
+  async 'reports unknown for requests in flight when a stream closes, and notDone afterwards'(
+    pair,
+  ) {
     const { stream, arrived } = await openStream(pair);
     const before = answersTo(stream, 'command', 1);
     await eventually(() => arrived.length === 1, 'the request arrives');
     stream.close();
     stream.close();
-    await eventually(() => before.length > 0, 'it is answered');
+    await eventually(() => before.length > 0, 'the response arrives');
     const after = answersTo(stream, 'command', 2);
-    await eventually(() => after.length > 0, 'the later one is answered');
-    check(types(before) === 'unknown' && types(after) === 'notDone', 'as promised');
+    await eventually(() => after.length > 0, 'the later request gets a response');
+    check(types(before) === 'unknown' && types(after) === 'notDone', 'unknown, then notDone');
     arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
     await stopped(pair.b);
-    check(before.length === 1, 'an answer that comes too late is not heard');
-    check(arrived.length === 1, 'what came later was not carried out');
+    check(before.length === 1, 'a late response is dropped');
+    check(arrived.length === 1, 'the later request is not delivered');
   },
 
-  'tells that nobody waits for an answer once the stream is closed': (pair) => gone('stream', pair),
+  'calls whenGone after the stream closes': (pair) => gone('stream', pair),
 
-  'tells that nobody waits for an answer once a is closed': (pair) => gone('a', pair),
+  'calls whenGone after the sender closes': (pair) => gone('a', pair),
 
-  'tells that nobody waits for an answer once b is closed': (pair) => gone('b', pair),
+  'calls whenGone after the receiver closes': (pair) => gone('b', pair),
 
-  'answers unknown what is unanswered when a closes its transport': (pair) => left('a', pair),
+  'reports unknown for requests in flight when a closes': (pair) => left('a', pair),
 
-  'answers unknown what is unanswered when b closes its transport': (pair) => left('b', pair),
+  'reports unknown for requests in flight when b closes': (pair) => left('b', pair),
 
-  async 'answers not done what is asked of a server that is not there'(pair) {
+  async 'reports notDone for a request to a server that is down'(pair) {
     await openPair(pair);
     await stopped(pair.b);
     const answers = answersTo(pair.a.forward('b', leaderTerm), 'command', 1);
-    await eventually(() => answers.length > 0, 'it is answered');
-    check(types(answers) === 'notDone', 'not done');
+    await eventually(() => answers.length > 0, 'the response arrives');
+    check(types(answers) === 'notDone', 'the response is notDone');
   },
 
-  async 'refuses a stream as it refuses messages'(pair) {
+  async 'rejects a stream to a server of another cluster'(pair) {
     await openPair(pair, { b: { clusterId: 'another' } });
     const arrived = requests(pair.b);
     const answers = answersTo(pair.a.forward('b', leaderTerm), 'command', 1);
-    await eventually(() => answers.length > 0, 'it is answered');
-    check(types(answers) === 'notDone' && arrived.length === 0, 'not done');
+    await eventually(() => answers.length > 0, 'the response arrives');
+    check(types(answers) === 'notDone' && arrived.length === 0, 'the response is notDone');
   },
 };
 
-/** Whoever is asked is told, of each request without an answer, that nobody waits for one. */
+/** The receiver's `whenGone` callback runs once for each request that has no response yet. */
 async function gone(end: 'stream' | 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
   const told: number[] = [];
@@ -150,27 +154,27 @@ async function gone(end: 'stream' | 'a' | 'b', pair: TransportPair): Promise<voi
   await eventually(() => arrived.length === 3, 'the requests arrive');
   arrived.forEach((request, at) => request.whenGone(() => told.push(at)));
   arrived[1]!.answer({ type: 'threw', message: 'answered' });
-  await eventually(() => first.length > 0, 'one is answered');
-  check(told.length === 0, 'nothing is told while it is open');
+  await eventually(() => first.length > 0, 'one request gets a response');
+  check(told.length === 0, 'whenGone is not called while the stream is open');
   if (end === 'stream') stream.close();
   else await stopped(pair[end]);
-  await eventually(() => told.length > 0, 'it is told');
+  await eventually(() => told.length > 0, 'whenGone is called');
   arrived[2]!.answer({ type: 'threw', message: 'too late' });
   arrived[0]!.whenGone(() => told.push(9));
-  await eventually(() => told.includes(9), 'whoever asks later is told, too');
-  check(String(told) === '0,2,9', 'once for each that had no answer');
+  await eventually(() => told.includes(9), 'a callback registered later is called too');
+  check(String(told) === '0,2,9', 'whenGone is called once for each pending request');
 }
 
-/** Whoever asks is answered, also when one side goes. */
+/** The sender gets a response even if one side closes its transport. */
 async function left(side: 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
   const answers = answersTo(stream, 'command', 1);
   await eventually(() => arrived.length === 1, 'the request arrives');
   await stopped(pair[side]);
-  await eventually(() => answers.length > 0, 'it is answered');
+  await eventually(() => answers.length > 0, 'the response arrives');
   const later = answersTo(stream, 'command', 2);
-  await eventually(() => later.length > 0, 'the later one is answered');
-  check(types(answers) === 'unknown' && types(later) === 'notDone', 'as promised');
+  await eventually(() => later.length > 0, 'the later request gets a response');
+  check(types(answers) === 'unknown' && types(later) === 'notDone', 'unknown, then notDone');
   arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
 }
 
@@ -187,7 +191,7 @@ function requests(transport: Transport): Forwarded[] {
   return arrived;
 }
 
-/** Asks; the answers that come, in a list that grows. */
+/** Sends a request, and returns an array that collects its responses. */
 function answersTo(stream: ForwardStream, kind: Forwarded['kind'], byte: number): ForwardAnswer[] {
   const answers: ForwardAnswer[] = [];
   stream.request(asked(kind, Uint8Array.of(byte)), (answer) => answers.push(answer));

@@ -19,20 +19,20 @@ const faults: readonly Fault<LogStore>[] = [
     }),
   ],
   [
-    'forgets whom it met',
-    'remembers the stores it met, the latest of each server',
+    'forgets the stores of peers',
+    'remembers the latest store id of each peer',
     () => ({ remember: () => {} }),
   ],
   [
-    'may be founded twice',
-    'refuses to be founded twice',
+    'accepts a second bootstrap',
+    'rejects a second bootstrap',
     (honest) => ({
       found: (of, term, entries, done) => honest.found(of, term, entries, () => done(undefined)),
     }),
   ],
   [
-    'tells of writes before they are durable',
-    'tells of no write before it is durable',
+    'acknowledges writes before they are durable',
+    'acknowledges no write before it is durable',
     (honest) => {
       let tell: (number: number) => void = () => {};
       return {
@@ -45,8 +45,8 @@ const faults: readonly Fault<LogStore>[] = [
     },
   ],
   [
-    'tells of earlier writes again',
-    'tells of every write, in order',
+    'acknowledges earlier writes again',
+    'acknowledges writes in order',
     (honest) => ({
       listen: (listener) =>
         honest.listen({
@@ -60,8 +60,8 @@ const faults: readonly Fault<LogStore>[] = [
     }),
   ],
   [
-    'says that it is closed before all is durable',
-    'closes when what was queued is durable',
+    'closes before all writes are durable',
+    'waits until all queued writes are durable',
     (honest) => ({
       close(done) {
         honest.close(() => {});
@@ -70,7 +70,7 @@ const faults: readonly Fault<LogStore>[] = [
     }),
   ],
   [
-    'puts abandoned snapshots in place',
+    'commits abandoned snapshots',
     'leave nothing behind when they are abandoned',
     (honest) => ({
       createSnapshot: (base, done) =>
@@ -82,7 +82,7 @@ const faults: readonly Fault<LogStore>[] = [
   ],
 ];
 
-describe('a log store breaks its contract that', () => {
+describe('the contract fails for a log store that', () => {
   it.each(faults)('%s', async (_, promise, fault) => {
     const make = async () => {
       const honest = memoryStore({ defer: queueMicrotask });

@@ -1,7 +1,4 @@
-/**
- * What every log store must do, as tests for any runner: for those of this project, and for a
- * user's own.
- */
+/** The contract suite for `LogStore` implementations, built-in or custom, for any test runner. */
 import type {
   LogStore,
   Recovered,
@@ -30,25 +27,25 @@ import type { LogStoreUnderTest } from './logStoreUnderTest.js';
 import { type Facts, type Runner, registerFacts } from './runner.js';
 
 const foundingFacts: Facts<LogStoreUnderTest> = {
-  async 'holds nothing before it is founded'({ store }) {
+  async 'is empty before it is bootstrapped'({ store }) {
     const recovered = await openStore(store);
     check(recovered.identity === undefined, 'no identity');
     same(recovered, { ...nothing, identity: undefined });
   },
 
-  async 'is still not founded when it was only opened'({ store, reopen }) {
+  async 'is not bootstrapped by being opened'({ store, reopen }) {
     await openStore(store);
     check((await openStore(await reopen())).identity === undefined, 'no identity');
   },
 
-  async 'keeps identity, term and first entries'({ store, reopen }) {
+  async 'keeps the identity, term and initial entries'({ store, reopen }) {
     const entries = [entry(1, 1, 'first', 'configuration')];
     await openStore(store);
     await found(store, identity, 1, entries);
     same(await openStore(await reopen()), { ...nothing, identity, currentTerm: 1, entries });
   },
 
-  async 'may be founded without entries, and written to later'({ store, reopen }) {
+  async 'may be bootstrapped without entries, and written to later'({ store, reopen }) {
     await openStore(store);
     await found(store, identity, 0, []);
     await written(store, [entries(1, [entry(1, 1, 'a')])]);
@@ -56,12 +53,12 @@ const foundingFacts: Facts<LogStoreUnderTest> = {
     same(recovered, { ...nothing, identity, entries: [entry(1, 1, 'a')] });
   },
 
-  async 'refuses to be founded twice'({ store, reopen }) {
+  async 'rejects a second bootstrap'({ store, reopen }) {
     await begin(store);
     const again = await reopen();
     await openStore(again);
     const error = await foundingError(again, { ...identity, storeId: 'store-2' });
-    check(error !== undefined, 'the second founding is refused');
+    check(error !== undefined, 'the second bootstrap is rejected');
     same(await openStore(await reopen()), { ...nothing, identity });
   },
 };
@@ -80,7 +77,7 @@ const writingFacts: Facts<LogStoreUnderTest> = {
     same(await openStore(await reopen()), { ...nothing, identity, entries: all });
   },
 
-  async 'keeps bytes as they are, and their absence'({ store, reopen }) {
+  async 'keeps payloads unchanged, including empty ones'({ store, reopen }) {
     const all = [
       { ...entry(1, 1, ''), bytes: new Uint8Array(0) },
       { ...entry(2, 1, ''), bytes: new Uint8Array(3_000) },
@@ -97,20 +94,20 @@ const writingFacts: Facts<LogStoreUnderTest> = {
     same(await openStore(await reopen()), { ...nothing, identity, currentTerm: 7, votedFor: 's2' });
   },
 
-  async 'forgets the vote in a new term'({ store, reopen }) {
+  async 'clears the vote in a new term'({ store, reopen }) {
     await begin(store);
     await written(store, [vote(1, 7, 's2'), vote(2, 8, undefined)]);
     same(await openStore(await reopen()), { ...nothing, identity, currentTerm: 8 });
   },
 
-  async 'does not take an entry for a vote'({ store, reopen }) {
+  async 'does not change term or vote on a write of entries'({ store, reopen }) {
     await begin(store);
     await written(store, [vote(1, 2, 's3'), entries(2, [entry(1, 2, 'a')])]);
     const { currentTerm, votedFor } = await openStore(await reopen());
-    check(currentTerm === 2 && votedFor === 's3', 'term and vote stay');
+    check(currentTerm === 2 && votedFor === 's3', 'term and vote are unchanged');
   },
 
-  async 'replaces what stood from the first index of a write on'({ store, reopen }) {
+  async 'truncates the log at the first index of a write'({ store, reopen }) {
     await begin(store);
     const old = [1, 2, 3, 4].map((index) => entry(index, 1, `old ${index}`));
     const other = [entry(2, 2, 'new')];
@@ -118,7 +115,7 @@ const writingFacts: Facts<LogStoreUnderTest> = {
     same(await openStore(await reopen()), { ...nothing, identity, entries: [old[0]!, ...other] });
   },
 
-  async 'goes on where another incarnation ended'({ store, reopen }) {
+  async 'continues the log after each reopening'({ store, reopen }) {
     await begin(store);
     await written(store, [entries(1, [entry(1, 1, 'a')])]);
     const second = await reopen();
@@ -132,7 +129,7 @@ const writingFacts: Facts<LogStoreUnderTest> = {
     same(await openStore(await reopen()), { ...nothing, identity, entries: expected, ...votes });
   },
 
-  async 'remembers the stores it met, the latest of each server'({ store, reopen }) {
+  async 'remembers the latest store id of each peer'({ store, reopen }) {
     await begin(store);
     store.remember('s2', 'store-2');
     store.remember('__proto__', 'store-3');
@@ -140,12 +137,12 @@ const writingFacts: Facts<LogStoreUnderTest> = {
     await written(store, [vote(1, 1, undefined)]);
     const { knownStores } = await openStore(await reopen());
     const known = JSON.stringify([knownStores.s2, knownStores.__proto__]);
-    check(known === '["store-4","store-3"]', `it remembers ${known}`);
+    check(known === '["store-4","store-3"]', `the known stores are ${known}`);
   },
 };
 
 const durabilityFacts: Facts<LogStoreUnderTest> = {
-  async 'tells of every write, in order'({ store }) {
+  async 'acknowledges writes in order'({ store }) {
     await begin(store);
     const told: number[] = [];
     await written(
@@ -153,7 +150,7 @@ const durabilityFacts: Facts<LogStoreUnderTest> = {
       Array.from({ length: 100 }, (_, i) => entries(i + 1, [entry(i + 1, 1, `${i}`)])),
       told,
     );
-    check(told.at(-1) === 100, 'the last one is told');
+    check(told.at(-1) === 100, 'the last write is acknowledged');
     check(
       told.every((number, i) => i === 0 || number > told[i - 1]!),
       `in order: ${String(told)}`,
@@ -178,7 +175,7 @@ const durabilityFacts: Facts<LogStoreUnderTest> = {
     });
   },
 
-  async 'tells of no write before it is durable'({ store, reopen }) {
+  async 'acknowledges no write before it is durable'({ store, reopen }) {
     await begin(store);
     const first = entries(1, [entry(1, 1, 'a')]);
     const reopened = new Promise<LogStore>((resolve, reject) => {
@@ -192,7 +189,7 @@ const durabilityFacts: Facts<LogStoreUnderTest> = {
     same(await openStore(await reopened), { ...nothing, identity, entries: first.entries });
   },
 
-  async 'tells of a write that holds nothing'({ store }) {
+  async 'acknowledges an empty write'({ store }) {
     await begin(store);
     const empty = { ...vote(1, 0, undefined), isVote: false };
     await written(store, [empty, { ...empty, number: 2 }]);
@@ -200,18 +197,18 @@ const durabilityFacts: Facts<LogStoreUnderTest> = {
 };
 
 const roomFacts: Facts<LogStoreUnderTest> = {
-  async 'is found where there is some'({ store }) {
+  async 'is reported when available'({ store }) {
     await begin(store);
     const room = await new Promise<boolean>((resolve, reject) => {
       store.listen({ persisted: () => {}, failed: reject, room: resolve });
       store.findRoom();
     });
-    check(room, 'there is room');
+    check(room, 'there is free space');
   },
 };
 
 const closingFacts: Facts<LogStoreUnderTest> = {
-  async 'closes when what was queued is durable'({ store, reopen }) {
+  async 'waits until all queued writes are durable'({ store, reopen }) {
     await begin(store);
     const told: number[] = [];
     const failures: Error[] = [];
@@ -221,35 +218,35 @@ const closingFacts: Facts<LogStoreUnderTest> = {
       room: () => {},
     });
     for (let i = 1; i <= 20; i++) store.append(entries(i, [entry(i, 1, `${i}`)]));
-    // Looked at inside the answer: what is told a moment later is told too late.
+    // Checked inside the callback: an acknowledgement after it would be too late.
     const last = await new Promise((resolve) => store.close(() => resolve(told.at(-1))));
-    check(failures.length === 0, `it failed: ${String(failures)}`);
-    check(last === 20, `it told of ${String(told)}`);
-    check((await openStore(await reopen())).entries.length === 20, 'all are there');
+    check(failures.length === 0, `no write fails, but got ${String(failures)}`);
+    check(last === 20, `all writes are acknowledged, but got ${String(told)}`);
+    check((await openStore(await reopen())).entries.length === 20, 'all entries are stored');
   },
 
-  async 'closes as often as it is asked to'({ store }) {
+  async 'is idempotent'({ store }) {
     await begin(store);
     await Promise.all([closeStore(store), closeStore(store)]);
     await closeStore(store);
   },
 
-  async 'is opened by one at a time, until that one is closed'({ store, another }) {
+  async 'releases the lock that keeps a second store from opening'({ store, another }) {
     if (another === undefined) return;
     await begin(store);
     const second = another();
     const error = await refusal<Recovered>((done) => second.open(done));
-    check(codeOf(error) === 'RAFT_STORE_LOCKED', `refused with ${String(error)}`);
-    check(!error!.message.includes('\n'), 'in one line');
+    check(codeOf(error) === 'RAFT_STORE_LOCKED', `rejected with ${String(error)}`);
+    check(!error!.message.includes('\n'), 'the message is one line');
     await closeStore(second);
     await written(store, [entries(1, [entry(1, 1, 'a')])]);
     await closeStore(store);
     const third = another();
-    check((await openStore(third)).entries.length === 1, 'the first one was not disturbed');
+    check((await openStore(third)).entries.length === 1, 'the first store was not affected');
     await closeStore(third);
   },
 
-  async 'closes what is open of its snapshots'({ store, reopen }) {
+  async 'closes open snapshot readers and writers'({ store, reopen }) {
     await begin(store);
     const base = { index: 3, term: 1, stampMs: 0 };
     const writer = await ask<SnapshotWriter>((done) => store.createSnapshot(base, done));
@@ -257,10 +254,10 @@ const closingFacts: Facts<LogStoreUnderTest> = {
     await ask<SnapshotWriter>((done) => store.createSnapshot(base, done));
     await ask<SnapshotReader>((done) => store.openSnapshot(base, done));
     await closeStore(store);
-    check((await openStore(await reopen())).snapshot?.index === 3, 'what was in place is');
+    check((await openStore(await reopen())).snapshot?.index === 3, 'the snapshot is kept');
   },
 
-  async 'closes without having been opened, or founded'({ store, reopen }) {
+  async 'works on a store that was never opened or bootstrapped'({ store, reopen }) {
     await closeStore(store);
     const other = await reopen();
     await openStore(other);
@@ -269,8 +266,8 @@ const closingFacts: Facts<LogStoreUnderTest> = {
 };
 
 /**
- * Registers the promises of a {@link LogStore} with `runner`, a test for each; every test is about
- * a fresh store that `make` gives. A test that fails is a promise that is broken, by its name.
+ * Registers one test with `runner` for each guarantee of a {@link LogStore}. Every test runs on a
+ * fresh store from `make`.
  */
 export function logStoreContract(make: () => Promise<LogStoreUnderTest>, runner: Runner): void {
   const end = async (under: LogStoreUnderTest): Promise<void> => under.close?.();
@@ -278,13 +275,13 @@ export function logStoreContract(make: () => Promise<LogStoreUnderTest>, runner:
     runner,
     { make, end },
     {
-      founding: foundingFacts,
-      'what is written': writingFacts,
-      'when it is durable': durabilityFacts,
+      bootstrap: foundingFacts,
+      writes: writingFacts,
+      durability: durabilityFacts,
       snapshots: snapshotFacts,
-      'a log behind a snapshot': beginningFacts,
+      'the log after a snapshot': beginningFacts,
       compaction: compactionFacts,
-      room: roomFacts,
+      'free space': roomFacts,
       closing: closingFacts,
     },
   );

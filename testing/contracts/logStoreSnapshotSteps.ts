@@ -1,4 +1,4 @@
-/** What the contract of log stores is told with where it is about snapshots. */
+/** Snapshot helpers. */
 import type {
   LogStore,
   Recovered,
@@ -12,29 +12,27 @@ import { bytesOf, textOf } from './bytesOf.js';
 import { check } from './check.js';
 import { entries, entry } from './logStoreSteps.js';
 
-/** Where a snapshot ends. */
+/** The last entry that a snapshot covers. */
 export function at(index: number, term = 1): LogBase {
   return { index, term, stampMs: 0 };
 }
 
-/** A snapshot that is being written. */
 export function beginSnapshot(store: LogStore, base: LogBase): Promise<SnapshotWriter> {
   return ask((done) => store.createSnapshot(base, done));
 }
 
-/** Writes a snapshot, in as many parts as there are texts, and puts it in place. */
+/** Writes a snapshot with one chunk for each text, and commits it. */
 export async function snapshot(store: LogStore, base: LogBase, ...texts: string[]): Promise<void> {
   const writer = await beginSnapshot(store, base);
   for (const text of texts) await ask((done) => writer.write(bytesOf(text), done));
   await ask((done) => writer.commit(done));
 }
 
-/** A snapshot that is in place. */
 export function openSnapshot(store: LogStore, base: LogBase): Promise<SnapshotReader> {
   return ask((done) => store.openSnapshot(base, done));
 }
 
-/** A part of a snapshot, as text. */
+/** Reads a range of a snapshot as text. */
 export async function part(
   reader: SnapshotReader,
   offset: number,
@@ -43,7 +41,7 @@ export async function part(
   return textOf(await ask<Uint8Array>((done) => reader.read(offset, length, done)));
 }
 
-/** All of a snapshot, as text. */
+/** Reads a whole snapshot as text. */
 export async function content(store: LogStore, base: LogBase): Promise<string> {
   const reader = await openSnapshot(store, base);
   const text = await part(reader, 0, reader.length);
@@ -51,7 +49,7 @@ export async function content(store: LogStore, base: LogBase): Promise<string> {
   return text;
 }
 
-/** Writes that append entries `from` to `to`, one each, numbered from `number` on. */
+/** Returns one write for each entry from index `from` to `to`, numbered from `number`. */
 export function run(
   from: number,
   to: number,
@@ -62,16 +60,13 @@ export function run(
   );
 }
 
-/** Checks that a snapshot and what follows it are there, and answers where the log begins. */
+/** Checks for a snapshot at `covered` and a contiguous log up to `last`. Returns the log's base. */
 export function follows(recovered: Recovered, covered: number, last: number): LogBase {
   const { base, entries: kept } = recovered;
   check(recovered.snapshot?.index === covered, `snapshot ${recovered.snapshot?.index}`);
-  check(
-    base.index <= covered,
-    `the log begins behind ${base.index}, the snapshot is at ${covered}`,
-  );
+  check(base.index <= covered, `the log starts after ${base.index}, the snapshot is at ${covered}`);
   const indexes = kept.map(({ index }) => index);
   const wanted = Array.from({ length: last - base.index }, (_, i) => base.index + 1 + i);
-  check(String(indexes) === String(wanted), `entries ${String(indexes)} behind ${base.index}`);
+  check(String(indexes) === String(wanted), `entries ${String(indexes)} after ${base.index}`);
   return base;
 }

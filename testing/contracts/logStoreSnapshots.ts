@@ -1,4 +1,4 @@
-/** What every log store must do with snapshots, and with what they cover. */
+/** Contract tests for the snapshots of a log store, and for log compaction. */
 import type { LogBase } from '../../machines/log.js';
 import { ask, refusal } from './ask.js';
 import { bytesOf } from './bytesOf.js';
@@ -28,7 +28,6 @@ import {
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
 import type { Facts } from './runner.js';
 
-/** Snapshots: how they are written, put in place, and read. */
 export const snapshotFacts: Facts<LogStoreUnderTest> = {
   async 'are kept as they were written'({ store, reopen }) {
     await begin(store);
@@ -36,10 +35,10 @@ export const snapshotFacts: Facts<LogStoreUnderTest> = {
     await snapshot(store, at(3), 'one ', '', 'two');
     const again = await reopen();
     follows(await openStore(again), 3, 5);
-    check((await content(again, at(3))) === 'one two', 'all of it is there');
+    check((await content(again, at(3))) === 'one two', 'the snapshot is complete');
   },
 
-  async 'are read in parts'({ store }) {
+  async 'can be read in chunks'({ store }) {
     await begin(store);
     await snapshot(store, at(3), '0123456789');
     const reader = await openSnapshot(store, at(3));
@@ -49,16 +48,16 @@ export const snapshotFacts: Facts<LogStoreUnderTest> = {
     reader.close();
   },
 
-  async 'are not in place before they are whole'({ store, reopen }) {
+  async 'are not visible before they are committed'({ store, reopen }) {
     await begin(store);
     await written(store, run(1, 5));
     await snapshot(store, at(2), 'whole');
     const writer = await beginSnapshot(store, at(4));
     await ask((done) => writer.write(bytesOf('part'), done));
-    check((await refusal((done) => store.openSnapshot(at(4), done))) !== undefined, 'not yet');
+    check((await refusal((done) => store.openSnapshot(at(4), done))) !== undefined, 'not visible');
     const again = await reopen();
     follows(await openStore(again), 2, 5);
-    check((await content(again, at(2))) === 'whole', 'the one before is');
+    check((await content(again, at(2))) === 'whole', 'the previous snapshot is intact');
   },
 
   async 'leave nothing behind when they are abandoned'({ store, reopen }) {
@@ -68,21 +67,21 @@ export const snapshotFacts: Facts<LogStoreUnderTest> = {
     writer.abandon();
     writer.abandon();
     const error = await refusal((done) => writer.commit(done));
-    check(error !== undefined, 'what was abandoned is not put in place');
+    check(error !== undefined, 'an abandoned snapshot cannot be committed');
     await closeStore(store);
     same(await openStore(await reopen()), { ...nothing, identity });
   },
 
-  async 'stay when they are abandoned too late'({ store }) {
+  async 'are kept if they are abandoned after the commit'({ store }) {
     await begin(store);
     const writer = await beginSnapshot(store, at(4));
     await ask((done) => writer.write(bytesOf('whole'), done));
     await ask((done) => writer.commit(done));
     writer.abandon();
-    check((await content(store, at(4))) === 'whole', 'it stays');
+    check((await content(store, at(4))) === 'whole', 'the snapshot is kept');
   },
 
-  async 'are written beside each other, also for the same entry'({ store, reopen }) {
+  async 'can be written concurrently, even for the same index'({ store, reopen }) {
     await begin(store);
     const bases = [at(5), at(7), at(5)];
     const writers = await Promise.all(bases.map((base) => beginSnapshot(store, base)));
@@ -91,10 +90,10 @@ export const snapshotFacts: Facts<LogStoreUnderTest> = {
     for (const position of [0, 2, 1]) await ask((done) => writers[position]!.commit(done));
     const again = await reopen();
     check((await openStore(again)).snapshot?.index === 7, 'the newest wins');
-    check((await content(again, at(7))) === 'ab', 'and is whole');
+    check((await content(again, at(7))) === 'ab', 'the newest is complete');
   },
 
-  async 'may come too late, behind a newer one'({ store, reopen }) {
+  async 'may be committed after a newer one'({ store, reopen }) {
     await begin(store);
     const late = await beginSnapshot(store, at(5));
     await snapshot(store, at(7), 'newer');
@@ -103,16 +102,16 @@ export const snapshotFacts: Facts<LogStoreUnderTest> = {
     check((await openStore(again)).snapshot?.index === 7, 'the newest wins');
   },
 
-  async 'are refused in one line where they are not in place'({ store }) {
+  async 'fail to open with a one-line error if they do not exist'({ store }) {
     await begin(store);
     await snapshot(store, at(5), 'a');
     for (const base of [at(4), at(5, 2)]) {
       const error = await refusal((done) => store.openSnapshot(base, done));
-      check(error !== undefined && !error.message.includes('\n'), `refused with ${String(error)}`);
+      check(error !== undefined && !error.message.includes('\n'), `rejected: ${String(error)}`);
     }
   },
 
-  async 'stay readable to who has opened them'({ store }) {
+  async 'stay readable while they are open'({ store }) {
     await begin(store);
     await written(store, run(1, 9));
     await snapshot(store, at(5), 'older');
@@ -120,15 +119,14 @@ export const snapshotFacts: Facts<LogStoreUnderTest> = {
     await snapshot(store, at(8), 'newer');
     store.compact(8);
     await written(store, run(10, 11));
-    check((await part(reader, 0, 5)) === 'older', 'it is read to its end');
+    check((await part(reader, 0, 5)) === 'older', 'the older snapshot is still readable');
     reader.close();
-    check((await content(store, at(8))) === 'newer', 'the newer one is there');
+    check((await content(store, at(8))) === 'newer', 'the newer snapshot exists');
   },
 };
 
-/** What is left of a log when a snapshot is in place. */
 export const beginningFacts: Facts<LogStoreUnderTest> = {
-  async 'begins anew behind a snapshot that came'({ store, reopen }) {
+  async 'restarts after a snapshot from the leader'({ store, reopen }) {
     await begin(store);
     await written(store, run(1, 5));
     await snapshot(store, at(20, 2), 'from the leader');
@@ -138,10 +136,10 @@ export const beginningFacts: Facts<LogStoreUnderTest> = {
     same(await openStore(again), { ...expected, snapshot: at(20, 2), base: at(20, 2) });
     await written(again, run(21, 22, { term: 2, number: 1 }));
     const third = await openStore(await reopen());
-    check(follows(third, 20, 22).term === 2, 'and goes on behind it');
+    check(follows(third, 20, 22).term === 2, 'the log continues after the snapshot');
   },
 
-  async 'begins anew and goes on in one write'({ store, reopen }) {
+  async 'can restart and append in one write'({ store, reopen }) {
     await begin(store);
     await written(store, run(1, 5));
     await snapshot(store, at(3, 2), 'another 3');
@@ -158,7 +156,7 @@ export const beginningFacts: Facts<LogStoreUnderTest> = {
     });
   },
 
-  async 'keeps what follows a snapshot that agrees with the log'({ store, reopen }) {
+  async 'keeps the entries after a snapshot that matches the log'({ store, reopen }) {
     await begin(store);
     await written(store, run(1, 6));
     await snapshot(store, at(4), 'agrees');
@@ -168,30 +166,29 @@ export const beginningFacts: Facts<LogStoreUnderTest> = {
     follows(await openStore(await reopen()), 4, 8);
   },
 
-  'is empty behind a snapshot that is ahead of it': (under) => emptyBehind(at(9, 1), under),
+  'is empty after a snapshot that is ahead of it': (under) => emptyBehind(at(9, 1), under),
 
-  'is empty behind a snapshot of another term': (under) => emptyBehind(at(4, 2), under),
+  'is empty after a snapshot of another term': (under) => emptyBehind(at(4, 2), under),
 };
 
-/** A log of six entries of the first term gives way to a snapshot that it does not agree with. */
+/** A log of six entries of term 1 is discarded for a snapshot that does not match it. */
 async function emptyBehind(base: LogBase, { store, reopen }: LogStoreUnderTest): Promise<void> {
   await begin(store);
   await written(store, run(1, 6));
   await snapshot(store, base, 'another');
   const again = await reopen();
   const found = await openStore(again);
-  check(found.entries.length === 0 && found.base.index === base.index, 'nothing of it is left');
-  check(found.base.term === base.term, 'the term is that of the snapshot');
-  check(found.currentTerm >= base.term, 'and is known');
+  check(found.entries.length === 0 && found.base.index === base.index, 'the log is discarded');
+  check(found.base.term === base.term, 'the base has the term of the snapshot');
+  check(found.currentTerm >= base.term, 'the current term is at least that of the snapshot');
   const { index, term } = base;
   await written(again, run(index + 1, index + 2, { term, number: 1 }));
   const third = await openStore(await reopen());
-  check(follows(third, index, index + 2).term === term, 'what follows is there');
+  check(follows(third, index, index + 2).term === term, 'later entries are kept');
 }
 
-/** What may go, and what must not. */
 export const compactionFacts: Facts<LogStoreUnderTest> = {
-  async 'drops no entry that no snapshot covers'({ store, reopen }) {
+  async 'drops only entries that a snapshot covers'({ store, reopen }) {
     await begin(store);
     await written(store, run(1, 30));
     store.compact(30);
@@ -202,7 +199,7 @@ export const compactionFacts: Facts<LogStoreUnderTest> = {
     follows(await openStore(await reopen()), 12, 32);
   },
 
-  async 'drops no entry behind the given one'({ store, reopen }) {
+  async 'drops no entry after the given index'({ store, reopen }) {
     await begin(store);
     await written(store, run(1, 30));
     await snapshot(store, at(28), 'many');
@@ -223,7 +220,7 @@ export const compactionFacts: Facts<LogStoreUnderTest> = {
     follows(found, 30, 30);
     const { currentTerm, votedFor, knownStores } = found;
     check(currentTerm === 3 && votedFor === 's2', `term ${currentTerm}, vote ${votedFor}`);
-    check(knownStores.s2 === 'store-2', 'the store that was met');
+    check(knownStores.s2 === 'store-2', 'the known store is kept');
   },
 
   async 'keeps entries that replaced others'({ store, reopen }) {
@@ -237,11 +234,11 @@ export const compactionFacts: Facts<LogStoreUnderTest> = {
     follows(found, 20, 30);
     check(
       found.entries.every(({ index, term }) => term === (index < 12 ? 1 : 2)),
-      'the new ones',
+      'the new entries are kept',
     );
   },
 
-  async 'goes on for generations'({ store, reopen }) {
+  async 'works repeatedly across restarts'({ store, reopen }) {
     await begin(store);
     let current = store;
     for (let last = 10; last <= 50; last += 10) {

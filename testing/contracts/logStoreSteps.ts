@@ -1,4 +1,4 @@
-/** What the contract of log stores is told with: entries, writes, and the steps of a store. */
+/** Helpers of the log store contract: builders for entries and writes, and promise wrappers. */
 import type { Identity, LogStore, Recovered, Write } from '../../actors/store/logStore.js';
 import { type Entry, type EntryKind, proposal } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
@@ -6,10 +6,10 @@ import { ask } from './ask.js';
 import { bytesOf } from './bytesOf.js';
 import { check } from './check.js';
 
-/** Whom the stores under test belong to. */
+/** The identity of the stores under test. */
 export const identity: Identity = { clusterId: 'cluster', serverId: 's1', storeId: 'store-1' };
 
-/** What a store holds that was founded without entries, but for whom it belongs to. */
+/** The state of a store that was bootstrapped without entries, except for its identity. */
 export const nothing: Omit<Recovered, 'identity'> = {
   currentTerm: 0,
   votedFor: undefined,
@@ -39,12 +39,12 @@ export function vote(number: number, currentTerm: number, votedFor: string | und
   return { number, currentTerm, votedFor, isVote: true, entries: [] };
 }
 
-/** What a store holds; rejects if it cannot be opened. */
+/** Opens a store and returns its recovered state. */
 export function openStore(store: LogStore): Promise<Recovered> {
   return ask((done) => store.open(done));
 }
 
-/** Why a store refuses to be founded. */
+/** Bootstraps a store. Resolves with the error, or with undefined on success. */
 export function foundingError(
   store: LogStore,
   of: Identity,
@@ -56,7 +56,7 @@ export function foundingError(
   });
 }
 
-/** Founds; rejects if that is refused. */
+/** Bootstraps a store. Rejects on error. */
 export async function found(
   store: LogStore,
   of: Identity,
@@ -67,13 +67,13 @@ export async function found(
   if (error !== undefined) throw error;
 }
 
-/** Opens and founds, without term or entries. */
+/** Opens a store and bootstraps it with term 0 and no entries. */
 export async function begin(store: LogStore): Promise<void> {
   await openStore(store);
   await found(store, identity, 0, []);
 }
 
-/** Appends, and waits until the last one is durable. */
+/** Appends `writes` and waits until the last is durable. */
 export function written(
   store: LogStore,
   writes: readonly Write[],
@@ -92,14 +92,13 @@ export function written(
   });
 }
 
-/** Once it is closed. */
 export function closeStore(store: LogStore): Promise<void> {
   return new Promise((resolve) => {
     store.close(resolve);
   });
 }
 
-/** Checks that a store holds what it should. */
+/** Checks that a store recovered the expected state. */
 export function same(found: Recovered, expected: Recovered): void {
   const [is, should] = [plain(found), plain(expected)];
   check(is === should, `found ${is} instead of ${should}`);

@@ -1,18 +1,18 @@
-/** A log store that is held to its contract. */
+/** The subject of the log store contract. */
 import type { LogStore } from '../../actors/store/logStore.js';
 
-/** A store that was never opened, on an empty place, and how it is found again after a crash. */
+/** An unopened store on empty storage, and a way to reopen it after a crash. */
 export interface LogStoreUnderTest {
-  /** The store; nobody else uses its place. */
+  /** The store. The test has exclusive use of its storage. */
   readonly store: LogStore;
   /**
-   * Another store on the same place, not opened yet, after a crash that lost whatever was not
-   * durable. The store before is dead from here on: what it still has to say is not listened to.
-   * Called several times, also after a `close`.
+   * Simulates a crash that loses all writes that are not durable, and returns a new, unopened store
+   * on the same storage. Later callbacks of the previous store are ignored. May be called several
+   * times, also after `close`.
    */
   readonly reopen: () => Promise<LogStore>;
-  /** Another store on the same place while the first is open; undefined if that cannot be. */
+  /** Returns a second store on the same storage while the first is open. Omit if impossible. */
   readonly another?: () => LogStore;
-  /** Called at the end of a test, however that ends: removes whatever was made for it. */
+  /** Cleans up after a test, whether it passed or failed. */
   readonly close?: () => Promise<void>;
 }

@@ -1,6 +1,7 @@
 /**
- * What a transport does when members change: `reach` and `meet`. One without them is held to
- * nothing of this; its servers can only be changed among those that it was opened with.
+ * Contract tests for the optional methods that membership changes need: `reach` and `meet` (the
+ * handshake with a joining server). A transport without them passes these tests, but its members
+ * are limited to the servers that it was opened with.
  */
 import type {
   ForwardAnswer,
@@ -23,12 +24,12 @@ import {
 
 type Id = 'a' | 'b';
 
-/** The addresses of these alone. */
+/** Returns the addresses of the servers `ids`. */
 function serversOf(pair: TransportPair, ids: readonly Id[]): Record<string, string> {
   return Object.fromEntries(ids.map((id) => [id, pair.options('a').servers[id]!]));
 }
 
-/** What a log says that names these servers. */
+/** Returns the argument of `reach` for a log whose members are `ids`. */
 function logOf(pair: TransportPair, ids: readonly Id[], changes: Partial<Reach> = {}): Reach {
   const servers = serversOf(pair, ids);
   return { servers, stores: {}, retired: [], level: 1, founding: '', index: 7, ...changes };
@@ -44,23 +45,22 @@ function isRefusal(notices: readonly TransportNotice[], like: RegExp): boolean {
   return notices.some((notice) => notice.type === 'refused' && like.test(notice.reason));
 }
 
-/** The answer of `meet`, which comes once and not inside the call. */
+/** Calls `meet`, checks that it calls back once and asynchronously, and returns the result. */
 async function meeting(pair: TransportPair): Promise<Newcomer | Error> {
   const answers: (Newcomer | Error)[] = [];
   let isInside = true;
   pair.a.meet!('b', pair.options('b').servers.b!, (error, newcomer) => {
-    check(!isInside, 'meet does not answer inside the call');
+    check(!isInside, 'meet does not call back synchronously');
     answers.push(error ?? newcomer!);
   });
   isInside = false;
-  await eventually(() => answers.length > 0, 'meet answers');
-  check(answers.length === 1, 'meet answers once');
+  await eventually(() => answers.length > 0, 'meet calls back');
+  check(answers.length === 1, 'meet calls back once');
   return answers[0]!;
 }
 
-/** What `reach` does. */
 export const reachFacts: Facts<TransportPair> = {
-  async 'talks to a server as soon as the log names it'(pair) {
+  async 'connects to a server as soon as the log lists it'(pair) {
     if (pair.a.reach === undefined) return;
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) } });
     pair.a.reach(logOf(pair, ['a', 'b']));
@@ -68,7 +68,7 @@ export const reachFacts: Facts<TransportPair> = {
     await converse(pair.b, 'b', pair.a, 'a');
   },
 
-  async 'does not disturb those that stay'(pair) {
+  async 'keeps its connections to the remaining members'(pair) {
     if (pair.a.reach === undefined) return;
     const { a, b } = pair;
     await openPair(pair);
@@ -86,7 +86,7 @@ export const reachFacts: Facts<TransportPair> = {
       stream.request(asked('command'), (answer) => answers.push(answer));
       a.reach!(logOf(pair, ['a', 'b']));
     }
-    await eventually(() => answers.length === count, 'all requests are answered');
+    await eventually(() => answers.length === count, 'all requests get a response');
     stream.close();
     check(
       answers.every(({ type }) => type === 'done'),
@@ -95,7 +95,7 @@ export const reachFacts: Facts<TransportPair> = {
     await eventually(() => arrived.length === count, 'all messages arrive');
   },
 
-  async 'ends all that it had with a server that was removed, and tells it'(pair) {
+  async 'disconnects from a removed server and notifies it'(pair) {
     if (pair.a.reach === undefined) return;
     const { a, b } = pair;
     await openPair(pair);
@@ -113,13 +113,13 @@ export const reachFacts: Facts<TransportPair> = {
     await eventually(() => {
       b.send('a', 0, heartbeat('b', 1));
       return notices.some(({ type }) => type === 'removed');
-    }, 'b is told that it was removed');
-    await eventually(() => answers.length > 0, 'the request is answered');
+    }, 'b is notified of its removal');
+    await eventually(() => answers.length > 0, 'the request gets a response');
     check(String(answers) === 'unknown', `the request is unknown, not ${String(answers)}`);
     check(arrived === 0, 'nothing arrives from b');
   },
 
-  async 'refuses another store than the log names, whomever it met'(pair) {
+  async 'rejects a known peer whose store differs from the one in the log'(pair) {
     if (pair.a.reach === undefined) return;
     await openPair(pair);
     await converse(pair.b, 'b', pair.a, 'a');
@@ -128,10 +128,10 @@ export const reachFacts: Facts<TransportPair> = {
     await eventually(() => {
       pair.b.send('a', 0, heartbeat('b', 1));
       return isRefusal(notices, /store/u);
-    }, 'b is refused');
+    }, 'b is rejected');
   },
 
-  async 'refuses a server that knows too little for the log'(pair) {
+  async 'rejects a server whose feature level is too low for the log'(pair) {
     if (pair.a.reach === undefined) return;
     await openPair(pair);
     const notices = noticesOf(pair.a);
@@ -139,10 +139,10 @@ export const reachFacts: Facts<TransportPair> = {
     await eventually(() => {
       pair.b.send('a', 0, heartbeat('b', 1));
       return isRefusal(notices, /upgrade/u);
-    }, 'b is refused');
+    }, 'b is rejected');
   },
 
-  async 'lets in a server whose log is further, and answers it'(pair) {
+  async 'accepts and responds to a server whose log is ahead'(pair) {
     if (pair.a.reach === undefined || pair.b.reach === undefined) return;
     await openPair(pair);
     pair.a.reach(logOf(pair, ['a'], { index: 7 }));
@@ -152,32 +152,34 @@ export const reachFacts: Facts<TransportPair> = {
   },
 };
 
-/** What `meet` does, and how a newcomer fares. */
 export const newcomerFacts: Facts<TransportPair> = {
-  async 'meets a server that is to be added, which then belongs to nobody yet'(pair) {
+  async 'completes a handshake with a server that has not joined yet'(pair) {
     if (pair.a.meet === undefined) return;
     const alone = { servers: serversOf(pair, ['b']), isNewcomer: true };
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) }, b: alone });
     const notices = [noticesOf(pair.a), noticesOf(pair.b)];
     const met = await meeting(pair);
-    if (met instanceof Error) return check(false, `b is met, and not refused: ${met.message}`);
-    check(met.storeId === pair.options('b').storeId, 'it says which store it has');
-    check(met.featureLevel > 0, 'and what its release knows');
-    check(notices.flat().length === 0, 'nobody has anything to complain about');
+    if (met instanceof Error) return check(false, `the handshake succeeds: ${met.message}`);
+    check(met.storeId === pair.options('b').storeId, 'b reports its store id');
+    check(met.featureLevel > 0, 'b reports its feature level');
+    check(notices.flat().length === 0, 'neither side emits a notice');
   },
 
-  async 'says in one line why a server cannot be met'(pair) {
+  async 'reports in one line why a handshake failed'(pair) {
     if (pair.a.meet === undefined) return;
     await openPair(pair, { b: { clusterId: 'another' } });
     const foreign = await meeting(pair);
-    check(foreign instanceof Error && /cluster/u.test(foreign.message), 'it is of another cluster');
+    check(
+      foreign instanceof Error && /cluster/u.test(foreign.message),
+      'the error names the cluster',
+    );
     await new Promise<void>((resolve) => pair.b.close(resolve));
     const absent = await meeting(pair);
-    check(absent instanceof Error && /answer/u.test(absent.message), 'it does not answer');
+    check(absent instanceof Error && /answer/u.test(absent.message), 'the error says "answer"');
     check(!`${foreign}${absent}`.includes('\n'), 'a reason is one line');
   },
 
-  async 'is let in by a newcomer, and answered'(pair) {
+  async 'exchanges messages with a joining server'(pair) {
     if (pair.a.reach === undefined) return;
     const alone = { servers: serversOf(pair, ['b']), isNewcomer: true };
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) }, b: alone });

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { type Runner, registerFacts } from './runner.js';
 
-/** Keeps what is registered. */
+/** A runner that records the registered tests. */
 class Registered implements Runner {
   readonly bodies = new Map<string, () => Promise<void>>();
   readonly timesMs: number[] = [];
@@ -16,10 +16,10 @@ class Registered implements Runner {
   }
 }
 
-describe('the promises of a contract', () => {
+describe('the tests of a contract', () => {
   afterEach(() => void vi.useRealTimers());
 
-  it('are each shown on something fresh, which is cleaned up after', async () => {
+  it('each run on a fresh subject, which is cleaned up afterwards', async () => {
     const runner = new Registered();
     const told: string[] = [];
     let made = 0;
@@ -39,7 +39,7 @@ describe('the promises of a contract', () => {
     expect(told).toEqual(['first on 1', 'end of 1', 'end of 2']);
   });
 
-  it('are broken for the reason that came first, whatever the cleaning up says', async () => {
+  it('fail with the first error, even if the cleanup fails too', async () => {
     const runner = new Registered();
     const refuse = (what: string) => () => Promise.reject(new Error(what));
     const subject = { make: async () => 1, end: refuse('not cleaned up') };
@@ -49,14 +49,14 @@ describe('the promises of a contract', () => {
     await expect(runner.bodies.get('holds')!()).rejects.toThrow('not cleaned up');
   });
 
-  it('are broken by what is never answered, before the runner gives up', async () => {
+  it('time out before the runner does', async () => {
     vi.useFakeTimers();
     const runner = new Registered();
     let ended = 0;
     const subject = { make: async () => 1, end: async () => void ended++ };
     registerFacts(runner, subject, { all: { answers: () => new Promise<void>(() => {}) } });
     const shown = expect(runner.bodies.get('answers')!()).rejects.toThrow(
-      'does not hold: something was not answered within 120000 ms',
+      'does not hold: the test completes within 120000 ms',
     );
     await vi.advanceTimersByTimeAsync(120_000);
     await shown;

@@ -1,33 +1,33 @@
-/** Where the promises of a contract become tests, and how each of them is tried. */
+/** Registers the tests of a contract with a test runner, and runs each with a timeout. */
 
 /**
- * Where tests are registered: `{ describe, it }` of vitest, of `node:test`, of jest, or of anything
- * alike, such as a list of your own. What the two return means nothing here.
+ * A test runner: `{ describe, it }` from vitest, `node:test` or jest, or your own equivalent. The
+ * return values are ignored.
  */
 export interface Runner {
-  /** Names a group, and calls `body` once, now or later, to have the tests of that registered. */
+  /** Declares a group. Must call `body` once, now or later, to register the group's tests. */
   describe(name: string, body: () => void): unknown;
   /**
-   * Registers a test: it fails if `body`, called once, rejects; the error says what does not hold.
-   * `body` gives up by itself within `timeoutMs` (155,000 ms): a runner that does so earlier only
-   * has less to say. Tests may run at the same time.
+   * Registers a test, which fails if `body` rejects. `body` is called once and times out by itself
+   * within `timeoutMs` (155,000 ms); a runner with a shorter timeout only gives a less specific
+   * error. Tests may run concurrently.
    */
   it(name: string, body: () => Promise<void>, timeoutMs: number): unknown;
 }
 
-/** What is promised, by name, and how that is shown on something on which nothing else was. */
+/** Contract tests by title. Each gets a fresh subject. */
 export type Facts<Under> = Readonly<Record<string, (under: Under) => Promise<void>>>;
 
-/** How that is made of which the promises are, for each of them, and cleaned up after. */
+/** Creates the subject of each test, and disposes of it afterwards. */
 interface Subject<Under> {
   readonly make: () => Promise<Under>;
   readonly end: (under: Under) => Promise<void>;
 }
 
-/** How long the showing of a promise may take, the cleaning up, and so the whole test, in ms. */
+/** Timeouts for the test body, the cleanup and the whole test, in ms. */
 const [showingMs, endMs, testMs] = [120_000, 30_000, 155_000];
 
-/** Registers all facts, a group for each list of them. */
+/** Registers the tests, with one `describe` for each group. */
 export function registerFacts<Under>(
   runner: Runner,
   subject: Subject<Under>,
@@ -40,7 +40,7 @@ export function registerFacts<Under>(
     });
 }
 
-/** Cleans up in any case; what it rejects with is what went wrong first. */
+/** Runs a test and always cleans up. Rejects with the first error. */
 async function showOn<Under>(
   { make, end }: Subject<Under>,
   show: (under: Under) => Promise<void>,
@@ -55,11 +55,11 @@ async function showOn<Under>(
   for (const part of [shown, ended]) if (part.status === 'rejected') throw part.reason;
 }
 
-/** Rejects where something is never answered: some runners would wait for ever, or just end. */
+/** Rejects after `ms`. Without a timeout, some runners would hang or exit silently. */
 async function inTime(part: Promise<void>, ms: number): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {
-    const why = `does not hold: something was not answered within ${ms} ms`;
+    const why = `does not hold: the test completes within ${ms} ms`;
     timer = setTimeout(() => reject(new Error(why)), ms);
   });
   try {

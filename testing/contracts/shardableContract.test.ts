@@ -1,4 +1,4 @@
-/** The contract of machines that can be sharded, on those there are and on some that fail it. */
+/** Runs the shardable contract on correct and on faulty state machines. */
 import { describe, expect, it } from 'vitest';
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
@@ -12,7 +12,7 @@ const counters: ShardableUnderTest = {
   read: (shard) => ({ shard }),
 };
 
-/** A key for each slot that is asked for. */
+/** A cache of one key for each slot. */
 const keys = new Map<number, Uint8Array>();
 function keyIn(slot: number): Uint8Array {
   for (let number = 0; !keys.has(slot); number++) {
@@ -32,7 +32,7 @@ const store: ShardableUnderTest = {
 describe('counters', () => shardableContract({ describe, it }, counters));
 describe('the key-value store', () => shardableContract({ describe, it }, store));
 
-/** What the contract says of a machine. */
+/** Returns the titles of the contract tests that fail. */
 async function broken(test: ShardableUnderTest): Promise<readonly string[]> {
   const bodies: [string, () => Promise<void>][] = [];
   const listed = {
@@ -45,11 +45,19 @@ async function broken(test: ShardableUnderTest): Promise<readonly string[]> {
 }
 
 it.each<[string, object, string]>([
-  ['gives nothing', { give: () => ({ piece: new TextEncoder().encode('[]') }) }, 'gives what'],
-  ['drops nothing', { drop: () => {} }, 'drops what'],
-  ['is about another shard', { shardsOf: () => [5] }, 'says which'],
-  ['forgets what it took', { snapshot: () => [new TextEncoder().encode('[]')] }, 'has in its'],
-])('the contract finds one that %s', async (_, mistake, name) => {
+  [
+    'transfers nothing',
+    { give: () => ({ piece: new TextEncoder().encode('[]') }) },
+    'transfers shards',
+  ],
+  ['drops nothing', { drop: () => {} }, 'drops the given'],
+  ['maps to the wrong shard', { shardsOf: () => [5] }, 'maps commands'],
+  [
+    'omits received shards',
+    { snapshot: () => [new TextEncoder().encode('[]')] },
+    'includes received',
+  ],
+])('the contract fails for a state machine that %s', async (_, mistake, name) => {
   const make = () => ({ ...shardedCounters(), ...mistake });
   expect((await broken({ ...counters, make })).join()).toContain(name);
 });

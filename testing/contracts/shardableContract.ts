@@ -1,7 +1,4 @@
-/**
- * What a state machine must do to be sharded, as tests for any runner: for the key-value store of
- * this project, and for a user's own.
- */
+/** The contract suite for `Shardable` state machines, built-in or custom, for any test runner. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardPiece } from '../../services/shards/shardable.js';
 import type { Shards } from '../../services/shards/shardRanges.js';
@@ -10,28 +7,28 @@ import { type Facts, type Runner, registerFacts } from './runner.js';
 
 type Machine = Shardable<any, any, any, any>;
 
-/** A state machine, and what there is to ask of it. */
+/** A shardable state machine, with a sample command and query for each shard. */
 export interface ShardableUnderTest<C = any, Q = any> {
-  /** An empty one. */
+  /** Creates an empty state machine. */
   readonly make: () => Shardable<C, any, Q, any>;
-  /** A command that leaves something in this shard, and in no other. */
+  /** Returns a command that stores data in `shard` only. */
   readonly write: (shard: number) => C;
-  /** A query whose answer shows what that has left. */
+  /** Returns a query whose result shows the data that `write(shard)` stored. */
   readonly read: (shard: number) => Q;
 }
 
 const facts: Facts<ShardableUnderTest> = {
-  async 'says which shards a command and a query are about'({ make, write, read }) {
+  async 'maps commands and queries to their shards'({ make, write, read }) {
     const machine = make();
     for (const shard of someShards(machine)) {
       for (const what of [write(shard), read(shard)]) {
         const shards = machine.shardsOf(what);
-        check(String(shards) === String(shard), `${shard} is about ${String(shards)}`);
+        check(String(shards) === String(shard), `${shard} is mapped to ${String(shards)}`);
       }
     }
   },
 
-  async 'gives what shards hold, and another takes it'(test) {
+  async 'transfers shards to another instance'(test) {
     for (const bytesMax of [1, 1_000_000]) {
       const [giver, taker] = [written(test), test.make()];
       const [first, second, third] = someShards(giver);
@@ -39,14 +36,14 @@ const facts: Facts<ShardableUnderTest> = {
       for (const piece of given(giver, { first: first!, last: second! }, bytesMax)) {
         taker.take(piece, 7);
       }
-      check(answers(test, giver) === held, 'giving changes nothing');
+      check(answers(test, giver) === held, 'the source is unchanged');
       const shows = (shard: number) => answer(test, taker, shard) === answer(test, giver, shard);
-      check(shows(first!) && shows(second!), 'the taker answers as the giver does');
-      check(answer(test, taker, third!) === answer(test, test.make(), third!), 'nothing else came');
+      check(shows(first!) && shows(second!), 'the destination returns the same results');
+      check(answer(test, taker, third!) === answer(test, test.make(), third!), 'no extra data');
     }
   },
 
-  async 'drops what shards hold, and nothing else'(test) {
+  async 'drops the given shards and no others'(test) {
     const machine = written(test);
     const [first, second, third] = someShards(machine);
     const before = answer(test, machine, third!);
@@ -55,27 +52,27 @@ const facts: Facts<ShardableUnderTest> = {
       const isEmpty = answer(test, machine, shard) === answer(test, test.make(), shard);
       check(isEmpty, `nothing is left in ${shard}`);
     }
-    check(answer(test, machine, third!) === before, 'the other shard is as it was');
+    check(answer(test, machine, third!) === before, 'the other shard is unchanged');
   },
 
-  async 'has in its snapshots what it took'(test) {
+  async 'includes received shards in its snapshots'(test) {
     const [giver, taker, restored] = [written(test), test.make(), test.make()];
     const [first] = someShards(giver);
     for (const piece of given(giver, { first: first!, last: first! }, 1_000)) taker.take(piece, 7);
     restored.restore([...taker.snapshot()]);
-    check(answers(test, restored) === answers(test, taker), 'it answers as before');
+    check(answers(test, restored) === answers(test, taker), 'the restored results match');
   },
 };
 
-/** Tests a state machine that is to be sharded, with a runner such as Vitest. */
+/** Registers the tests for a shardable state machine with a runner such as Vitest. */
 export function shardableContract<C, Q>(runner: Runner, test: ShardableUnderTest<C, Q>): void {
   const subject = { make: async () => test as ShardableUnderTest, end: async () => {} };
-  registerFacts(runner, subject, { 'a state machine that can be sharded': facts });
+  registerFacts(runner, subject, { 'a shardable state machine': facts });
 }
 
 /** The first two shards, and the last. */
 function someShards({ shardCount }: Machine): readonly number[] {
-  check(shardCount >= 3, 'there are three shards at least');
+  check(shardCount >= 3, 'there are at least three shards');
   return [0, 1, shardCount - 1];
 }
 

@@ -25,7 +25,7 @@ function pairWith(fault: Fault<Transport>[2], clock = systemClock()): TransportP
   };
 }
 
-/** Its streams, with a fault. */
+/** Injects a fault into every stream of a transport. */
 const streams =
   (fault: (honest: ForwardStream) => Partial<ForwardStream>) =>
   (honest: Transport): Partial<Transport> => ({
@@ -39,8 +39,8 @@ const notSent: ForwardAnswer = { type: 'notDone', reason: 'no connection' };
 
 const faults: readonly Fault<Transport>[] = [
   [
-    'lets one message overtake another',
-    'keeps the order of a link on which nothing is lost',
+    'reorders messages',
+    'preserves message order on a lossless link',
     (honest) => {
       let held: (() => void) | undefined;
       return {
@@ -67,27 +67,27 @@ const faults: readonly Fault<Transport>[] = [
     (honest) => ({ send: (to, _, message) => honest.send(to, 0, message) }),
   ],
   [
-    'believes every store',
-    'refuses another store under a known id',
+    'accepts any store id',
+    'rejects a known server with a different store',
     (honest) => ({
       open: (options, done) => honest.open({ ...options, knownStores: {} }, done),
     }),
   ],
   [
-    'lets other clusters in',
-    'refuses a server of another cluster',
+    'accepts other clusters',
+    'rejects a server of another cluster',
     (honest) => ({
       open: (options, done) => honest.open({ ...options, clusterId: 'any' }, done),
     }),
   ],
   [
-    'says that it is closed, and goes on',
-    'lets nothing arrive after close has answered',
+    'keeps running after close',
+    'delivers nothing after close has completed',
     () => ({ close: (done) => done() }),
   ],
   [
-    'answers twice that it is closed',
-    'may be closed twice, and answers each time once',
+    'calls the close callback twice',
+    'may be closed twice, and calls each callback once',
     (honest) => ({
       close(done) {
         honest.close(done);
@@ -96,8 +96,8 @@ const faults: readonly Fault<Transport>[] = [
     }),
   ],
   [
-    'answers a request twice',
-    'answers every request exactly once, in whatever order the answers come',
+    'responds to a request twice',
+    'responds to every request exactly once, even if responses come out of order',
     streams((stream) => ({
       request: (request, answer) =>
         stream.request(request, (taken) => {
@@ -107,21 +107,21 @@ const faults: readonly Fault<Transport>[] = [
     })),
   ],
   [
-    'promises of what was sent that it was not done',
-    'answers unknown what a closed stream leaves unanswered, and then not done',
+    'reports notDone for a request that was sent',
+    'reports unknown for requests in flight when a stream closes, and notDone afterwards',
     streams((stream) => ({
       request: (request, answer) =>
         stream.request(request, (taken) => answer(taken.type === 'unknown' ? notSent : taken)),
     })),
   ],
   [
-    'answers inside the call that asks',
-    'answers nothing inside the call that asks',
+    'responds synchronously',
+    'never responds synchronously',
     streams(() => ({ request: (_, answer) => answer(notSent) })),
   ],
   [
-    'connects anew with everybody when the log says who there is',
-    'does not disturb those that stay',
+    'reconnects to every server on each call of reach',
+    'keeps its connections to the remaining members',
     (honest) => ({
       reach(reach) {
         honest.reach!({ ...reach, servers: {} });
@@ -130,8 +130,8 @@ const faults: readonly Fault<Transport>[] = [
     }),
   ],
   [
-    'answers twice whom it met',
-    'meets a server that is to be added, which then belongs to nobody yet',
+    'calls the handshake callback twice',
+    'completes a handshake with a server that has not joined yet',
     (honest) => ({
       meet: (id, address, done) =>
         honest.meet!(id, address, (...answer) => {
@@ -142,10 +142,10 @@ const faults: readonly Fault<Transport>[] = [
   ],
 ];
 
-describe('a transport breaks its contract that', () => {
-  it('delivers inside the call that sends', async () => {
+describe('the contract fails for a transport that', () => {
+  it('delivers synchronously', async () => {
     const atOnce = { ...systemClock(), defer: (run: () => void) => run() };
-    const why = await breach('delivers nothing inside the call that sends', (runner) =>
+    const why = await breach('never delivers synchronously', (runner) =>
       transportContract(async () => pairWith(() => ({}), atOnce), runner),
     );
     expect(why).toBe('does not hold: nothing arrives inside send');

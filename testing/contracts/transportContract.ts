@@ -1,7 +1,4 @@
-/**
- * What every transport must do, as tests for any runner: for those of this project, and for a
- * user's own.
- */
+/** The contract suite for `Transport` implementations, built-in or custom, for any test runner. */
 import type { Transport, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
 import { check } from './check.js';
@@ -39,20 +36,20 @@ const messageFacts: Facts<TransportPair> = {
     );
   },
 
-  async 'keeps the order of a link on which nothing is lost'(pair) {
+  async 'preserves message order on a lossless link'(pair) {
     await openPair(pair);
     await converse(pair.a, 'a', pair.b, 'b');
     const arrived = arrivals(pair.b);
     const count = 1_000;
     for (let term = 1; term <= count; term++) pair.a.send('b', 0, heartbeat('a', term));
-    await eventually(() => arrived.length === count, 'all arrive');
+    await eventually(() => arrived.length === count, 'all messages arrive');
     check(
       arrived.every((message, i) => message.term === i + 1),
-      'in their order',
+      'messages arrive in order',
     );
   },
 
-  async 'delivers nothing inside the call that sends'(pair) {
+  async 'never delivers synchronously'(pair) {
     await openPair(pair);
     let isSending = false;
     let arrivedInside = 0;
@@ -77,7 +74,7 @@ const messageFacts: Facts<TransportPair> = {
     check(arrivedInside === 0, 'nothing arrives inside send');
   },
 
-  async 'is silent about servers that are unknown or gone, and serves the others'(pair) {
+  async 'silently drops messages to unknown or closed servers, and serves the others'(pair) {
     await openPair(pair);
     const { a, b } = pair;
     for (const to of ['nobody', 'a', '__proto__']) a.send(to, 0, heartbeat('a', 1));
@@ -88,7 +85,7 @@ const messageFacts: Facts<TransportPair> = {
     a.send('b', 0, heartbeat('a', 1));
   },
 
-  async 'is silent when it is used before it is open'({ a }) {
+  async 'does not throw when used before it is open'({ a }) {
     a.send('b', 0, heartbeat('a', 1));
     a.forward('b', 1).close();
   },
@@ -106,7 +103,7 @@ const messageFacts: Facts<TransportPair> = {
 };
 
 const closingFacts: Facts<TransportPair> = {
-  async 'lets nothing arrive after close has answered'(pair) {
+  async 'delivers nothing after close has completed'(pair) {
     await openPair(pair);
     const { a, b } = pair;
     await converse(b, 'b', a, 'a');
@@ -122,30 +119,30 @@ const closingFacts: Facts<TransportPair> = {
     }
     await stopped(b);
     check(arrived.length === messagesBefore, 'no message arrives');
-    check(notices === noticesBefore, 'no notice either');
+    check(notices === noticesBefore, 'no notice arrives');
   },
 
-  async 'may be closed twice, and answers each time once'(pair) {
+  async 'may be closed twice, and calls each callback once'(pair) {
     await openPair(pair);
     let answered = 0;
     pair.a.close(() => answered++);
     pair.a.close(() => answered++);
-    await eventually(() => answered >= 2, 'both are answered');
+    await eventually(() => answered >= 2, 'both callbacks are called');
     await stopped(pair.a);
-    check(answered === 2, 'once each');
+    check(answered === 2, 'each callback is called once');
   },
 
-  async 'may be closed without ever having been opened, and while it opens'(pair) {
+  async 'may be closed before or during open'(pair) {
     await stopped(pair.b);
     let opened = 0;
     pair.a.open(pair.options('a'), () => opened++);
     await stopped(pair.a);
-    check(opened === 1, 'open has answered');
+    check(opened === 1, 'open has called back');
   },
 };
 
 const handshakeFacts: Facts<TransportPair> = {
-  async 'tells which store it met, the first time'(pair) {
+  async 'reports the store id of a peer on first contact'(pair) {
     const known = pair.options('b').storeId;
     const met: Record<'a' | 'b', TransportNotice[]> = { a: [], b: [] };
     pair.a.notices$.subscribe((notice) => met.a.push(notice));
@@ -156,20 +153,20 @@ const handshakeFacts: Facts<TransportPair> = {
     await eventually(() => met.b.some((notice) => notice.type === 'metStore'), 'b meets a');
     const stores = (notices: TransportNotice[]) => notices.filter((n) => n.type === 'metStore');
     const expected = [{ type: 'metStore', serverId: 'a', storeId: pair.options('a').storeId }];
-    check(JSON.stringify(stores(met.b)) === JSON.stringify(expected), 'b is told of a, once');
-    check(stores(met.a).length === 0, 'a, who knew b, is told nothing');
+    check(JSON.stringify(stores(met.b)) === JSON.stringify(expected), 'b is notified of a once');
+    check(stores(met.a).length === 0, 'a is not notified, since it already knew b');
   },
 
-  async 'refuses a server of another cluster'(pair) {
+  async 'rejects a server of another cluster'(pair) {
     await refusal(pair, { b: { clusterId: 'another' } }, /cluster/);
   },
 
-  async 'refuses another store under a known id'(pair) {
+  async 'rejects a known server with a different store'(pair) {
     await refusal(pair, { a: { knownStores: { b: 'the store before' } } }, /store/);
   },
 };
 
-/** Both sides keep sending; nothing may get through, and one of them must be told why. */
+/** Both sides keep sending. No message may arrive, and one side must report the reason. */
 async function refusal(
   pair: TransportPair,
   overrides: Parameters<typeof openPair>[1],
@@ -190,7 +187,7 @@ async function refusal(
     b.send('a', 0, heartbeat('b', 1));
     check(passed === 0, 'nothing gets through');
     return reasons.some((reason) => expected.test(reason));
-  }, `a notice like ${expected}`);
+  }, `a notice that matches ${expected}`);
   check(passed === 0, 'nothing gets through');
   check(
     reasons.every((reason) => !reason.includes('\n')),
@@ -218,8 +215,8 @@ function entryOf(index: number) {
 }
 
 /**
- * Registers the promises of a {@link Transport} with `runner`, a test for each; every test is about
- * a fresh pair that `make` gives. A test that fails is a promise that is broken, by its name.
+ * Registers one test with `runner` for each guarantee of a {@link Transport}. Every test runs on a
+ * fresh pair from `make`.
  */
 export function transportContract(make: () => Promise<TransportPair>, runner: Runner): void {
   registerFacts(
@@ -230,9 +227,9 @@ export function transportContract(make: () => Promise<TransportPair>, runner: Ru
       closing: closingFacts,
       handshake: handshakeFacts,
       'forwarded requests': answeringFacts,
-      'the end of forwarding': endingFacts,
-      'members that change': reachFacts,
-      newcomers: newcomerFacts,
+      'closing with requests in flight': endingFacts,
+      'membership changes': reachFacts,
+      'joining servers': newcomerFacts,
     },
   );
 }

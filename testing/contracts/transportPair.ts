@@ -1,7 +1,4 @@
-/**
- * Two transports under test, and what the facts about them need: to open them, to get a word
- * across, to wait.
- */
+/** The subject of the transport contract, and helpers to open it, exchange messages and wait. */
 import type {
   ForwardRequest,
   Transport,
@@ -11,31 +8,25 @@ import type { ServerId } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
 import { check } from './check.js';
 
-/**
- * Two transports, not opened yet, that can reach one another once they are: for the servers `a` and
- * `b`.
- */
+/** Two unopened transports, for the servers `a` and `b`, that can reach each other once open. */
 export interface TransportPair {
-  /** That of server `a`. */
+  /** The transport of server `a`. */
   readonly a: Transport;
-  /** That of server `b`. */
+  /** The transport of server `b`. */
   readonly b: Transport;
   /**
-   * What each is opened with, unless a promise needs it otherwise: one cluster, a store id for
-   * each, the addresses of both in `servers`, and no `knownStores`.
+   * The default options for opening each transport: the same cluster, distinct store ids, both
+   * addresses in `servers`, and no `knownStores`.
    */
   readonly options: (id: 'a' | 'b') => TransportOptions;
-  /**
-   * Called at the end of a test, however that ends: closes both, if need be, and whatever else was
-   * made for them.
-   */
+  /** Closes both transports if necessary and cleans up, whether the test passed or failed. */
   readonly close: () => Promise<void>;
 }
 
-/** How long anything may take that must happen, in ms. */
+/** Timeout for `eventually`, in ms. */
 const patienceMs = 60_000;
 
-/** Waits until `condition` holds; fails with `what` if it never does. */
+/** Polls until `condition` is true. On timeout, fails with `expectation`. */
 export async function eventually(condition: () => boolean, what: string): Promise<void> {
   const endMs = performance.now() + patienceMs;
   while (!condition()) {
@@ -44,12 +35,12 @@ export async function eventually(condition: () => boolean, what: string): Promis
   }
 }
 
-/** Lets the world go on for a ms: in one in which nothing happens, nothing can be waited for. */
+/** Sleeps for 1 ms. */
 export function aMoment(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 1));
 }
 
-/** Opens both, with options of their own or as the pair says. */
+/** Opens both transports with the pair's options plus `overrides`. */
 export async function openPair(
   pair: TransportPair,
   overrides: { a?: Partial<TransportOptions>; b?: Partial<TransportOptions> } = {},
@@ -58,26 +49,24 @@ export async function openPair(
   await opened(pair.b, { ...pair.options('b'), ...overrides.b });
 }
 
-/** Rejects if it cannot be opened. */
 export function opened(transport: Transport, options: TransportOptions): Promise<void> {
   return new Promise((resolve, reject) =>
     transport.open(options, (error) => (error === undefined ? resolve() : reject(error))),
   );
 }
 
-/** Once it is closed. */
 export function stopped(transport: Transport): Promise<void> {
   return new Promise((resolve) => transport.close(resolve));
 }
 
-/** Sends until something arrives: before that a message may be lost. */
+/** Sends heartbeats until one arrives. Messages may be lost until the connection is established. */
 export async function converse(
   from: Transport,
   fromId: ServerId,
   to: Transport,
   toId: ServerId,
 ): Promise<void> {
-  // The last one sent is known by its term, so that none of these arrives later.
+  // Wait for the last heartbeat, identified by its term, so that none arrives after the return.
   let lastTerm = 0;
   let arrivedTerm = -1;
   const subscription = to.messages$.subscribe((message) => {
@@ -90,7 +79,7 @@ export async function converse(
   subscription.unsubscribe();
 }
 
-/** The smallest AppendEntries, told apart by its term. */
+/** An empty AppendEntries request. Tests identify it by its term. */
 export function heartbeat(from: ServerId, term: number): AppendEntriesRequest {
   const positions = { prevLogIndex: 40, prevLogTerm: 1, leaderCommit: 39, round: 5, sentMs: 6 };
   return { type: 'AppendEntriesRequest', from, atMs: 0, term, entries: [], ...positions };
