@@ -13,12 +13,12 @@ import type { ForwardRequest, Transport } from '../actors/transport/transport.js
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 
 /** Timeout for a server's response, in virtual ms. */
-const silenceMs = 250;
+const responseTimeoutMs = 250;
 /** A watch returns after `holdMs` virtual ms at the latest, since its server may have crashed. */
-const watches = { holdMs: 100 };
+const watchOptions = { holdMs: 100 };
 
-const nobody = { type: 'notDone', reason: 'no server is running' } as const;
-const moved = { type: 'notDone', reason: 'another server leads now' } as const;
+const noServerRunning = { type: 'notDone', reason: 'no server is running' } as const;
+const leaderChanged = { type: 'notDone', reason: 'another server leads now' } as const;
 
 export class ClusterPort implements RequestPort {
   readonly #servers: readonly SimulatedServer[];
@@ -30,28 +30,28 @@ export class ClusterPort implements RequestPort {
     this.#clock = clock;
   }
 
-  request(what: ForwardRequest, done: Parameters<RequestPort['request']>[1]): void {
-    const actor = this.entrance();
-    if (actor === undefined) return done(nobody);
-    this.#routerOf(actor).request(what, done);
+  request(request: ForwardRequest, done: Parameters<RequestPort['request']>[1]): void {
+    const actor = this.targetServer();
+    if (actor === undefined) return done(noServerRunning);
+    this.#routerOf(actor).request(request, done);
   }
 
   /** Returns the leader or, if there is none, any running server. */
-  entrance(): ServerActor | undefined {
+  targetServer(): ServerActor | undefined {
     const running = this.#servers.filter(({ actor, isPaused }) => actor?.snapshot && !isPaused);
     return (leaderOf(this.#servers) ?? running[0])?.actor;
   }
 
   #routerOf(actor: ServerActor): Router {
-    const known = this.#routers.get(actor);
-    if (known !== undefined) return known;
+    const cached = this.#routers.get(actor);
+    if (cached !== undefined) return cached;
     const router = new Router({
       actor,
-      transport: unconnected,
+      transport: rejectingTransport,
       clock: this.#clock,
       encodeValue: (value) => jsonCodec.encode(value),
-      timeoutMs: silenceMs,
-      watches,
+      timeoutMs: responseTimeoutMs,
+      watches: watchOptions,
     });
     this.#routers.set(actor, router);
     return router;
@@ -61,13 +61,13 @@ export class ClusterPort implements RequestPort {
 /**
  * A transport that rejects every forwarded request, so that the client retries at the new leader.
  */
-const unconnected: Transport = {
+const rejectingTransport: Transport = {
   messages$: NEVER,
   notices$: NEVER,
   forwarded$: NEVER,
   clients$: NEVER,
   open: (_options, done) => done(undefined),
   send: () => {},
-  forward: () => ({ request: (_what, answer) => answer(moved), close: () => {} }),
+  forward: () => ({ request: (_request, respond) => respond(leaderChanged), close: () => {} }),
   close: (done) => done(),
 };

@@ -14,14 +14,14 @@ export interface Coverage {
   readonly untaken: readonly string[];
 }
 
-export class CoverageCount {
-  readonly #lines: Map<string, number>;
+export class CoverageCounter {
+  readonly #transitionCounts: Map<string, number>;
   #paths = 0;
   #events = 0;
 
   /** `transitionNames` lists every transition of the chart. */
-  constructor(lines: readonly string[]) {
-    this.#lines = new Map(lines.map((name) => [name, 0]));
+  constructor(transitionNames: readonly string[]) {
+    this.#transitionCounts = new Map(transitionNames.map((name) => [name, 0]));
   }
 
   /** Counts a path, given the transitions of each step. The first element is the initial state. */
@@ -29,7 +29,8 @@ export class CoverageCount {
     this.#paths++;
     this.#events += path.length - 1;
     for (const { lines } of path) {
-      for (const name of lines) this.#lines.set(name, this.#lines.get(name)! + 1);
+      for (const name of lines)
+        this.#transitionCounts.set(name, this.#transitionCounts.get(name)! + 1);
     }
   }
 
@@ -39,8 +40,8 @@ export class CoverageCount {
       events: this.#events,
       states,
       isWhole,
-      lines: Object.fromEntries(this.#lines),
-      untaken: [...this.#lines].filter(([, times]) => times === 0).map(([name]) => name),
+      lines: Object.fromEntries(this.#transitionCounts),
+      untaken: [...this.#transitionCounts].filter(([, times]) => times === 0).map(([name]) => name),
     };
   }
 }
@@ -49,7 +50,7 @@ export class CoverageCount {
 export function coverageText({ paths, events, states, isWhole, lines, untaken }: Coverage): string {
   const total = Object.keys(lines).length;
   const taken = `${total - untaken.length} of ${total} lines taken`;
-  const cut = isWhole ? '' : ', and there are more';
-  const head = `${taken} in ${paths} paths, ${events} events, ${states} states${cut}`;
-  return [head, ...untaken.map((name) => `- never taken: ${name}`)].join('\n');
+  const truncationNote = isWhole ? '' : ', and there are more';
+  const summary = `${taken} in ${paths} paths, ${events} events, ${states} states${truncationNote}`;
+  return [summary, ...untaken.map((name) => `- never taken: ${name}`)].join('\n');
 }

@@ -14,24 +14,26 @@ const counter = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-const made: TestCluster<any, any, any, any>[] = [];
+const clusters: TestCluster<any, any, any, any>[] = [];
 afterEach(async () => {
-  for (const cluster of made.splice(0)) await cluster.stop();
+  for (const cluster of clusters.splice(0)) await cluster.stop();
 });
 
-function started<C, R, Q, A>(options: TestClusterOptions<C, R, Q, A>): TestCluster<C, R, Q, A> {
+function startCluster<C, R, Q, A>(
+  options: TestClusterOptions<C, R, Q, A>,
+): TestCluster<C, R, Q, A> {
   const cluster = createTestCluster(options);
-  made.push(cluster);
+  clusters.push(cluster);
   return cluster;
 }
 
-function counting(options: { servers?: number; seed?: number } = {}) {
-  return started({ stateMachine: counter, ...options });
+function counterCluster(options: { servers?: number; seed?: number } = {}) {
+  return startCluster({ stateMachine: counter, ...options });
 }
 
 describe('a test cluster', () => {
   it('applies commands and serves queries while virtual time advances', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     expect(await cluster.settled(cluster.execute(41))).toBe(41);
     expect(await cluster.settled(cluster.execute(1))).toBe(42);
     expect(await cluster.settled(cluster.query())).toBe(42);
@@ -39,7 +41,7 @@ describe('a test cluster', () => {
   });
 
   it('advances time only when the test asks for it', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const before = cluster.clock.monotonicMs();
     let isAnswered = false;
     void cluster.execute(1).then(() => (isAnswered = true));
@@ -50,12 +52,12 @@ describe('a test cluster', () => {
   });
 
   it('returns the value of a condition once it is truthy', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     expect(await cluster.eventually(() => cluster.leader())).toMatch(/^s[123]$/u);
   });
 
   it('reports the unmet condition and the state of the servers on timeout', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     await cluster.eventually(() => cluster.leader());
     cluster.crash('s1');
     const waiting = cluster.eventually(() => false, 300);
@@ -67,7 +69,7 @@ describe('a test cluster', () => {
   });
 
   it('reports the last error of a condition as the cause', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const cause = new Error('not yet');
     const waiting = cluster.eventually(() => {
       throw cause;
@@ -76,7 +78,7 @@ describe('a test cluster', () => {
   });
 
   it('rejects an async condition, and concurrent attempts to advance time', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const always = cluster.eventually(async () => false);
     await expect(always).rejects.toThrow('use settled()');
     const first = cluster.advance(50);
@@ -85,14 +87,14 @@ describe('a test cluster', () => {
   });
 
   it('rejects a negative or non-finite duration', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     for (const ms of [-1, Number.NaN, Number.POSITIVE_INFINITY]) {
       await expect(cluster.advance(ms)).rejects.toThrow(`cannot advance time by ${ms} ms`);
     }
   });
 
   it('emits the events of its servers, including restarted ones', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const types: string[] = [];
     cluster.events$.subscribe(({ type }) => types.push(type));
     const leader = await cluster.eventually(() => cluster.leader());
@@ -106,13 +108,15 @@ describe('a test cluster', () => {
   });
 
   it('rejects invalid sizes and unknown servers', () => {
-    expect(() => counting({ servers: 8 })).toThrow('servers: 8 is not an integer from 1 to 7');
-    expect(() => counting().crash('s4')).toThrow('there is no server s4, only s1, s2, s3');
-    expect(() => counting().partition(['s1'], ['s1'])).toThrow('s1 is in two groups');
+    expect(() => counterCluster({ servers: 8 })).toThrow(
+      'servers: 8 is not an integer from 1 to 7',
+    );
+    expect(() => counterCluster().crash('s4')).toThrow('there is no server s4, only s1, s2, s3');
+    expect(() => counterCluster().partition(['s1'], ['s1'])).toThrow('s1 is in two groups');
   });
 
   it('works with fake timers', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     vi.useFakeTimers();
     try {
       expect(await cluster.settled(cluster.execute(1))).toBe(1);
@@ -123,7 +127,7 @@ describe('a test cluster', () => {
 
   it('works on a platform without async hooks', async () => {
     const platform = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined as never);
-    const cluster = counting();
+    const cluster = counterCluster();
     platform.mockRestore();
     const timer = setTimeout(() => {}, 60_000);
     expect(await cluster.settled(cluster.execute(1))).toBe(1);
@@ -131,7 +135,7 @@ describe('a test cluster', () => {
   });
 
   it('stops immediately, and may be stopped twice', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const unanswered = cluster.execute(1);
     await cluster.stop();
     await cluster.stop();
@@ -142,7 +146,7 @@ describe('a test cluster', () => {
 
 describe('faults in a test cluster', () => {
   it('a crash: another server takes over, and the old leader recovers from its disk', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     await cluster.settled(cluster.execute(1));
     const first = cluster.leader()!;
     cluster.crash(first);
@@ -157,7 +161,7 @@ describe('faults in a test cluster', () => {
   });
 
   it('a partition: the majority continues, and the minority catches up after healing', async () => {
-    const cluster = counting({ servers: 5 });
+    const cluster = counterCluster({ servers: 5 });
     const first = await cluster.eventually(() => cluster.leader());
     const others = ['s1', 's2', 's3', 's4', 's5'].filter((id) => id !== first);
     cluster.partition([first, others[0]!], others.slice(1));
@@ -169,20 +173,20 @@ describe('faults in a test cluster', () => {
   });
 
   it('a partition without a majority: nothing is committed until it heals', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     await cluster.eventually(() => cluster.leader());
     cluster.partition();
-    const asked = cluster.execute(1);
+    const pending = cluster.execute(1);
     let isAnswered = false;
-    void asked.then(() => (isAnswered = true));
+    void pending.then(() => (isAnswered = true));
     await cluster.advance(1_000);
     expect(isAnswered).toBe(false);
     cluster.heal();
-    expect(await cluster.settled(asked)).toBe(1);
+    expect(await cluster.settled(pending)).toBe(1);
   });
 
   it('a pause: the resumed leader finds that another server leads', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const first = await cluster.eventually(() => cluster.leader());
     cluster.pause(first);
     const second = await cluster.eventually(() => cluster.leader() !== first && cluster.leader());
@@ -195,35 +199,35 @@ describe('faults in a test cluster', () => {
 
 describe('two runs of a test', () => {
   /** A user program that awaits its own promises between commands. */
-  async function story(seed: number): Promise<string> {
-    const cluster = counting({ seed });
-    const seen: number[] = [];
-    const think = async (turns: number) => {
+  async function runProgram(seed: number): Promise<string> {
+    const cluster = counterCluster({ seed });
+    const results: number[] = [];
+    const yieldMicrotasks = async (turns: number) => {
       for (let turn = 0; turn < turns; turn++) await Promise.resolve();
     };
     const worker = async (number: number) => {
       for (let round = 0; round < 5; round++) {
-        await think(number * 3 + round);
-        seen.push(await cluster.execute(number));
-        await Promise.all([think(2), cluster.query()]);
+        await yieldMicrotasks(number * 3 + round);
+        results.push(await cluster.execute(number));
+        await Promise.all([yieldMicrotasks(2), cluster.query()]);
       }
     };
     const working = Promise.all([worker(1), worker(2), worker(3)]);
     cluster.crash(await cluster.eventually(() => cluster.leader()));
     await cluster.settled(working);
-    return `${cluster.digest} ${seen.join()} ${cluster.clock.monotonicMs()}`;
+    return `${cluster.digest} ${results.join()} ${cluster.clock.monotonicMs()}`;
   }
 
   it('are identical, even if the test awaits its own promises', async () => {
-    const first = await story(1);
-    expect(await story(1)).toBe(first);
-    expect(await story(2)).not.toBe(first);
+    const first = await runProgram(1);
+    expect(await runProgram(1)).toBe(first);
+    expect(await runProgram(2)).not.toBe(first);
   });
 });
 
 describe('a real timer or socket', () => {
   it('fails the test if it is pending, with its type and source location', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const timer = setTimeout(() => {}, 60_000);
     await expect(cluster.advance(10)).rejects.toThrow(
       /pending: setTimeout at \S*createTestCluster\.test\.ts:\d+:\d+/u,
@@ -236,7 +240,7 @@ describe('a real timer or socket', () => {
   });
 
   it('fails the test if it is opened while time advances', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     let timer: NodeJS.Timeout | undefined;
     cluster.clock.schedule(5, () => (timer = setTimeout(() => {}, 60_000)));
     await expect(cluster.advance(10)).rejects.toThrow('setTimeout at ');
@@ -244,7 +248,7 @@ describe('a real timer or socket', () => {
   });
 
   it('is reported by type if it is a socket', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     const server = createTcpServer().listen(0);
     await expect(cluster.advance(10)).rejects.toThrow(/a TCP server at \S*createTestCluster/u);
     await new Promise((resolve) => server.close(resolve));
@@ -253,18 +257,18 @@ describe('a real timer or socket', () => {
 
   it('is ignored if a timer from an earlier test opens it', async () => {
     let fired = 0;
-    const again = () => {
+    const rearm = () => {
       fired++;
-      timer = setTimeout(again, 1);
+      timer = setTimeout(rearm, 1);
     };
-    let timer = setTimeout(again, 1);
-    const cluster = counting();
+    let timer = setTimeout(rearm, 1);
+    const cluster = counterCluster();
     while (fired < 3) await cluster.advance(10);
     clearTimeout(timer);
   });
 
   it('is ignored if it has finished or is due immediately', async () => {
-    const cluster = counting();
+    const cluster = counterCluster();
     await aMoment();
     let turns = 0;
     setImmediate(() => setImmediate(() => turns++));
@@ -275,17 +279,17 @@ describe('a real timer or socket', () => {
 
 describe('a violated invariant', () => {
   it('fails check() and every call that advances time', async () => {
-    let differing = 0;
+    let instanceCount = 0;
     /** A nondeterministic state machine: each server returns a different result. */
     const stateMachine = () => {
-      const number = ++differing;
+      const number = ++instanceCount;
       return {
         apply: (_add: number, { index }: AppliedEntry) => index * number,
         snapshot: () => [new Uint8Array([number])],
         restore: () => {},
       };
     };
-    const cluster = started<number, number, never, never>({ stateMachine });
+    const cluster = startCluster<number, number, never, never>({ stateMachine });
     const answered = cluster.settled(cluster.execute(1));
     await answered.then(() => cluster.advance(1_000)).catch(() => {});
     expect(() => cluster.check()).toThrow(/^State Machine Safety|same/u);

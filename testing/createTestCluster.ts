@@ -24,7 +24,7 @@ import { leaderOf } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { rightClock } from '../sim/time/rightClock.js';
 import { ClusterPort } from './clusterPort.js';
-import { Plight } from './injectedFaults.js';
+import { InjectedFaults } from './injectedFaults.js';
 import { TimeKeeper } from './timeKeeper.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {
@@ -79,7 +79,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
 }
 
 /** The virtual time by which the servers are bootstrapped and starting, in ms. */
-const foundedMs = 10;
+const bootstrapMs = 10;
 const withinMsDefault = 10_000;
 
 /** Creates a cluster and starts its servers. There is no leader until virtual time advances. */
@@ -93,14 +93,14 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly clock: Clock;
   readonly events$: Connection<C, R, Q, A>['events$'];
   readonly #simulation: Simulation<C, R>;
-  readonly #plight: Plight;
+  readonly #faults: InjectedFaults;
   readonly #time: TimeKeeper;
   readonly #port: ClusterPort;
   readonly #client: PromisingClient<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
   /** Spare servers, which stay powered off until they are added. */
-  readonly #off: Set<ServerId>;
-  readonly #heard = new Map<ServerId, readonly [actor: ServerActor, heard: Subscription]>();
+  readonly #spareServers: Set<ServerId>;
+  readonly #subscriptions = new Map<ServerId, readonly [actor: ServerActor, heard: Subscription]>();
 
   constructor(options: TestClusterOptions<C, R, Q, A>) {
     const { servers = 3, newcomers = 0, seed = 0, stateMachine } = options;
@@ -113,15 +113,15 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     const laws = lawsFor();
     this.#simulation = new Simulation<C, R>({ schedule, seed, stateMachine, laws });
     this.clock = rightClock(this.#simulation.surroundings.clock);
-    this.#plight = new Plight(this.#simulation);
-    this.#time = new TimeKeeper(this.#simulation, () => this.#listen());
+    this.#faults = new InjectedFaults(this.#simulation);
+    this.#time = new TimeKeeper(this.#simulation, () => this.#subscribeToNewServers());
     this.#port = new ClusterPort(this.#simulation.servers, this.clock);
     this.#client = new PromisingClient({ port: this.#port, clock: this.clock });
     this.events$ = toStream(this.#events);
-    this.#simulation.runUntil(foundedMs);
-    this.#off = new Set(this.#simulation.servers.slice(servers).map(({ id }) => id));
-    for (const id of this.#off) this.#plight.begin('crash', id);
-    this.#listen();
+    this.#simulation.runUntil(bootstrapMs);
+    this.#spareServers = new Set(this.#simulation.servers.slice(servers).map(({ id }) => id));
+    for (const id of this.#spareServers) this.#faults.begin('crash', id);
+    this.#subscribeToNewServers();
   }
 
   get digest(): string {
@@ -135,8 +135,8 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   async query(query: Q, options: ReadOptions = {}): Promise<A> {
     const { consistency = 'linearizable', ...rest } = options;
     if (consistency === 'linearizable') return this.#client.query(query, rest);
-    const { stateMachine } = this.#port.entrance() ?? {};
-    return carried(stateMachine?.query?.(jsonCodec.encode(query))) as A;
+    const { stateMachine } = this.#port.targetServer() ?? {};
+    return jsonRoundTrip(stateMachine?.query?.(jsonCodec.encode(query))) as A;
   }
 
   watch(query: Q, options?: CallOptions): Promise<A> {
@@ -144,66 +144,66 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   }
 
   partition(...groups: readonly (readonly ServerId[])[]): void {
-    this.#plight.partition(groups);
+    this.#faults.partition(groups);
   }
 
   heal(): void {
-    this.#plight.heal();
+    this.#faults.heal();
   }
 
   crash(id: ServerId): void {
-    this.#plight.begin('crash', id);
+    this.#faults.begin('crash', id);
   }
 
   restart(id: ServerId): void {
-    this.#plight.end('crash', id);
-    this.#listen();
+    this.#faults.end('crash', id);
+    this.#subscribeToNewServers();
   }
 
   pause(id: ServerId): void {
-    this.#plight.begin('pause', id);
+    this.#faults.begin('pause', id);
   }
 
   resume(id: ServerId): void {
-    this.#plight.end('pause', id);
+    this.#faults.end('pause', id);
   }
 
   async changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void> {
     const { add = [], remove = [] } = change;
-    const known = this.#simulation.servers.map(({ id }) => id);
-    const stranger = add.find((id) => !known.includes(id));
-    if (stranger !== undefined) {
+    const serverIds = this.#simulation.servers.map(({ id }) => id);
+    const unknownId = add.find((id) => !serverIds.includes(id));
+    if (unknownId !== undefined) {
       const remedy = 'set the option newcomers to provide spare servers';
-      throw new RangeError(`there is no ${stranger}, only ${known.join(', ')}; ${remedy}`);
+      throw new RangeError(`there is no ${unknownId}, only ${serverIds.join(', ')}; ${remedy}`);
     }
-    for (const id of add) if (this.#off.delete(id)) this.#plight.end('crash', id);
-    this.#listen();
-    const places = Object.fromEntries(add.map((id) => [id, id]));
+    for (const id of add) if (this.#spareServers.delete(id)) this.#faults.end('crash', id);
+    this.#subscribeToNewServers();
+    const addresses = Object.fromEntries(add.map((id) => [id, id]));
     const actors = () => this.#simulation.servers.flatMap(({ actor }) => actor ?? []);
     const [log, port, clock] = [furthestLog(actors), this.#port, this.clock];
-    const parts = { log, events$: this.#events, port, clock, timeoutMs: withinMsDefault };
-    await changeMembers(parts, { add: places, remove }, options);
+    const dependencies = { log, events$: this.#events, port, clock, timeoutMs: withinMsDefault };
+    await changeMembers(dependencies, { add: addresses, remove }, options);
   }
 
   async advance(ms: number): Promise<void> {
-    await this.#time.move(ms);
+    await this.#time.advance(ms);
   }
 
   async eventually<T>(condition: () => T, withinMs = withinMsDefault): Promise<NonNullable<T>> {
-    let answer: T | undefined;
+    let result: T | undefined;
     let cause: unknown;
-    const holds = () => {
+    const isMet = () => {
       try {
-        answer = condition();
+        result = condition();
       } catch (error) {
-        [answer, cause] = [undefined, error];
+        [result, cause] = [undefined, error];
       }
-      if (isPromise(answer)) throw new TypeError('the condition returned a promise; use settled()');
-      return Boolean(answer);
+      if (isPromise(result)) throw new TypeError('the condition returned a promise; use settled()');
+      return Boolean(result);
     };
-    if (await this.#time.move(withinMs, holds)) return answer!;
+    if (await this.#time.advance(withinMs, isMet)) return result!;
     const message = `condition not met within ${withinMs} ms of virtual time: ${String(condition)}`;
-    throw new Error(`${message}\n${this.#plight.told()}`, { cause });
+    throw new Error(`${message}\n${this.#faults.describe()}`, { cause });
   }
 
   async settled<T>(promise: PromiseLike<T>, withinMs = withinMsDefault): Promise<T> {
@@ -212,9 +212,9 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       isSettled = true;
     };
     promise.then(settle, settle);
-    if (await this.#time.move(withinMs, () => isSettled)) return promise;
+    if (await this.#time.advance(withinMs, () => isSettled)) return promise;
     const message = `within ${withinMs} ms of virtual time the promise did not settle`;
-    throw new Error(`${message}\n${this.#plight.told()}`);
+    throw new Error(`${message}\n${this.#faults.describe()}`);
   }
 
   leader(): ServerId | undefined {
@@ -238,20 +238,20 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   }
 
   /** Subscribes to the events of every server process started since the last call. */
-  #listen(): void {
+  #subscribeToNewServers(): void {
     for (const { id, actor } of this.#simulation.servers) {
-      const [known, heard] = this.#heard.get(id) ?? [];
-      if (actor === undefined || actor === known) continue;
-      heard?.unsubscribe();
-      const listening = actor.events$.subscribe((event) => this.#events.next(event));
-      this.#heard.set(id, [actor, listening]);
+      const [subscribedActor, subscription] = this.#subscriptions.get(id) ?? [];
+      if (actor === undefined || actor === subscribedActor) continue;
+      subscription?.unsubscribe();
+      const newSubscription = actor.events$.subscribe((event) => this.#events.next(event));
+      this.#subscriptions.set(id, [actor, newSubscription]);
     }
   }
 }
 
-function assertCount(name: string, count: number, least: number): void {
-  if (Number.isInteger(count) && count >= least && count <= 7) return;
-  throw new RangeError(`${name}: ${count} is not an integer from ${least} to 7`);
+function assertCount(name: string, count: number, min: number): void {
+  if (Number.isInteger(count) && count >= min && count <= 7) return;
+  throw new RangeError(`${name}: ${count} is not an integer from ${min} to 7`);
 }
 
 function isPromise(value: unknown): boolean {
@@ -259,6 +259,6 @@ function isPromise(value: unknown): boolean {
 }
 
 /** Encodes and decodes `value`, as happens to a result that is sent between servers. */
-function carried(value: unknown): unknown {
+function jsonRoundTrip(value: unknown): unknown {
   return jsonCodec.decode(jsonCodec.encode(value));
 }

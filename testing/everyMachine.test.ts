@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const textOf = (path: string) => readFileSync(join(root, path), 'utf8');
+const readSource = (path: string) => readFileSync(join(root, path), 'utf8');
 
 function sourcesIn(folder: string): readonly string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
@@ -16,14 +16,16 @@ function sourcesIn(folder: string): readonly string[] {
 }
 
 it('has model-based tests for every shipped machine', () => {
-  const made = ['machines', 'services']
+  const machineFiles = ['machines', 'services']
     .flatMap(sourcesIn)
-    .filter((path) => textOf(path).includes('createMachine('));
+    .filter((path) => readSource(path).includes('createMachine('));
   const tests = readdirSync(join(root, 'testing')).filter((name) =>
     /^our.*\.test\.ts$/u.test(name),
   );
-  const text = tests.map((name) => textOf(`testing/${name}`)).join('\n');
-  const untested = made.filter((path) => !text.includes(`'../${path.replace(/\.ts$/u, '.js')}'`));
+  const text = tests.map((name) => readSource(`testing/${name}`)).join('\n');
+  const untested = machineFiles.filter(
+    (path) => !text.includes(`'../${path.replace(/\.ts$/u, '.js')}'`),
+  );
   // This file only copies machines that are defined elsewhere.
   expect(untested).toEqual(['machines/xstateInternals.ts']);
 });

@@ -8,113 +8,122 @@
  * report which transitions a step took.
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { canCome, type Model, type Stepped } from './model.js';
-import { clockBeforeNext } from './modelClock.js';
+import { canReceive, type MachineModel, type ModelState } from './model.js';
+import { clockBeforeNextTimer } from './modelClock.js';
 import { eventsText, historyText } from './stateText.js';
 
 /** An event and the state that it leads to. */
-export interface Step extends Stepped {
+export interface PathStep extends ModelState {
   readonly event: EventObject;
 }
 
 /** A sequence of steps from the initial state. */
-export interface Way {
-  readonly begin: Stepped;
-  readonly steps: readonly Step[];
+export interface ModelPath {
+  readonly initial: ModelState;
+  readonly steps: readonly PathStep[];
 }
 
-export interface Exploration {
+export interface ExploredPaths {
   readonly states: number;
   /** One path for each event in each state, except paths that are a prefix of another. */
-  readonly ways: readonly Way[];
+  readonly paths: readonly ModelPath[];
   /** Whether some states were left unexplored because `limit` was reached. */
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
 }
 
-export interface ExploreOptions {
-  readonly model: Model;
+export interface ExploreModelOptions {
+  readonly model: MachineModel;
   readonly events: (snapshot: AnyMachineSnapshot) => readonly EventObject[];
   readonly abstract: (snapshot: AnyMachineSnapshot) => string;
   readonly limit: number;
 }
 
-export function explore({ model, events, abstract, limit }: ExploreOptions): Exploration {
-  const textOf = ({ snapshot, clock }: Stepped) =>
+export function exploreModel({
+  model,
+  events,
+  abstract,
+  limit,
+}: ExploreModelOptions): ExploredPaths {
+  const stateKey = ({ snapshot, clock }: ModelState) =>
     [abstract(snapshot), historyText(snapshot), ...clock.timers.map(({ event }) => event.type)]
       .filter((part) => part !== '')
       .join(' ');
-  const begin = model.begin();
-  const known = new Set([textOf(begin)]);
-  const found: (readonly Step[])[] = [[]];
-  const ways: Way[] = [];
-  let isCut = false;
-  for (let next = 0; next < found.length; next++) {
-    const steps = found[next]!;
-    const acts = actsIn(model, steps.at(-1) ?? begin, events);
-    for (const act of acts) {
-      const longer = extended(steps, begin, act);
-      const isKnown = (last: Step) => known.has(textOf(last));
-      const way = isKnown(longer.at(-1)!) ? (persisting(longer, act, isKnown) ?? longer) : longer;
-      const text = textOf(way.at(-1)!);
-      const isNew = !known.has(text);
-      if (isNew && known.size < limit) {
-        known.add(text);
-        found.push(way);
+  const initial = model.initialState();
+  const visited = new Set([stateKey(initial)]);
+  const queue: (readonly PathStep[])[] = [[]];
+  const paths: ModelPath[] = [];
+  let isTruncated = false;
+  for (let next = 0; next < queue.length; next++) {
+    const steps = queue[next]!;
+    const moves = possibleMoves(model, steps.at(-1) ?? initial, events);
+    for (const move of moves) {
+      const longer = appendStep(steps, initial, move);
+      const isKnown = (last: PathStep) => visited.has(stateKey(last));
+      const path = isKnown(longer.at(-1)!)
+        ? (repeatUntilNewState(longer, move, isKnown) ?? longer)
+        : longer;
+      const text = stateKey(path.at(-1)!);
+      const isNew = !visited.has(text);
+      if (isNew && visited.size < limit) {
+        visited.add(text);
+        queue.push(path);
         continue;
       }
-      if (isNew) isCut = true;
-      ways.push({ begin, steps: way });
+      if (isNew) isTruncated = true;
+      paths.push({ initial, steps: path });
     }
     // A state with successors needs no path of its own: it is a prefix of theirs.
-    if (acts.length === 0) ways.push({ begin, steps });
+    if (moves.length === 0) paths.push({ initial, steps });
   }
-  return { states: known.size, ways, isCut };
+  return { states: visited.size, paths, isTruncated };
 }
 
 /** A possible next step: sending an event, or firing the next timer. */
-interface Act {
-  readonly eventIn: (before: Stepped) => EventObject;
-  readonly step: (before: Stepped) => Stepped;
+interface Move {
+  readonly eventAt: (before: ModelState) => EventObject;
+  readonly step: (before: ModelState) => ModelState;
 }
 
 /** Returns the moves that are possible in a state: each event, and the next timer. */
-function actsIn(
-  model: Model,
-  { snapshot, clock }: Stepped,
-  events: ExploreOptions['events'],
-): readonly Act[] {
+function possibleMoves(
+  model: MachineModel,
+  { snapshot, clock }: ModelState,
+  events: ExploreModelOptions['events'],
+): readonly Move[] {
   if (snapshot.status !== 'active') return [];
-  const acts: Act[] = events(snapshot)
-    .filter((event) => canCome(event, snapshot))
+  const moves: Move[] = events(snapshot)
+    .filter((event) => canReceive(event, snapshot))
     .map((event) => ({ eventIn: () => event, step: (before) => model.step(before, event) }));
-  const fire: Act = {
-    eventIn: (before) => before.clock.timers[0]!.event,
+  const fire: Move = {
+    eventAt: (before) => before.clock.timers[0]!.event,
     step: (before) => model.fire(before),
   };
-  return clock.timers.length === 0 ? acts : [...acts, fire];
+  return clock.timers.length === 0 ? moves : [...moves, fire];
 }
 
 /** Maximum number of times that a move is repeated to reach a starved timer. */
-const againMax = 10_000;
+const repeatsMax = 10_000;
 
 /**
  * A move that leads to a known state may hide a starved timer, which never fires because earlier
  * timers keep being re-armed. Repeats the move, each time as late as possible, until another timer
  * is next. Returns undefined if that reaches no new state.
  */
-function persisting(
-  way: readonly Step[],
-  act: Act,
-  isKnown: (last: Step) => boolean,
-): readonly Step[] | undefined {
-  const longer = [...way];
-  for (let again = 0; again < againMax; again++) {
+function repeatUntilNewState(
+  path: readonly PathStep[],
+  move: Move,
+  isKnown: (last: PathStep) => boolean,
+): readonly PathStep[] | undefined {
+  const longer = [...path];
+  for (let repeat = 0; repeat < repeatsMax; repeat++) {
     const last = longer.at(-1)!;
     const [first, ...waiting] = last.clock.timers;
     if (first === undefined || waiting.length === 0 || last.snapshot.status !== 'active') {
       return undefined;
     }
-    const [next] = extended([], { ...last, clock: clockBeforeNext(last.clock) }, act) as [Step];
+    const [next] = appendStep([], { ...last, clock: clockBeforeNextTimer(last.clock) }, move) as [
+      PathStep,
+    ];
     if (next.clock.nowMs <= last.clock.nowMs) return undefined;
     if (!waiting.some((timer) => next.clock.timers.includes(timer))) return undefined;
     longer.push(next);
@@ -123,11 +132,15 @@ function persisting(
   return undefined;
 }
 
-function extended(steps: readonly Step[], begin: Stepped, act: Act): readonly Step[] {
-  const before = steps.at(-1) ?? begin;
-  const event = act.eventIn(before);
+function appendStep(
+  steps: readonly PathStep[],
+  initial: ModelState,
+  move: Move,
+): readonly PathStep[] {
+  const before = steps.at(-1) ?? initial;
+  const event = move.eventAt(before);
   try {
-    return [...steps, { event, ...act.step(before) }];
+    return [...steps, { event, ...move.step(before) }];
   } catch (cause) {
     const events = eventsText([...steps.map((step) => step.event), event]);
     const message = cause instanceof Error ? cause.message : String(cause);

@@ -9,20 +9,20 @@ import { packSnapshot, resolvedSnapshot } from '../services/replicated/packing/p
 import type { Sut } from './sut.js';
 
 /** The log time of every step. The model must see the same time. */
-export const at = 1_600_000_000_000;
-const occasion = { at, seed: 0 };
+export const logTimeMs = 1_600_000_000_000;
+const stepContext = { at: logTimeMs, seed: 0 };
 
 export function hostedSut<M extends AnyStateMachine>(machine: M, from?: SnapshotFrom<M>): Sut<M> {
   const host = new HostedMachine({ name: machine.id, machine, input: () => ({}), traps: true });
-  let state = from === undefined ? host.begin('key', occasion).state : packSnapshot(from);
+  let state = from === undefined ? host.begin('key', stepContext).state : packSnapshot(from);
   return {
     send: (event) => {
-      state = host.step(state, event as EventObject, occasion)?.state ?? state;
+      state = host.step(state, event as EventObject, stepContext)?.state ?? state;
     },
     check: (expected) => {
       const { value, context } = resolvedSnapshot(machine, state);
-      const due = expected as AnyMachineSnapshot;
-      expect({ value, context }).toEqual({ value: due.value, context: due.context });
+      const wanted = expected as AnyMachineSnapshot;
+      expect({ value, context }).toEqual({ value: wanted.value, context: wanted.context });
     },
   };
 }

@@ -4,14 +4,14 @@ import { roleOf } from '../machines/server.js';
 import type { SimulatedServer } from '../sim/simulatedServer.js';
 import type { Simulation } from '../sim/simulation.js';
 
-type Trouble = 'crash' | 'pause';
-type End = () => void;
+type ServerFaultKind = 'crash' | 'pause';
+type EndFault = () => void;
 
-export class Plight {
+export class InjectedFaults {
   readonly #simulation: Simulation<any, any>;
   /** The function that ends each active fault, keyed by kind and server id. */
-  readonly #ends = new Map<string, End>();
-  #partitions: readonly End[] = [];
+  readonly #activeFaults = new Map<string, EndFault>();
+  #partitions: readonly EndFault[] = [];
 
   constructor(simulation: Simulation<any, any>) {
     this.#simulation = simulation;
@@ -29,8 +29,8 @@ export class Plight {
     });
     const { weather } = this.#simulation.surroundings;
     const cuts = (from: number, to: number) => {
-      const [one, other] = [groupOf.get(from), groupOf.get(to)];
-      return from !== to && (one === undefined || one !== other);
+      const [fromGroup, toGroup] = [groupOf.get(from), groupOf.get(to)];
+      return from !== to && (fromGroup === undefined || fromGroup !== toGroup);
     };
     this.#partitions = [...this.#partitions, weather.add({ cuts, mattered: () => {} })];
   }
@@ -41,39 +41,42 @@ export class Plight {
   }
 
   /** Starts a fault. Idempotent, like `end`. */
-  begin(kind: Trouble, id: ServerId): void {
+  begin(kind: ServerFaultKind, id: ServerId): void {
     const { number: server } = this.#server(id);
     const key = `${kind} ${id}`;
-    if (!this.#ends.has(key)) this.#ends.set(key, this.#simulation.begin({ kind, server }));
+    if (!this.#activeFaults.has(key))
+      this.#activeFaults.set(key, this.#simulation.begin({ kind, server }));
   }
 
-  end(kind: Trouble, id: ServerId): void {
+  end(kind: ServerFaultKind, id: ServerId): void {
     this.#server(id);
     const key = `${kind} ${id}`;
-    this.#ends.get(key)?.();
-    this.#ends.delete(key);
+    this.#activeFaults.get(key)?.();
+    this.#activeFaults.delete(key);
   }
 
   /** Summarizes the state of the servers and the network, for error messages. */
-  told(): string {
-    const servers = this.#simulation.servers.map((server) => `${server.id} ${stateOf(server)}`);
-    const parted = this.#partitions.length > 0 ? '; the network is partitioned' : '';
-    return `At ${Math.round(this.#simulation.nowMs)} ms: ${servers.join(', ')}${parted}`;
+  describe(): string {
+    const servers = this.#simulation.servers.map(
+      (server) => `${server.id} ${describeServer(server)}`,
+    );
+    const partitionNote = this.#partitions.length > 0 ? '; the network is partitioned' : '';
+    return `At ${Math.round(this.#simulation.nowMs)} ms: ${servers.join(', ')}${partitionNote}`;
   }
 
   #server(id: ServerId): SimulatedServer {
     const { servers } = this.#simulation;
-    const found = servers.find((server) => server.id === id);
-    if (found !== undefined) return found;
+    const match = servers.find((server) => server.id === id);
+    if (match !== undefined) return match;
     throw new RangeError(`there is no server ${id}, only ${servers.map((s) => s.id).join(', ')}`);
   }
 }
 
-function stateOf({ actor, isPaused }: SimulatedServer): string {
+function describeServer({ actor, isPaused }: SimulatedServer): string {
   if (actor === undefined || actor.isStopped) return 'is down';
   const { snapshot } = actor;
   if (snapshot === undefined) return 'is starting';
   const { currentTerm, commitIndex } = snapshot.context;
-  const stands = isPaused ? ', and is paused' : '';
-  return `is ${roleOf(snapshot)} in term ${currentTerm}, committed to ${commitIndex}${stands}`;
+  const pauseNote = isPaused ? ', and is paused' : '';
+  return `is ${roleOf(snapshot)} in term ${currentTerm}, committed to ${commitIndex}${pauseNote}`;
 }

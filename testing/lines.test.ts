@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { linesOf } from './lines.js';
+import { transitionNames } from './lines.js';
 
 describe('the transitions of a chart', () => {
   it('are named by state, event and position, including eventless and delayed ones', () => {
@@ -14,7 +14,7 @@ describe('the transitions of a chart', () => {
         gone: { type: 'final' },
       },
     });
-    expect([...linesOf(machine).values()]).toEqual([
+    expect([...transitionNames(machine).values()]).toEqual([
       'door: break line 1',
       'shut: push line 1',
       'shut: push line 2',
@@ -24,13 +24,13 @@ describe('the transitions of a chart', () => {
   });
 
   it('are named by the id of their state if two states share a key', () => {
-    const half = { initial: 'on', states: { on: { on: { stop: {} } } } } as const;
+    const region = { initial: 'on', states: { on: { on: { stop: {} } } } } as const;
     const machine = createMachine({
       id: 'pair',
       type: 'parallel',
-      states: { left: half, right: half },
+      states: { left: region, right: region },
     });
-    expect([...linesOf(machine).values()]).toEqual([
+    expect([...transitionNames(machine).values()]).toEqual([
       'pair.left.on: stop line 1',
       'pair.right.on: stop line 1',
     ]);

@@ -9,7 +9,7 @@ const counter = fromReducer({
 });
 
 /** Creates a cluster of three servers, plus `newcomers` spare ones. */
-function counting(newcomers: number) {
+function counterCluster(newcomers: number) {
   const cluster = createTestCluster({ stateMachine: counter, newcomers });
   onTestFinished(() => cluster.stop());
   return cluster;
@@ -17,7 +17,7 @@ function counting(newcomers: number) {
 
 describe('members of a test cluster', () => {
   it('can be replaced one by one, even while a server is down', async () => {
-    const cluster = counting(3);
+    const cluster = counterCluster(3);
     await cluster.settled(cluster.execute(1));
     for (const number of [1, 2, 3]) {
       const change = { add: [`s${number + 3}`], remove: [`s${number}`] };
@@ -37,7 +37,7 @@ describe('members of a test cluster', () => {
   });
 
   it('can only be added from the spare servers', async () => {
-    const cluster = counting(1);
+    const cluster = counterCluster(1);
     const refused = {
       code: 'RAFT_CHANGE_REFUSED',
       message: 's1 is a member already; choose a new id',
@@ -47,6 +47,6 @@ describe('members of a test cluster', () => {
     await expect(cluster.changeMembers({ add: ['s5'] })).rejects.toThrow(
       'there is no s5, only s1, s2, s3, s4; set the option newcomers to provide spare servers',
     );
-    expect(() => counting(8)).toThrow('newcomers: 8 is not an integer');
+    expect(() => counterCluster(8)).toThrow('newcomers: 8 is not an integer');
   });
 });

@@ -18,70 +18,70 @@ import {
   ownEvent,
   type Performed,
 } from '../machines/xstateInternals.js';
-import { linesOf } from './lines.js';
+import { transitionNames } from './lines.js';
 import {
-  beginning,
   clockAfter,
-  clockAtNext,
+  clockAtNextTimer,
+  initialClock,
   type ModelClock,
   type ModelTimer,
 } from './modelClock.js';
 
 /** A state of the model, with the transitions (`lines`) that led to it from the previous state. */
-export interface Stepped {
+export interface ModelState {
   readonly snapshot: AnyMachineSnapshot;
   readonly lines: readonly string[];
   readonly clock: ModelClock;
 }
 
 /** The starting point of a model. */
-export interface Beginning {
+export interface ModelStart {
   readonly input?: unknown;
   /** A state to start in, instead of the machine's initial state. */
   readonly from?: AnyMachineSnapshot | undefined;
 }
 
-export class Model {
+export class MachineModel {
   readonly #machine: AnyStateMachine;
-  readonly #beginning: Beginning;
+  readonly #start: ModelStart;
   readonly #scope: AnyActorScope;
-  readonly #lines: ReadonlyMap<AnyTransitionDefinition, string>;
+  readonly #transitionNames: ReadonlyMap<AnyTransitionDefinition, string>;
   #taken: string[] = [];
   #performed: Performed[] = [];
 
-  constructor(machine: AnyStateMachine, begins: Beginning) {
+  constructor(machine: AnyStateMachine, start: ModelStart) {
     this.#machine = machine;
-    this.#beginning = begins;
-    this.#lines = linesOf(machine);
-    this.#scope = inertScope(machine, begins.input, (action) => this.#performed.push(action));
-    onLinesTaken(this.#scope, (lines) => this.#take(lines));
+    this.#start = start;
+    this.#transitionNames = transitionNames(machine);
+    this.#scope = inertScope(machine, start.input, (action) => this.#performed.push(action));
+    onLinesTaken(this.#scope, (lines) => this.#recordTransitions(lines));
   }
 
   /** The names of all transitions. */
   get lines(): readonly string[] {
-    return [...this.#lines.values()];
+    return [...this.#transitionNames.values()];
   }
 
   /** Returns the starting state. Rethrows errors of the machine. */
-  begin(): Stepped {
-    const { input, from } = this.#beginning;
-    const clock = from === undefined ? beginning : { nowMs: 0, timers: this.#timersOf(from) };
-    return this.#stepped(clock, () => from ?? this.#machine.getInitialSnapshot(this.#scope, input));
+  initialState(): ModelState {
+    const { input, from } = this.#start;
+    const clock = from === undefined ? initialClock : { nowMs: 0, timers: this.#timersOf(from) };
+    return this.#runStep(clock, () => from ?? this.#machine.getInitialSnapshot(this.#scope, input));
   }
 
   /** Returns the state after `event`, without advancing time. Rethrows errors of the machine. */
-  step({ snapshot, clock }: Stepped, event: EventObject): Stepped {
-    return this.#stepped(clock, () => this.#machine.transition(snapshot, event, this.#scope));
+  step({ snapshot, clock }: ModelState, event: EventObject): ModelState {
+    return this.#runStep(clock, () => this.#machine.transition(snapshot, event, this.#scope));
   }
 
   /** Advances time to the next timer and fires it. Rethrows errors of the machine. */
-  fire({ snapshot, clock }: Stepped): Stepped {
+  fire({ snapshot, clock }: ModelState): ModelState {
     const { event } = clock.timers[0]!;
-    const after = clockAtNext(clock);
-    return this.#stepped(after, () => this.#machine.transition(snapshot, event, this.#scope));
+    const after = clockAtNextTimer(clock);
+    return this.#runStep(after, () => this.#machine.transition(snapshot, event, this.#scope));
   }
 
-  #stepped(clock: ModelClock, step: () => unknown): Stepped {
+  #runStep(clock: ModelClock, step: () => unknown): ModelState {
     this.#taken = [];
     this.#performed = [];
     const snapshot = step() as AnyMachineSnapshot;
@@ -94,8 +94,10 @@ export class Model {
     const { delays } = implementationsOf(this.#machine);
     const { context } = snapshot;
     const msOf = (delay: unknown): number => {
-      const known = typeof delay === 'string' ? delays[delay] : delay;
-      return typeof known === 'function' ? known({ context, event: { type: '' } }) : Number(known);
+      const resolved = typeof delay === 'string' ? delays[delay] : delay;
+      return typeof resolved === 'function'
+        ? resolved({ context, event: { type: '' } })
+        : Number(resolved);
     };
     const timers = activeNodes(snapshot).flatMap(({ after }) =>
       after.map(({ eventType: type, delay }) => ({
@@ -104,15 +106,15 @@ export class Model {
         dueMs: msOf(delay),
       })),
     );
-    const first = timers.filter(
-      ({ id }, place) => timers.findIndex((one) => one.id === id) === place,
+    const distinct = timers.filter(
+      ({ id }, index) => timers.findIndex((timer) => timer.id === id) === index,
     );
-    return first.toSorted((one, other) => one.dueMs - other.dueMs);
+    return distinct.toSorted((a, b) => a.dueMs - b.dueMs);
   }
 
-  #take(transitions: readonly AnyTransitionDefinition[]): void {
-    for (const line of transitions) {
-      const name = this.#lines.get(line);
+  #recordTransitions(transitions: readonly AnyTransitionDefinition[]): void {
+    for (const transition of transitions) {
+      const name = this.#transitionNames.get(transition);
       // The initial transition has no name and is not counted.
       if (name !== undefined) this.#taken.push(name);
     }
@@ -123,9 +125,9 @@ export class Model {
  * Whether `event` can be sent in a state. An actor's events need that actor to be invoked, and
  * timer events cannot be sent at all: they are fired by the clock.
  */
-export function canCome({ type }: EventObject, snapshot: AnyMachineSnapshot): boolean {
-  const own = ownEvent(type);
-  if (own?.kind === 'after') return false;
-  if (own?.isOfActor !== true) return true;
-  return activeNodes(snapshot).some(({ invoke }) => invoke.some(({ id }) => id === own.about));
+export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot): boolean {
+  const builtIn = ownEvent(type);
+  if (builtIn?.kind === 'after') return false;
+  if (builtIn?.isOfActor !== true) return true;
+  return activeNodes(snapshot).some(({ invoke }) => invoke.some(({ id }) => id === builtIn.about));
 }

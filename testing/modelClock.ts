@@ -14,7 +14,7 @@ export interface ModelClock {
   readonly timers: readonly ModelTimer[];
 }
 
-export const beginning: ModelClock = { nowMs: 0, timers: [] };
+export const initialClock: ModelClock = { nowMs: 0, timers: [] };
 
 /** Returns the clock after a step's actions have armed or cancelled timers. */
 export function clockAfter(clock: ModelClock, performed: readonly Performed[]): ModelClock {
@@ -28,16 +28,16 @@ export function clockAfter(clock: ModelClock, performed: readonly Performed[]): 
       timers = [...timers, { event, id, dueMs: clock.nowMs + delay }];
     }
   }
-  return { ...clock, timers: timers.toSorted((one, other) => one.dueMs - other.dueMs) };
+  return { ...clock, timers: timers.toSorted((a, b) => a.dueMs - b.dueMs) };
 }
 
 /** Advances the clock to its next timer and removes that timer. */
-export function clockAtNext({ nowMs, timers }: ModelClock): ModelClock {
+export function clockAtNextTimer({ nowMs, timers }: ModelClock): ModelClock {
   return { nowMs: Math.max(nowMs, timers[0]!.dueMs), timers: timers.slice(1) };
 }
 
 /** Advances the clock to 1 ms before its next timer. */
-export function clockBeforeNext(clock: ModelClock): ModelClock {
+export function clockBeforeNextTimer(clock: ModelClock): ModelClock {
   const nowMs = Math.max(clock.nowMs, (clock.timers[0]?.dueMs ?? 0) - 1);
   return { ...clock, nowMs };
 }

@@ -19,7 +19,7 @@ function actorSut(machine: any): Sut<any> {
 }
 
 describe('states that differ only in their history', () => {
-  const player = (last: object) =>
+  const player = (resumeTransition: object) =>
     createMachine({
       initial: 'on',
       states: {
@@ -28,7 +28,7 @@ describe('states that differ only in their history', () => {
           on: { pause: 'paused' },
           states: { h: { type: 'history' }, intro: { on: { next: 'song' } }, song: {} },
         },
-        paused: { on: { resume: last } },
+        paused: { on: { resume: resumeTransition } },
       },
     } as never);
   const right = player({ target: 'on.h' });

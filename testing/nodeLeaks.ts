@@ -5,7 +5,7 @@
 import type { AsyncHook } from 'node:async_hooks';
 
 /** Tracks resources opened between its creation and `stop`, except by timers set earlier. */
-export interface Leaks {
+export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
   /**
@@ -16,7 +16,7 @@ export interface Leaks {
 }
 
 /** Display names of the resources that wait for real time or I/O, by Node's resource type. */
-const names: Readonly<Record<string, string>> = {
+const resourceNames: Readonly<Record<string, string>> = {
   Timeout: 'setTimeout',
   Immediate: 'setImmediate',
   TCPWRAP: 'a TCP socket',
@@ -29,18 +29,18 @@ const names: Readonly<Record<string, string>> = {
 };
 
 /** Matches stack frames of test runners, whose own resources are ignored. */
-const runners = /[\\/]node_modules[\\/](@?vitest|vite|@?jest|tinypool|birpc|mocha)\b/u;
+const testRunnerFrame = /[\\/]node_modules[\\/](@?vitest|vite|@?jest|tinypool|birpc|mocha)\b/u;
 
 /** Matches stack frames of Node itself and of this file. */
 const platformFrame = /\(?node:|(at |\()<anonymous>|\bnodeLeaks\.[jt]s/u;
 
-interface Opened {
+interface OpenResource {
   readonly type: string;
   /** The resource, with the internal fields of Node's timers. */
   readonly resource: { readonly _destroyed?: boolean; readonly _repeat?: number | null };
   /** Captures the stack. It is formatted lazily, because formatting is slow. */
   readonly origin: Error;
-  place?: string;
+  location?: string;
 }
 
 type Hooks = Pick<typeof import('node:async_hooks'), 'createHook' | 'executionAsyncResource'>;
@@ -49,32 +49,32 @@ const isTimer = (resource: object): boolean =>
   ['Timeout', 'Immediate'].includes(resource.constructor?.name);
 
 /** Starts tracking. Returns undefined on platforms without `node:async_hooks`. */
-export function nodeLeaks(): Leaks | undefined {
+export function createLeakDetector(): LeakDetector | undefined {
   const { process: platform } = globalThis as { process?: Partial<NodeJS.Process> };
   const hooks = platform?.getBuiltinModule?.('node:async_hooks');
   if (hooks === undefined) return undefined;
   // Node opens stdout and stderr lazily. Open them now, so that they do not count as leaks.
   for (const output of ['stdout', 'stderr'] as const) void platform![output];
-  return new NodeLeaks(hooks);
+  return new NodeLeakDetector(hooks);
 }
 
-class NodeLeaks implements Leaks {
-  readonly #opened = new Map<number, Opened>();
+class NodeLeakDetector implements LeakDetector {
+  readonly #opened = new Map<number, OpenResource>();
   /**
    * The async resources whose callbacks belong to this test: the current one and its descendants.
    */
-  readonly #own = new WeakSet<object>();
+  readonly #testResources = new WeakSet<object>();
   readonly #hook: AsyncHook;
 
   constructor({ createHook, executionAsyncResource }: Hooks) {
-    this.#own.add(executionAsyncResource());
+    this.#testResources.add(executionAsyncResource());
     this.#hook = createHook({
       init: (id, type, _trigger, resource) => {
-        if (!Object.hasOwn(names, type)) return;
+        if (!Object.hasOwn(resourceNames, type)) return;
         const opener = executionAsyncResource();
         // Ignore a leaked timer from an earlier test that keeps re-arming itself.
-        if (isTimer(opener) && !this.#own.has(opener)) return;
-        this.#own.add(resource);
+        if (isTimer(opener) && !this.#testResources.has(opener)) return;
+        this.#testResources.add(resource);
         this.#opened.set(id, { type, resource, origin: new Error('opened') });
       },
       destroy: (id) => this.#opened.delete(id),
@@ -82,14 +82,14 @@ class NodeLeaks implements Leaks {
   }
 
   pending(): readonly string[] {
-    return this.#open().map(({ type, resource, place }) => {
+    return this.#openResources().map(({ type, resource, location: place }) => {
       const isRepeated = type === 'Timeout' && typeof resource._repeat === 'number';
-      return `${isRepeated ? 'setInterval' : names[type]}${place}`;
+      return `${isRepeated ? 'setInterval' : resourceNames[type]}${place}`;
     });
   }
 
   get isDueSoon(): boolean {
-    return this.#open().some(({ type }) => type !== 'Timeout');
+    return this.#openResources().some(({ type }) => type !== 'Timeout');
   }
 
   stop(): void {
@@ -97,13 +97,13 @@ class NodeLeaks implements Leaks {
     this.#opened.clear();
   }
 
-  #open(): readonly Opened[] {
+  #openResources(): readonly OpenResource[] {
     for (const [id, opened] of this.#opened) {
       // Node calls `destroy` a few ticks late, but the timer's own flag is up to date.
       if (opened.resource._destroyed === true) this.#opened.delete(id);
-      else if (opened.place === undefined) {
-        opened.place = placeIn(opened.origin.stack ?? '', opened.type);
-        if (opened.place === undefined) this.#opened.delete(id);
+      else if (opened.location === undefined) {
+        opened.location = locationIn(opened.origin.stack ?? '', opened.type);
+        if (opened.location === undefined) this.#opened.delete(id);
       }
     }
     return [...this.#opened.values()];
@@ -111,15 +111,18 @@ class NodeLeaks implements Leaks {
 }
 
 /** Returns where a resource was opened, or undefined if the test runner or Node opened it. */
-function placeIn(stack: string, type: string): string | undefined {
+function locationIn(stack: string, type: string): string | undefined {
   const frames = stack.split('\n').slice(2);
-  const isOfConsole = frames.some((frame) => frame.includes('node:internal/console'));
+  const isFromConsole = frames.some((frame) => frame.includes('node:internal/console'));
   const outer = frames.filter((frame) => !platformFrame.test(frame));
   const [innermost] = outer;
-  if (isOfConsole || (innermost !== undefined && runners.test(innermost))) return undefined;
+  if (isFromConsole || (innermost !== undefined && testRunnerFrame.test(innermost)))
+    return undefined;
   const isTimer = type === 'Timeout' || type === 'Immediate';
   if (innermost === undefined) return isTimer ? undefined : '';
-  const own = outer.find((frame) => !/[\\/]node_modules[\\/]/u.test(frame)) ?? innermost;
-  const at = /\(?(?:async )?((?:file:\/\/)?[^\s()]+:\d+:\d+)\)?$/u.exec(own.trim())?.[1];
-  return at === undefined ? '' : ` at ${at}`;
+  const userFrame = outer.find((frame) => !/[\\/]node_modules[\\/]/u.test(frame)) ?? innermost;
+  const position = /\(?(?:async )?((?:file:\/\/)?[^\s()]+:\d+:\d+)\)?$/u.exec(
+    userFrame.trim(),
+  )?.[1];
+  return position === undefined ? '' : ` at ${position}`;
 }

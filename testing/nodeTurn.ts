@@ -12,6 +12,6 @@ const { setImmediate, MessageChannel } = globalThis as unknown as Platform;
 const defer = deferOf({ setImmediate, MessageChannel });
 
 /** Resolves after the microtask queue has drained. */
-export function nodeTurn(): Promise<void> {
+export function nextEventLoopTick(): Promise<void> {
   return new Promise((resolve) => defer(resolve));
 }

@@ -4,10 +4,10 @@ import { board } from '../services/mapReduce/job/board.js';
 import { examplePlan } from '../services/mapReduce/job/examplePlan.fixture.js';
 import { job } from '../services/mapReduce/job/job.js';
 import type { JobEvent } from '../services/mapReduce/job/jobContext.js';
-import { at, hostedSut } from './hostedSut.fixture.js';
+import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';
 
-beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(at));
+beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(logTimeMs));
 afterEach(() => void vi.restoreAllMocks());
 
 describe('a hosted instance matches its machine on every transition', () => {

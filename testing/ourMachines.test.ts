@@ -45,31 +45,31 @@ import type { Sut } from './sut.js';
 import { testPaths } from './testPaths.js';
 
 describe('a membership change', () => {
-  const wishes = [
+  const wantedMemberSets = [
     ['S1', 'S2', 'S3'],
     ['S1', 'S2'],
     ['S2', 'S3', 'S4'],
   ];
 
   function changeSut(): Sut<typeof changeMachine> {
-    let c = configuration(0, members(threeServers));
+    let config = configuration(0, members(threeServers));
     return {
       send(event) {
-        const state = changeState(c);
+        const state = changeState(config);
         if (event.type === 'committed') {
-          if (state === 'joint') c = settled(c);
-          else if (state === 'learning' && event.hasCaughtUp) c = joint(c);
+          if (state === 'joint') config = settled(config);
+          else if (state === 'learning' && event.hasCaughtUp) config = joint(config);
           return;
         }
-        const isTakenBack = event.wanted.length === votersOf(c).length;
-        const isSame = isTakenBack && event.wanted.every((id) => votersOf(c).includes(id));
+        const hasSameSize = event.wanted.length === votersOf(config).length;
+        const isSame = hasSameSize && event.wanted.every((id) => votersOf(config).includes(id));
         if (state === 'settled' || (state === 'learning' && isSame)) {
-          c = changeTo(c, event.wanted, event.known);
+          config = changeTo(config, event.wanted, event.known);
         }
       },
       check: ({ value, context }) => {
-        expect(c).toEqual(context.configuration);
-        expect(changeState(c)).toBe(value);
+        expect(config).toEqual(context.configuration);
+        expect(changeState(config)).toBe(value);
       },
     };
   }
@@ -79,7 +79,7 @@ describe('a membership change', () => {
       input: { members: members(threeServers) },
       sut: changeSut,
       events: () => [
-        ...wishes.map((wanted) => ({
+        ...wantedMemberSets.map((wanted) => ({
           type: 'ChangeMembers' as const,
           wanted,
           known: members(wanted),
@@ -87,8 +87,8 @@ describe('a membership change', () => {
         { type: 'committed', hasCaughtUp: false },
         { type: 'committed', hasCaughtUp: true },
       ],
-      abstract: ({ value, context: { configuration: c } }) =>
-        JSON.stringify([value, c.wanted, votersOf(c)]),
+      abstract: ({ value, context: { configuration: config } }) =>
+        JSON.stringify([value, config.wanted, votersOf(config)]),
     });
     expect(coverage.untaken).toEqual([]);
   });
@@ -215,12 +215,12 @@ describe('a client', () => {
     const { waiting, inFlight, usedMs: atMs } = context;
     const all = [...inFlight, ...waiting];
     const number = Math.max(0, ...all.map((request) => request.number)) + 1;
-    const ask = { type: 'ask', number, bytes, timeoutMs: 400 } as const;
+    const request = { type: 'ask', number, bytes, timeoutMs: 400 } as const;
     return [
-      { ...ask, kind: 'command', atMs },
-      { ...ask, kind: 'query', atMs },
-      { ...ask, kind: 'command', atMs: atMs + 2_000 },
-      ...inFlight.flatMap((request) => answers(request, atMs)),
+      { ...request, kind: 'command', atMs },
+      { ...request, kind: 'query', atMs },
+      { ...request, kind: 'command', atMs: atMs + 2_000 },
+      ...inFlight.flatMap((request) => responseEvents(request, atMs)),
       ...all.map((request) => ({ type: 'abort', number: request.number, atMs }) as const),
       { type: 'wake', atMs: atMs + 300 },
       { type: 'wake', atMs: atMs + 3_000 },
@@ -228,7 +228,10 @@ describe('a client', () => {
     ];
   }
 
-  function answers({ number, attempts }: ClientRequest, atMs: number): readonly ClientEvent[] {
+  function responseEvents(
+    { number, attempts }: ClientRequest,
+    atMs: number,
+  ): readonly ClientEvent[] {
     const answered = { type: 'answered', number, attempt: attempts, atMs } as const;
     return [
       { ...answered, answer: { type: 'done', index: 7, bytes } },

@@ -12,10 +12,10 @@ import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
 import { isOwnedBy } from '../services/shards/shardRanges.js';
 import { shards } from '../services/shards/shards.js';
-import { at, hostedSut } from './hostedSut.fixture.js';
+import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';
 
-beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(at));
+beforeEach(() => void vi.spyOn(Date, 'now').mockReturnValue(logTimeMs));
 afterEach(() => void vi.restoreAllMocks());
 
 const claims = ['ann', 'bob'] as const;
@@ -63,7 +63,7 @@ describe('a hosted instance matches its machine on every transition', () => {
   });
 
   it('for a cron job', async () => {
-    const context: CronContext = { lastMs: at - 10_000, lastToken: 0 };
+    const context: CronContext = { lastMs: logTimeMs - 10_000, lastToken: 0 };
     const from = cron.resolveState({ value: 'waiting', context });
     await testPaths(cron, {
       from,

@@ -28,7 +28,7 @@ import {
 import type { Sut } from './sut.js';
 import { testPaths } from './testPaths.js';
 
-const leaving = { to: members(['S1', 'S2']), outgoing: members(threeServers) };
+const jointMembers = { to: members(['S1', 'S2']), outgoing: members(threeServers) };
 
 describe('a server', () => {
   function inputOf(role: Role): ServerInput {
@@ -43,7 +43,11 @@ describe('a server', () => {
       snapshot: noSnapshot,
       nowMs: 0,
       // The leader starts mid-change, so that it can finish one change and begin another.
-      entries: logOfTerms(terms, members(threeServers), role === 'leader' ? leaving : undefined),
+      entries: logOfTerms(
+        terms,
+        members(threeServers),
+        role === 'leader' ? jointMembers : undefined,
+      ),
     };
   }
 
@@ -52,15 +56,17 @@ describe('a server', () => {
    * leader lacks contact times, and a candidate lacks the partial snapshot that it may have been
    * receiving as a follower.
    */
-  function begun(role: Role, snapshot: ServerSnapshot): ServerSnapshot {
+  function startingState(role: Role, snapshot: ServerSnapshot): ServerSnapshot {
     const { context } = snapshot;
-    const piece = installSnapshot({ from: 'S2', term: 2, index: 8 });
+    const chunk = installSnapshot({ from: 'S2', term: 2, index: 8 });
     if (role === 'follower') return snapshot;
     if (context.leadership === undefined) {
-      return { ...snapshot, context: { ...context, installation: chunkTaken(piece) } } as never;
+      return { ...snapshot, context: { ...context, installation: chunkTaken(chunk) } } as never;
     }
-    const known = Object.entries(context.leadership.progress);
-    const progress = Object.fromEntries(known.map(([id, p]) => [id, { ...p, contactMs: 0 }]));
+    const progressEntries = Object.entries(context.leadership.progress);
+    const progress = Object.fromEntries(
+      progressEntries.map(([id, p]) => [id, { ...p, contactMs: 0 }]),
+    );
     const leadership = { ...context.leadership, progress };
     return { ...snapshot, context: { ...context, leadership } } as never;
   }
@@ -69,17 +75,17 @@ describe('a server', () => {
     return {
       send: (event) => stepper.step(event as never),
       check: (expected) => {
-        const [is, due] = [stepper.snapshot, expected as ServerSnapshot].map(
+        const [actual, wanted] = [stepper.snapshot, expected as ServerSnapshot].map(
           ({ value, context }) => ({ value, context }),
         );
         // Most states match, and `expect` is ten times slower than comparing JSON.
-        if (JSON.stringify(is) !== JSON.stringify(due)) expect(is).toEqual(due);
+        if (JSON.stringify(actual) !== JSON.stringify(wanted)) expect(actual).toEqual(wanted);
       },
     };
   }
 
   /** The events that a server gets from its own disk about snapshots. */
-  function ownSnapshots({ log, commitIndex, installation }: ServerContext): ServerEvent[] {
+  function diskSnapshotEvents({ log, commitIndex, installation }: ServerContext): ServerEvent[] {
     const base = installation?.base ?? logBase(log.lastIndex + 5, 2);
     const snapshot = { ...snapshotAt(1, 1), base };
     const taken = snapshotAt(commitIndex, log.termAt(commitIndex) ?? 0);
@@ -105,7 +111,7 @@ describe('a server', () => {
       const machine = roleMachine(role);
       const input = inputOf(role);
       const { stepper } = createStepper(input, machine as typeof server);
-      const from = begun(role, stepper.snapshot);
+      const from = startingState(role, stepper.snapshot);
       await testPaths(machine, {
         input: input as never,
         from,
@@ -115,7 +121,7 @@ describe('a server', () => {
         },
         events: ({ context }) => [
           ...roleEvents(context as ServerContext),
-          ...ownSnapshots(context as ServerContext),
+          ...diskSnapshotEvents(context as ServerContext),
         ],
         abstract: (snapshot) => abstractOf(snapshot as ServerSnapshot),
         limit: 250,

@@ -88,27 +88,27 @@ describe('paths', () => {
   });
 
   it('await the system, and stop it even if they fail', async () => {
-    const done: string[] = [];
+    const calls: string[] = [];
     const sut: Sut<typeof gate> = {
       send: async ({ type }) => {
         await Promise.resolve();
-        done.push(type);
+        calls.push(type);
       },
       check: async ({ value }) => {
         await Promise.resolve();
-        done.push(value);
-        if (done.length > 4) throw new Error('too long');
+        calls.push(value);
+        if (calls.length > 4) throw new Error('too long');
       },
-      stop: () => done.push('stopped'),
+      stop: () => calls.push('stopped'),
     };
     const long = all.find(({ description }) => description.split('→').length === 3)!;
     await expect(long.test(sut)).rejects.toThrow('too long');
-    expect(done).toEqual(['locked', 'coin', 'locked', 'coin', 'open', 'stopped']);
+    expect(calls).toEqual(['locked', 'coin', 'locked', 'coin', 'open', 'stopped']);
   });
 
   it('consist of the initial state alone if no event is possible', () => {
-    const still = createMachine({ initial: 'here', states: { here: {} } });
-    expect(paths(still, { events: () => [] }).map(({ description }) => description)).toEqual([
+    const idle = createMachine({ initial: 'here', states: { here: {} } });
+    expect(paths(idle, { events: () => [] }).map(({ description }) => description)).toEqual([
       'here',
     ]);
   });
@@ -128,7 +128,7 @@ describe('paths', () => {
         }),
       },
     }).createMachine({ context: { names: new Set<string>() }, on: { '*': { actions: 'note' } } });
-    const found = paths(seen, { events: () => [{ type: 'a' }, { type: 'b' }] });
-    expect(found).toHaveLength(5);
+    const allPaths = paths(seen, { events: () => [{ type: 'a' }, { type: 'b' }] });
+    expect(allPaths).toHaveLength(5);
   });
 });

@@ -10,8 +10,8 @@ import type {
   InputFrom,
   SnapshotFrom,
 } from 'xstate';
-import { type Exploration, explore, type Way } from './explore.js';
-import { Model } from './model.js';
+import { type ExploredPaths, exploreModel, type ModelPath } from './explore.js';
+import { MachineModel } from './model.js';
 import { eventsText, stateText } from './stateText.js';
 import type { Sut } from './sut.js';
 
@@ -53,17 +53,17 @@ export function paths<M extends AnyStateMachine, const E extends readonly EventF
   machine: M,
   options: PathOptions<NoInfer<M>, E>,
 ): readonly Path<M>[] {
-  return explored(new Model(machine, options), options).ways.map((way) => ({
-    description: description(way),
-    test: (sut) => replay(way, sut as unknown as Sut<AnyStateMachine>),
+  return selectPaths(new MachineModel(machine, options), options).paths.map((path) => ({
+    description: describePath(path),
+    test: (sut) => replayPath(path, sut as unknown as Sut<AnyStateMachine>),
   }));
 }
 
 /** Explores the model and selects the paths that `options.cover` asks for. */
-export function explored<M extends AnyStateMachine>(
-  model: Model,
+export function selectPaths<M extends AnyStateMachine>(
+  model: MachineModel,
   options: PathOptions<M>,
-): Exploration {
+): ExploredPaths {
   const { limit = limitDefault, cover = 'events' } = options;
   if (!(Number.isSafeInteger(limit) && limit >= 1)) {
     throw new RangeError(`limit: ${limit} is not a positive integer`);
@@ -71,34 +71,37 @@ export function explored<M extends AnyStateMachine>(
   const events = (snapshot: AnyMachineSnapshot) => options.events(snapshot as never);
   const abstract = (snapshot: AnyMachineSnapshot) =>
     options.abstract?.(snapshot as never) ?? stateText(snapshot);
-  const all = explore({ model, events, abstract, limit });
-  return cover === 'events' ? all : { ...all, ways: waysToEachLine(all.ways) };
+  const explored = exploreModel({ model, events, abstract, limit });
+  return cover === 'events'
+    ? explored
+    : { ...explored, paths: pathsCoveringTransitions(explored.paths) };
 }
 
 /** Keeps each path that takes a transition which no earlier path takes. */
-function waysToEachLine(ways: readonly Way[]): readonly Way[] {
+function pathsCoveringTransitions(candidates: readonly ModelPath[]): readonly ModelPath[] {
   const taken = new Set<string>();
-  return ways.filter(({ begin, steps }) => {
+  return candidates.filter(({ initial: begin, steps }) => {
     const before = taken.size;
-    for (const { lines } of [begin, ...steps]) for (const line of lines) taken.add(line);
+    for (const { lines } of [begin, ...steps])
+      for (const transition of lines) taken.add(transition);
     return taken.size > before;
   });
 }
 
 /** Replays a path on a system, and compares the system with the machine after each step. */
-export async function replay(way: Way, sut: Sut<AnyStateMachine>): Promise<void> {
-  const taken: EventObject[] = [];
+export async function replayPath(path: ModelPath, sut: Sut<AnyStateMachine>): Promise<void> {
+  const sentEvents: EventObject[] = [];
   try {
-    await sut.check(way.begin.snapshot);
-    let { nowMs } = way.begin.clock;
-    for (const { event, snapshot, clock } of way.steps) {
-      taken.push(event);
+    await sut.check(path.initial.snapshot);
+    let { nowMs } = path.initial.clock;
+    for (const { event, snapshot, clock } of path.steps) {
+      sentEvents.push(event);
       await sut.send(event as never, { afterMs: clock.nowMs - nowMs });
       nowMs = clock.nowMs;
       await sut.check(snapshot);
     }
   } catch (cause) {
-    throw new PathFailed(taken, cause);
+    throw new PathFailed(sentEvents, cause);
   } finally {
     await sut.stop?.();
   }
@@ -116,8 +119,10 @@ export class PathFailed extends Error {
   }
 }
 
-function description({ begin, steps }: Way): string {
+function describePath({ initial: begin, steps }: ModelPath): string {
   const { value } = (steps.at(-1) ?? begin).snapshot;
-  const place = typeof value === 'string' ? value : JSON.stringify(value);
-  return steps.length === 0 ? place : `${eventsText(steps.map(({ event }) => event))}: ${place}`;
+  const finalState = typeof value === 'string' ? value : JSON.stringify(value);
+  return steps.length === 0
+    ? finalState
+    : `${eventsText(steps.map(({ event }) => event))}: ${finalState}`;
 }

@@ -4,10 +4,10 @@
  */
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom, SnapshotFrom } from 'xstate';
-import { type Coverage, CoverageCount } from './coverage.js';
-import type { Step } from './explore.js';
-import { canCome, Model, type Stepped } from './model.js';
-import { PathFailed, replay } from './paths.js';
+import { type Coverage, CoverageCounter } from './coverage.js';
+import type { PathStep } from './explore.js';
+import { canReceive, MachineModel, type ModelState } from './model.js';
+import { PathFailed, replayPath } from './paths.js';
 import { eventsText, stateText } from './stateText.js';
 import type { Sut } from './sut.js';
 
@@ -34,36 +34,40 @@ export async function propertyTest<M extends AnyStateMachine>(
   options: PropertyTestOptions<NoInfer<M>>,
 ): Promise<Coverage> {
   const { event, runs = 100, seed = 1, eventsMax = 30 } = options;
-  const model = new Model(machine, options);
-  const count = new CoverageCount(model.lines);
+  const model = new MachineModel(machine, options);
+  const counter = new CoverageCounter(model.lines);
   const states = new Set<string>();
   const events = fc.array(event, { maxLength: eventsMax, size: 'max' });
-  const property = fc.asyncProperty(events, async (drawn) => {
-    const begin = model.begin();
-    const steps = stepsOf(model, begin, drawn as readonly EventObject[]);
-    await replay({ begin, steps }, (await options.sut()) as unknown as Sut<AnyStateMachine>);
-    count.add([begin, ...steps]);
-    for (const { snapshot } of [begin, ...steps]) states.add(stateText(snapshot));
+  const property = fc.asyncProperty(events, async (generated) => {
+    const initial = model.initialState();
+    const steps = stepsOf(model, initial, generated as readonly EventObject[]);
+    await replayPath({ initial, steps }, (await options.sut()) as unknown as Sut<AnyStateMachine>);
+    counter.add([initial, ...steps]);
+    for (const { snapshot } of [initial, ...steps]) states.add(stateText(snapshot));
   });
-  const found = await fc.check(property, { numRuns: runs, seed });
-  if (found.failed) {
-    const { counterexample, errorInstance, numShrinks } = found;
+  const report = await fc.check(property, { numRuns: runs, seed });
+  if (report.failed) {
+    const { counterexample, errorInstance, numShrinks } = report;
     const shortest = (counterexample?.[0] ?? []) as readonly EventObject[];
     throw new PropertyFailed(shortest, errorInstance, seed, numShrinks);
   }
-  return count.result(states.size, true);
+  return counter.result(states.size, true);
 }
 
 /** Steps the model through `events`. Skips impossible events, and stops at a final state. */
-function stepsOf(model: Model, begin: Stepped, events: readonly EventObject[]): readonly Step[] {
-  const steps: Step[] = [];
+function stepsOf(
+  model: MachineModel,
+  initial: ModelState,
+  events: readonly EventObject[],
+): readonly PathStep[] {
+  const steps: PathStep[] = [];
   for (const event of events) {
-    const last = steps.at(-1) ?? begin;
+    const last = steps.at(-1) ?? initial;
     if (last.snapshot.status !== 'active') break;
     // A timer event is possible only if that timer is the next one due.
     const isNext = last.clock.timers[0]?.event.type === event.type;
     if (isNext) steps.push({ event, ...model.fire(last) });
-    else if (canCome(event, last.snapshot)) steps.push({ event, ...model.step(last, event) });
+    else if (canReceive(event, last.snapshot)) steps.push({ event, ...model.step(last, event) });
   }
   return steps;
 }
@@ -72,9 +76,9 @@ function stepsOf(model: Model, begin: Stepped, events: readonly EventObject[]): 
 export class PropertyFailed extends Error {
   readonly events: readonly EventObject[];
   constructor(events: readonly EventObject[], cause: unknown, seed: number, shrinks: number) {
-    const shown =
+    const message =
       cause instanceof PathFailed ? cause.message : `${eventsText(events)}: ${String(cause)}`;
-    super(`${shown}\nShrunk ${shrinks} times; reproduce with { seed: ${seed} }`, { cause });
+    super(`${message}\nShrunk ${shrinks} times; reproduce with { seed: ${seed} }`, { cause });
     this.name = 'PropertyFailed';
     this.events = events;
   }

@@ -78,8 +78,12 @@ describe('replicated machines in a test cluster', () => {
     });
     const sleepers = replicate({ sleeper });
     const cluster = createTestCluster({ stateMachine: sleepers });
-    const lying = cluster.execute({ machine: 'sleeper', key: 'one', event: { type: 'lie' } });
-    await cluster.settled(lying);
+    const fallingAsleep = cluster.execute({
+      machine: 'sleeper',
+      key: 'one',
+      event: { type: 'lie' },
+    });
+    await cluster.settled(fallingAsleep);
     await expect(cluster.advance(1_000)).rejects.toThrow(/setTimeout at \S*replicatedInTests/u);
     clearTimeout(timer);
     await cluster.stop();

@@ -4,7 +4,7 @@ import { remembered } from '../machines/xstateInternals.js';
 
 /** Returns a state's value and context as JSON. */
 export function stateText({ value, context }: AnyMachineSnapshot): string {
-  return JSON.stringify({ value, context }, plain);
+  return JSON.stringify({ value, context }, jsonReplacer);
 }
 
 /** Formats the values of a machine's history states. Empty if there are none. */
@@ -21,14 +21,14 @@ export function eventsText(events: readonly EventObject[]): string {
 /** Event payloads are truncated to this many characters. */
 const eventTextMax = 80;
 
-function eventText({ type, ...rest }: EventObject): string {
-  if (Object.keys(rest).length === 0) return type;
-  const text = JSON.stringify(rest, plain);
+function eventText({ type, ...payload }: EventObject): string {
+  if (Object.keys(payload).length === 0) return type;
+  const text = JSON.stringify(payload, jsonReplacer);
   return `${type} ${text.length > eventTextMax ? `${text.slice(0, eventTextMax)}…` : text}`;
 }
 
 /** A JSON replacer for values that `JSON.stringify` would drop or reject. */
-function plain(_key: string, value: unknown): unknown {
+function jsonReplacer(_key: string, value: unknown): unknown {
   if (value instanceof Map || value instanceof Set) return [...value];
   if (typeof value === 'bigint') return `${value}n`;
   return value === undefined ? null : value;

@@ -99,7 +99,7 @@ describe('testPaths', () => {
   });
 
   it('reports that there are more states than `limit`', async () => {
-    const cut = testPaths(order, { ...options, limit: 2 });
-    await expect(cut).rejects.toThrow('2 states, and there are more');
+    const truncated = testPaths(order, { ...options, limit: 2 });
+    await expect(truncated).rejects.toThrow('2 states, and there are more');
   });
 });

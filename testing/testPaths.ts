@@ -29,10 +29,10 @@
  * and the contract suites for the pluggable interfaces (contracts/).
  */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
-import { type Coverage, CoverageCount, coverageText } from './coverage.js';
-import type { Way } from './explore.js';
-import { Model } from './model.js';
-import { explored, type PathOptions, replay } from './paths.js';
+import { type Coverage, CoverageCounter, coverageText } from './coverage.js';
+import type { ModelPath } from './explore.js';
+import { MachineModel } from './model.js';
+import { type PathOptions, replayPath, selectPaths } from './paths.js';
 import { eventsText } from './stateText.js';
 import type { Sut } from './sut.js';
 
@@ -56,16 +56,16 @@ export async function testPaths<
   M extends AnyStateMachine,
   const E extends readonly EventFromLogic<M>[],
 >(machine: M, options: TestPathsOptions<NoInfer<M>, E>): Promise<Coverage> {
-  const model = new Model(machine, options);
-  const { ways, states, isCut } = explored(model, options);
-  holdAlong(ways, (snapshot) => options.invariant?.(snapshot as never) !== false);
-  const count = new CoverageCount(model.lines);
-  for (const way of ways) {
-    await replay(way, (await options.sut()) as unknown as Sut<AnyStateMachine>);
-    count.add([way.begin, ...way.steps]);
+  const model = new MachineModel(machine, options);
+  const { paths: ways, states, isTruncated: isCut } = selectPaths(model, options);
+  assertInvariant(ways, (snapshot) => options.invariant?.(snapshot as never) !== false);
+  const counter = new CoverageCounter(model.lines);
+  for (const path of ways) {
+    await replayPath(path, (await options.sut()) as unknown as Sut<AnyStateMachine>);
+    counter.add([path.initial, ...path.steps]);
   }
-  const coverage = count.result(states, !isCut);
-  assertTaken(coverage, options.unreachable ?? {});
+  const coverage = counter.result(states, !isCut);
+  assertCoverage(coverage, options.unreachable ?? {});
   return coverage;
 }
 
@@ -75,27 +75,30 @@ export class InvariantFailed extends Error {}
 /** Coverage failed: a transition was never taken, or one listed as unreachable was taken. */
 export class NotAllTaken extends Error {
   readonly coverage: Coverage;
-  constructor(coverage: Coverage, wrong: readonly string[]) {
-    super(`${wrong.join('\n')}\n${coverageText(coverage)}`);
+  constructor(coverage: Coverage, problems: readonly string[]) {
+    super(`${problems.join('\n')}\n${coverageText(coverage)}`);
     this.name = 'NotAllTaken';
     this.coverage = coverage;
   }
 }
 
-function holdAlong(ways: readonly Way[], invariant: (snapshot: unknown) => boolean): void {
-  for (const { begin, steps } of ways) {
-    [begin, ...steps].forEach(({ snapshot }, place) => {
+function assertInvariant(
+  paths: readonly ModelPath[],
+  invariant: (snapshot: unknown) => boolean,
+): void {
+  for (const { initial: begin, steps } of paths) {
+    [begin, ...steps].forEach(({ snapshot }, index) => {
       if (invariant(snapshot)) return;
-      const events = eventsText(steps.slice(0, place).map(({ event }) => event));
-      const when = place === 0 ? 'at the beginning' : `after ${events}`;
+      const events = eventsText(steps.slice(0, index).map(({ event }) => event));
+      const when = index === 0 ? 'at the beginning' : `after ${events}`;
       throw new InvariantFailed(`the invariant does not hold ${when}`);
     });
   }
 }
 
-function assertTaken(coverage: Coverage, unreachable: Readonly<Record<string, string>>): void {
+function assertCoverage(coverage: Coverage, unreachable: Readonly<Record<string, string>>): void {
   const { lines, untaken } = coverage;
-  const wrong = [
+  const problems = [
     ...untaken
       .filter((name) => unreachable[name] === undefined)
       .map((name) => `${name} was never taken: add events that take it, or list it as unreachable`),
@@ -104,5 +107,5 @@ function assertTaken(coverage: Coverage, unreachable: Readonly<Record<string, st
       return lines[name] === 0 ? [] : `${name} was taken but is listed as unreachable: ${reason}`;
     }),
   ];
-  if (wrong.length > 0) throw new NotAllTaken(coverage, wrong);
+  if (problems.length > 0) throw new NotAllTaken(coverage, problems);
 }

@@ -4,44 +4,45 @@
  */
 import type { Simulation } from '../sim/simulation.js';
 import { LawBrokenInTest } from './lawBrokenInTest.js';
-import { type Leaks, nodeLeaks } from './nodeLeaks.js';
-import { nodeTurn } from './nodeTurn.js';
+import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
+import { nextEventLoopTick } from './nodeTurn.js';
 
 /** Maximum number of event-loop ticks to wait for a resource that is due soon. */
-const turnsMax = 20;
+const ticksMax = 20;
 
 /** Stops the leak detector of a cluster that is garbage-collected without being stopped. */
-const forgotten = new FinalizationRegistry<Leaks>((leaks) => leaks.stop());
+const detectorCleanup = new FinalizationRegistry<LeakDetector>((leaks) => leaks.stop());
 
 export class TimeKeeper {
   readonly #simulation: Simulation<any, any>;
   /** Called after each simulation event. */
-  readonly #stepped: () => void;
-  readonly #leaks: Leaks | undefined = nodeLeaks();
-  #isMoving = false;
+  readonly #onStep: () => void;
+  readonly #leaks: LeakDetector | undefined = createLeakDetector();
+  #isAdvancing = false;
   #isStopped = false;
 
-  constructor(simulation: Simulation<any, any>, stepped: () => void) {
+  constructor(simulation: Simulation<any, any>, onStep: () => void) {
     this.#simulation = simulation;
-    this.#stepped = stepped;
-    if (this.#leaks !== undefined) forgotten.register(this, this.#leaks);
+    this.#onStep = onStep;
+    if (this.#leaks !== undefined) detectorCleanup.register(this, this.#leaks);
   }
 
   /**
    * Runs the simulation for `ms`, or until `isDone` returns true, and returns whether it did.
    * Rejects if an invariant is violated or a real timer or socket is pending.
    */
-  async move(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
+  async advance(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) {
       throw new RangeError(`cannot advance time by ${ms} ms: expected a finite number >= 0`);
     }
     if (this.#isStopped) throw new Error('the test cluster was stopped, so time cannot advance');
-    if (this.#isMoving) throw new Error('time is already advancing: await the previous call first');
-    this.#isMoving = true;
+    if (this.#isAdvancing)
+      throw new Error('time is already advancing: await the previous call first');
+    this.#isAdvancing = true;
     try {
-      return await this.#moveOn(this.#simulation.nowMs + ms, isDone);
+      return await this.#runUntil(this.#simulation.nowMs + ms, isDone);
     } finally {
-      this.#isMoving = false;
+      this.#isAdvancing = false;
     }
   }
 
@@ -56,29 +57,29 @@ export class TimeKeeper {
     if (violation !== undefined) throw new LawBrokenInTest(violation);
   }
 
-  async #moveOn(untilMs: number, isDone: () => boolean): Promise<boolean> {
+  async #runUntil(untilMs: number, isDone: () => boolean): Promise<boolean> {
     const { clock } = this.#simulation.surroundings;
-    await this.#settle();
+    await this.#drainPromises();
     while (!isDone()) {
-      const next = clock.nextMs;
-      if (next === undefined || next > untilMs) {
+      const nextMs = clock.nextMs;
+      if (nextMs === undefined || nextMs > untilMs) {
         this.#simulation.runUntil(untilMs);
         return false;
       }
       this.#simulation.step();
-      this.#stepped();
+      this.#onStep();
       if (this.#simulation.isBroken) this.check();
-      await this.#settle();
+      await this.#drainPromises();
       if (this.#isStopped) throw new Error('the test cluster was stopped while time was advancing');
     }
     return true;
   }
 
   /** Drains pending promises. Throws if a real timer or socket is pending. */
-  async #settle(): Promise<void> {
-    await nodeTurn();
-    for (let turns = 0; this.#leaks?.isDueSoon === true && turns < turnsMax; turns++)
-      await nodeTurn();
+  async #drainPromises(): Promise<void> {
+    await nextEventLoopTick();
+    for (let ticks = 0; this.#leaks?.isDueSoon === true && ticks < ticksMax; ticks++)
+      await nextEventLoopTick();
     const pending = this.#leaks?.pending() ?? [];
     if (pending.length > 0) throw new RealTimePending(pending);
   }
@@ -89,10 +90,11 @@ export class RealTimePending extends Error {
   /** Each pending resource, with the source location that opened it. */
   readonly pending: readonly string[];
   constructor(pending: readonly string[]) {
-    const what = pending.length === 1 ? pending[0] : pending.map((one) => `\n- ${one}`).join('');
+    const list =
+      pending.length === 1 ? pending[0] : pending.map((resource) => `\n- ${resource}`).join('');
     const remedy =
       'Close it before time advances. To wait, use `advance` or the clock of the cluster.';
-    super(`Virtual time does not wait for real timers and sockets; pending: ${what}\n${remedy}`);
+    super(`Virtual time does not wait for real timers and sockets; pending: ${list}\n${remedy}`);
     this.name = 'RealTimePending';
     this.pending = pending;
   }

@@ -9,7 +9,7 @@ export function ask<T = void>(operation: (done: Done<T>) => void): Promise<T> {
 }
 
 /** Runs a callback-style operation. Resolves with its error, or with undefined if it succeeds. */
-export function refusal<T>(operation: (done: Done<T>) => void): Promise<Error | undefined> {
+export function errorOf<T>(operation: (done: Done<T>) => void): Promise<Error | undefined> {
   return new Promise((resolve) => {
     operation((error) => resolve(error));
   });

@@ -1,25 +1,25 @@
 /** The contract suite for `Disk` implementations, built-in or custom, for any test runner. */
-import { fileFacts, growingFacts, readingFacts } from './diskFileFacts.js';
-import { claimFacts, errorFacts, folderFacts } from './diskFolderFacts.js';
+import { growingFileTests, partialReadTests, randomAccessTests } from './diskFileFacts.js';
+import { errorCodeTests, folderLockTests, wholeFileTests } from './diskFolderFacts.js';
 import type { DiskUnderTest } from './diskUnderTest.js';
-import { type Runner, registerFacts } from './runner.js';
+import { type Runner, registerTests } from './runner.js';
 
 /**
  * Registers one test with `runner` for each guarantee of a {@link Disk}. Every test runs on a fresh
  * disk from `make`.
  */
 export function diskContract(make: () => Promise<DiskUnderTest>, runner: Runner): void {
-  const end = async (under: DiskUnderTest): Promise<void> => under.close?.();
-  registerFacts(
+  const end = async (subject: DiskUnderTest): Promise<void> => subject.close?.();
+  registerTests(
     runner,
     { make, end },
     {
-      'random-access files': fileFacts,
-      'whole files': folderFacts,
-      'growing files': growingFacts,
-      'partial reads': readingFacts,
-      'the folder lock': claimFacts,
-      errors: errorFacts,
+      'random-access files': randomAccessTests,
+      'whole files': wholeFileTests,
+      'growing files': growingFileTests,
+      'partial reads': partialReadTests,
+      'the folder lock': folderLockTests,
+      errors: errorCodeTests,
     },
   );
 }

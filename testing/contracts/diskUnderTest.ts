@@ -18,10 +18,10 @@ export interface DiskUnderTest {
   readonly close?: () => Promise<void>;
 }
 
-export function content(disk: Disk, name: string): Promise<Uint8Array> {
+export function fileContent(disk: Disk, name: string): Promise<Uint8Array> {
   return ask((done) => disk.read(name, done));
 }
 
-export function names(disk: Disk): Promise<readonly string[]> {
+export function fileNames(disk: Disk): Promise<readonly string[]> {
   return ask((done) => disk.list(done));
 }

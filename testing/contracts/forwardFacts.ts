@@ -9,19 +9,19 @@ import type {
   Transport,
 } from '../../actors/transport/transport.js';
 import { check } from './check.js';
-import type { Facts } from './runner.js';
+import type { ContractTests } from './runner.js';
 import { asked, eventually, openPair, stopped, type TransportPair } from './transportPair.js';
 
 /** The term of every stream in these tests. */
 const leaderTerm = 3;
 
-export const answeringFacts: Facts<TransportPair> = {
+export const responseTests: ContractTests<TransportPair> = {
   async 'responds to every request exactly once, even if responses come out of order'(pair) {
     const { stream, arrived } = await openStream(pair);
     const count = 100;
-    const answers: ForwardAnswer[][] = [];
+    const responses: ForwardAnswer[][] = [];
     for (let i = 0; i < count; i++)
-      answers.push(answersTo(stream, i % 2 === 0 ? 'command' : 'query', i));
+      responses.push(sendRequest(stream, i % 2 === 0 ? 'command' : 'query', i));
     await eventually(() => arrived.length === count, 'all requests arrive');
     check(
       arrived.every(({ bytes }, i) => bytes[0] === i),
@@ -36,18 +36,19 @@ export const answeringFacts: Facts<TransportPair> = {
       request.answer({ type: 'threw', message: 'answered twice' });
     }
     await eventually(
-      () => answers.every((taken) => taken.length > 0),
+      () => responses.every((received) => received.length > 0),
       'all requests get a response',
     );
     stream.close();
     check(
-      answers.every((taken) => taken.length === 1),
+      responses.every((received) => received.length === 1),
       'each request gets one response',
     );
-    const own = answers.every(
-      ([answer], i) => answer?.type === 'done' && answer.index === i && answer.bytes[0] === i,
+    const isMatched = responses.every(
+      ([response], i) =>
+        response?.type === 'done' && response.index === i && response.bytes[0] === i,
     );
-    check(own, 'each request gets its own response');
+    check(isMatched, 'each request gets its own response');
   },
 
   async 'transmits every field of a request, and the term of the stream'(pair) {
@@ -77,11 +78,14 @@ export const answeringFacts: Facts<TransportPair> = {
       { type: 'unknown', reason: 'deposed' },
       { type: 'expired', reason: 'session 7 is gone' },
     ];
-    const taken = kinds.map((_, i) => answersTo(stream, 'command', i));
+    const received = kinds.map((_, i) => sendRequest(stream, 'command', i));
     await eventually(() => arrived.length === kinds.length, 'all requests arrive');
     arrived.forEach((request, i) => request.answer(kinds[i]!));
-    await eventually(() => taken.every((answers) => answers.length > 0), 'all responses arrive');
-    check(JSON.stringify(taken.flat()) === JSON.stringify(kinds), 'responses are unchanged');
+    await eventually(
+      () => received.every((responses) => responses.length > 0),
+      'all responses arrive',
+    );
+    check(JSON.stringify(received.flat()) === JSON.stringify(kinds), 'responses are unchanged');
   },
 
   async 'never responds synchronously'(pair) {
@@ -89,92 +93,92 @@ export const answeringFacts: Facts<TransportPair> = {
     const early = a.forward('b', leaderTerm);
     await openPair(pair);
     for (const stream of [early, a.forward('b', leaderTerm), a.forward('nobody', leaderTerm)]) {
-      const answers = answersTo(stream, 'command', 1);
-      check(answers.length === 0, 'no response arrives inside request');
-      await eventually(() => answers.length > 0, 'the response arrives');
-      check(types(answers) === 'notDone', 'notDone, since the peer has no request handler');
+      const responses = sendRequest(stream, 'command', 1);
+      check(responses.length === 0, 'no response arrives inside request');
+      await eventually(() => responses.length > 0, 'the response arrives');
+      check(typesOf(responses) === 'notDone', 'notDone, since the peer has no request handler');
     }
   },
 };
 
 /** The outcome of requests when a stream or a transport closes. */
-export const endingFacts: Facts<TransportPair> = {
+export const streamClosingTests: ContractTests<TransportPair> = {
   async 'reports unknown for requests in flight when a stream closes, and notDone afterwards'(
     pair,
   ) {
     const { stream, arrived } = await openStream(pair);
-    const before = answersTo(stream, 'command', 1);
+    const before = sendRequest(stream, 'command', 1);
     await eventually(() => arrived.length === 1, 'the request arrives');
     stream.close();
     stream.close();
     await eventually(() => before.length > 0, 'the response arrives');
-    const after = answersTo(stream, 'command', 2);
+    const after = sendRequest(stream, 'command', 2);
     await eventually(() => after.length > 0, 'the later request gets a response');
-    check(types(before) === 'unknown' && types(after) === 'notDone', 'unknown, then notDone');
+    check(typesOf(before) === 'unknown' && typesOf(after) === 'notDone', 'unknown, then notDone');
     arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
     await stopped(pair.b);
     check(before.length === 1, 'a late response is dropped');
     check(arrived.length === 1, 'the later request is not delivered');
   },
 
-  'calls whenGone after the stream closes': (pair) => gone('stream', pair),
+  'calls whenGone after the stream closes': (pair) => testWhenGone('stream', pair),
 
-  'calls whenGone after the sender closes': (pair) => gone('a', pair),
+  'calls whenGone after the sender closes': (pair) => testWhenGone('a', pair),
 
-  'calls whenGone after the receiver closes': (pair) => gone('b', pair),
+  'calls whenGone after the receiver closes': (pair) => testWhenGone('b', pair),
 
-  'reports unknown for requests in flight when a closes': (pair) => left('a', pair),
+  'reports unknown for requests in flight when a closes': (pair) => testSideCloses('a', pair),
 
-  'reports unknown for requests in flight when b closes': (pair) => left('b', pair),
+  'reports unknown for requests in flight when b closes': (pair) => testSideCloses('b', pair),
 
   async 'reports notDone for a request to a server that is down'(pair) {
     await openPair(pair);
     await stopped(pair.b);
-    const answers = answersTo(pair.a.forward('b', leaderTerm), 'command', 1);
-    await eventually(() => answers.length > 0, 'the response arrives');
-    check(types(answers) === 'notDone', 'the response is notDone');
+    const responses = sendRequest(pair.a.forward('b', leaderTerm), 'command', 1);
+    await eventually(() => responses.length > 0, 'the response arrives');
+    check(typesOf(responses) === 'notDone', 'the response is notDone');
   },
 
   async 'rejects a stream to a server of another cluster'(pair) {
     await openPair(pair, { b: { clusterId: 'another' } });
-    const arrived = requests(pair.b);
-    const answers = answersTo(pair.a.forward('b', leaderTerm), 'command', 1);
-    await eventually(() => answers.length > 0, 'the response arrives');
-    check(types(answers) === 'notDone' && arrived.length === 0, 'the response is notDone');
+    const arrived = collectRequests(pair.b);
+    const responses = sendRequest(pair.a.forward('b', leaderTerm), 'command', 1);
+    await eventually(() => responses.length > 0, 'the response arrives');
+    check(typesOf(responses) === 'notDone' && arrived.length === 0, 'the response is notDone');
   },
 };
 
 /** The receiver's `whenGone` callback runs once for each request that has no response yet. */
-async function gone(end: 'stream' | 'a' | 'b', pair: TransportPair): Promise<void> {
+async function testWhenGone(closedPart: 'stream' | 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
-  const told: number[] = [];
-  answersTo(stream, 'watch', 0);
-  const first = answersTo(stream, 'watch', 1);
-  answersTo(stream, 'watch', 2);
+  const notified: number[] = [];
+  sendRequest(stream, 'watch', 0);
+  const first = sendRequest(stream, 'watch', 1);
+  sendRequest(stream, 'watch', 2);
   await eventually(() => arrived.length === 3, 'the requests arrive');
-  arrived.forEach((request, at) => request.whenGone(() => told.push(at)));
+  arrived.forEach((request, index) => request.whenGone(() => notified.push(index)));
   arrived[1]!.answer({ type: 'threw', message: 'answered' });
   await eventually(() => first.length > 0, 'one request gets a response');
-  check(told.length === 0, 'whenGone is not called while the stream is open');
-  if (end === 'stream') stream.close();
-  else await stopped(pair[end]);
-  await eventually(() => told.length > 0, 'whenGone is called');
+  check(notified.length === 0, 'whenGone is not called while the stream is open');
+  if (closedPart === 'stream') stream.close();
+  else await stopped(pair[closedPart]);
+  await eventually(() => notified.length > 0, 'whenGone is called');
   arrived[2]!.answer({ type: 'threw', message: 'too late' });
-  arrived[0]!.whenGone(() => told.push(9));
-  await eventually(() => told.includes(9), 'a callback registered later is called too');
-  check(String(told) === '0,2,9', 'whenGone is called once for each pending request');
+  arrived[0]!.whenGone(() => notified.push(9));
+  await eventually(() => notified.includes(9), 'a callback registered later is called too');
+  check(String(notified) === '0,2,9', 'whenGone is called once for each pending request');
 }
 
 /** The sender gets a response even if one side closes its transport. */
-async function left(side: 'a' | 'b', pair: TransportPair): Promise<void> {
+async function testSideCloses(side: 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
-  const answers = answersTo(stream, 'command', 1);
+  const responses = sendRequest(stream, 'command', 1);
   await eventually(() => arrived.length === 1, 'the request arrives');
   await stopped(pair[side]);
-  await eventually(() => answers.length > 0, 'the response arrives');
-  const later = answersTo(stream, 'command', 2);
+  await eventually(() => responses.length > 0, 'the response arrives');
+  const later = sendRequest(stream, 'command', 2);
   await eventually(() => later.length > 0, 'the later request gets a response');
-  check(types(answers) === 'unknown' && types(later) === 'notDone', 'unknown, then notDone');
+  check(typesOf(responses) === 'unknown' && typesOf(later) === 'notDone', 'unknown, then notDone');
   arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
 }
 
@@ -182,22 +186,26 @@ async function openStream(
   pair: TransportPair,
 ): Promise<{ stream: ForwardStream; arrived: Forwarded[] }> {
   await openPair(pair);
-  return { arrived: requests(pair.b), stream: pair.a.forward('b', leaderTerm) };
+  return { arrived: collectRequests(pair.b), stream: pair.a.forward('b', leaderTerm) };
 }
 
-function requests(transport: Transport): Forwarded[] {
+function collectRequests(transport: Transport): Forwarded[] {
   const arrived: Forwarded[] = [];
   transport.forwarded$.subscribe((request) => arrived.push(request));
   return arrived;
 }
 
 /** Sends a request, and returns an array that collects its responses. */
-function answersTo(stream: ForwardStream, kind: Forwarded['kind'], byte: number): ForwardAnswer[] {
-  const answers: ForwardAnswer[] = [];
-  stream.request(asked(kind, Uint8Array.of(byte)), (answer) => answers.push(answer));
-  return answers;
+function sendRequest(
+  stream: ForwardStream,
+  kind: Forwarded['kind'],
+  byte: number,
+): ForwardAnswer[] {
+  const responses: ForwardAnswer[] = [];
+  stream.request(asked(kind, Uint8Array.of(byte)), (response) => responses.push(response));
+  return responses;
 }
 
-function types(answers: readonly ForwardAnswer[]): string {
-  return answers.map(({ type }) => type).join();
+function typesOf(responses: readonly ForwardAnswer[]): string {
+  return responses.map(({ type }) => type).join();
 }

@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
 import type { LogStore, SnapshotWriter } from '../../actors/store/logStore.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
-import { breach, type Fault, faulty } from './breaks.fixture.js';
+import { type ContractFault, failureOf, faulty } from './breaks.fixture.js';
 import { logStoreContract } from './logStoreContract.js';
 
-const faults: readonly Fault<LogStore>[] = [
+const faults: readonly ContractFault<LogStore>[] = [
   [
     'forgets votes',
     'keeps a vote without entries',
-    (honest) => ({ append: (write) => honest.append({ ...write, isVote: false }) }),
+    (original) => ({ append: (write) => original.append({ ...write, isVote: false }) }),
   ],
   [
     'forgets the sessions of entries',
     'keeps every field of an entry',
-    (honest) => ({
+    (original) => ({
       append: (write) =>
-        honest.append({ ...write, entries: write.entries.map((e) => ({ ...e, sessionId: 0 })) }),
+        original.append({ ...write, entries: write.entries.map((e) => ({ ...e, sessionId: 0 })) }),
     }),
   ],
   [
@@ -26,30 +26,31 @@ const faults: readonly Fault<LogStore>[] = [
   [
     'accepts a second bootstrap',
     'rejects a second bootstrap',
-    (honest) => ({
-      found: (of, term, entries, done) => honest.found(of, term, entries, () => done(undefined)),
+    (original) => ({
+      found: (identity, term, entries, done) =>
+        original.found(identity, term, entries, () => done(undefined)),
     }),
   ],
   [
     'acknowledges writes before they are durable',
     'acknowledges no write before it is durable',
-    (honest) => {
-      let tell: (number: number) => void = () => {};
+    (original) => {
+      let acknowledge: (number: number) => void = () => {};
       return {
         listen(listener) {
-          tell = (number) => listener.persisted(number);
-          honest.listen(listener);
+          acknowledge = (number) => listener.persisted(number);
+          original.listen(listener);
         },
-        append: (write) => tell(write.number),
+        append: (write) => acknowledge(write.number),
       };
     },
   ],
   [
     'acknowledges earlier writes again',
     'acknowledges writes in order',
-    (honest) => ({
+    (original) => ({
       listen: (listener) =>
-        honest.listen({
+        original.listen({
           ...listener,
           persisted(number) {
             listener.persisted(number - 1);
@@ -62,9 +63,9 @@ const faults: readonly Fault<LogStore>[] = [
   [
     'closes before all writes are durable',
     'waits until all queued writes are durable',
-    (honest) => ({
+    (original) => ({
       close(done) {
-        honest.close(() => {});
+        original.close(() => {});
         done();
       },
     }),
@@ -72,9 +73,9 @@ const faults: readonly Fault<LogStore>[] = [
   [
     'commits abandoned snapshots',
     'leave nothing behind when they are abandoned',
-    (honest) => ({
+    (original) => ({
       createSnapshot: (base, done) =>
-        honest.createSnapshot(base, (error, writer) => {
+        original.createSnapshot(base, (error, writer) => {
           const abandon = (): void => writer.commit(() => {});
           done(error, faulty<SnapshotWriter>(writer, { abandon }));
         }),
@@ -83,13 +84,13 @@ const faults: readonly Fault<LogStore>[] = [
 ];
 
 describe('the contract fails for a log store that', () => {
-  it.each(faults)('%s', async (_, promise, fault) => {
+  it.each(faults)('%s', async (_, title, fault) => {
     const make = async () => {
-      const honest = memoryStore({ defer: queueMicrotask });
-      const store = faulty(honest, fault(honest));
+      const original = memoryStore({ defer: queueMicrotask });
+      const store = faulty(original, fault(original));
       return { store, reopen: async () => store };
     };
-    const why = await breach(promise, (runner) => logStoreContract(make, runner));
-    expect(why).toMatch(/^does not hold: /u);
+    const failure = await failureOf(title, (runner) => logStoreContract(make, runner));
+    expect(failure).toMatch(/^does not hold: /u);
   });
 });

@@ -6,31 +6,31 @@ import type {
   SnapshotWriter,
 } from '../../actors/store/logStore.js';
 import { entryKinds } from '../../machines/entry.js';
-import { ask, codeOf, refusal } from './ask.js';
+import { ask, codeOf, errorOf } from './ask.js';
 import { check } from './check.js';
-import { beginningFacts, compactionFacts, snapshotFacts } from './logStoreSnapshots.js';
+import { compactionTests, logAfterSnapshotTests, snapshotTests } from './logStoreSnapshots.js';
 import {
-  begin,
+  appendDurably,
+  bootstrapError,
+  bootstrapStore,
+  checkRecovered,
   closeStore,
-  entries,
+  emptyState,
+  entriesWrite,
   entry,
-  found,
-  foundingError,
   identity,
-  nothing,
+  openAndBootstrap,
   openStore,
-  same,
-  vote,
-  written,
+  voteWrite,
 } from './logStoreSteps.js';
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
-import { type Facts, type Runner, registerFacts } from './runner.js';
+import { type ContractTests, type Runner, registerTests } from './runner.js';
 
-const foundingFacts: Facts<LogStoreUnderTest> = {
+const bootstrapTests: ContractTests<LogStoreUnderTest> = {
   async 'is empty before it is bootstrapped'({ store }) {
     const recovered = await openStore(store);
     check(recovered.identity === undefined, 'no identity');
-    same(recovered, { ...nothing, identity: undefined });
+    checkRecovered(recovered, { ...emptyState, identity: undefined });
   },
 
   async 'is not bootstrapped by being opened'({ store, reopen }) {
@@ -41,29 +41,34 @@ const foundingFacts: Facts<LogStoreUnderTest> = {
   async 'keeps the identity, term and initial entries'({ store, reopen }) {
     const entries = [entry(1, 1, 'first', 'configuration')];
     await openStore(store);
-    await found(store, identity, 1, entries);
-    same(await openStore(await reopen()), { ...nothing, identity, currentTerm: 1, entries });
+    await bootstrapStore(store, identity, 1, entries);
+    checkRecovered(await openStore(await reopen()), {
+      ...emptyState,
+      identity,
+      currentTerm: 1,
+      entries,
+    });
   },
 
   async 'may be bootstrapped without entries, and written to later'({ store, reopen }) {
     await openStore(store);
-    await found(store, identity, 0, []);
-    await written(store, [entries(1, [entry(1, 1, 'a')])]);
+    await bootstrapStore(store, identity, 0, []);
+    await appendDurably(store, [entriesWrite(1, [entry(1, 1, 'a')])]);
     const recovered = await openStore(await reopen());
-    same(recovered, { ...nothing, identity, entries: [entry(1, 1, 'a')] });
+    checkRecovered(recovered, { ...emptyState, identity, entries: [entry(1, 1, 'a')] });
   },
 
   async 'rejects a second bootstrap'({ store, reopen }) {
-    await begin(store);
-    const again = await reopen();
-    await openStore(again);
-    const error = await foundingError(again, { ...identity, storeId: 'store-2' });
+    await openAndBootstrap(store);
+    const reopened = await reopen();
+    await openStore(reopened);
+    const error = await bootstrapError(reopened, { ...identity, storeId: 'store-2' });
     check(error !== undefined, 'the second bootstrap is rejected');
-    same(await openStore(await reopen()), { ...nothing, identity });
+    checkRecovered(await openStore(await reopen()), { ...emptyState, identity });
   },
 };
 
-const writingFacts: Facts<LogStoreUnderTest> = {
+const writeTests: ContractTests<LogStoreUnderTest> = {
   async 'keeps every field of an entry'({ store, reopen }) {
     const all = entryKinds.map((kind, i) => ({
       ...entry(i + 1, i + 1, `of kind ${kind}`, kind),
@@ -72,9 +77,9 @@ const writingFacts: Facts<LogStoreUnderTest> = {
       sequence: 2 ** 40 + i,
       firstUnacknowledged: 2 ** 40,
     }));
-    await begin(store);
-    await written(store, [entries(1, all)]);
-    same(await openStore(await reopen()), { ...nothing, identity, entries: all });
+    await openAndBootstrap(store);
+    await appendDurably(store, [entriesWrite(1, all)]);
+    checkRecovered(await openStore(await reopen()), { ...emptyState, identity, entries: all });
   },
 
   async 'keeps payloads unchanged, including empty ones'({ store, reopen }) {
@@ -83,92 +88,106 @@ const writingFacts: Facts<LogStoreUnderTest> = {
       { ...entry(2, 1, ''), bytes: new Uint8Array(3_000) },
       { ...entry(3, 1, ''), bytes: new Uint8Array(256).map((_, i) => i) },
     ];
-    await begin(store);
-    await written(store, [entries(1, all)]);
-    same(await openStore(await reopen()), { ...nothing, identity, entries: all });
+    await openAndBootstrap(store);
+    await appendDurably(store, [entriesWrite(1, all)]);
+    checkRecovered(await openStore(await reopen()), { ...emptyState, identity, entries: all });
   },
 
   async 'keeps a vote without entries'({ store, reopen }) {
-    await begin(store);
-    await written(store, [vote(1, 7, 's2')]);
-    same(await openStore(await reopen()), { ...nothing, identity, currentTerm: 7, votedFor: 's2' });
+    await openAndBootstrap(store);
+    await appendDurably(store, [voteWrite(1, 7, 's2')]);
+    checkRecovered(await openStore(await reopen()), {
+      ...emptyState,
+      identity,
+      currentTerm: 7,
+      votedFor: 's2',
+    });
   },
 
   async 'clears the vote in a new term'({ store, reopen }) {
-    await begin(store);
-    await written(store, [vote(1, 7, 's2'), vote(2, 8, undefined)]);
-    same(await openStore(await reopen()), { ...nothing, identity, currentTerm: 8 });
+    await openAndBootstrap(store);
+    await appendDurably(store, [voteWrite(1, 7, 's2'), voteWrite(2, 8, undefined)]);
+    checkRecovered(await openStore(await reopen()), { ...emptyState, identity, currentTerm: 8 });
   },
 
   async 'does not change term or vote on a write of entries'({ store, reopen }) {
-    await begin(store);
-    await written(store, [vote(1, 2, 's3'), entries(2, [entry(1, 2, 'a')])]);
+    await openAndBootstrap(store);
+    await appendDurably(store, [voteWrite(1, 2, 's3'), entriesWrite(2, [entry(1, 2, 'a')])]);
     const { currentTerm, votedFor } = await openStore(await reopen());
     check(currentTerm === 2 && votedFor === 's3', 'term and vote are unchanged');
   },
 
   async 'truncates the log at the first index of a write'({ store, reopen }) {
-    await begin(store);
+    await openAndBootstrap(store);
     const old = [1, 2, 3, 4].map((index) => entry(index, 1, `old ${index}`));
     const other = [entry(2, 2, 'new')];
-    await written(store, [entries(1, old), entries(2, other)]);
-    same(await openStore(await reopen()), { ...nothing, identity, entries: [old[0]!, ...other] });
+    await appendDurably(store, [entriesWrite(1, old), entriesWrite(2, other)]);
+    checkRecovered(await openStore(await reopen()), {
+      ...emptyState,
+      identity,
+      entries: [old[0]!, ...other],
+    });
   },
 
   async 'continues the log after each reopening'({ store, reopen }) {
-    await begin(store);
-    await written(store, [entries(1, [entry(1, 1, 'a')])]);
+    await openAndBootstrap(store);
+    await appendDurably(store, [entriesWrite(1, [entry(1, 1, 'a')])]);
     const second = await reopen();
     await openStore(second);
-    await written(second, [entries(1, [entry(2, 1, 'b')])]);
+    await appendDurably(second, [entriesWrite(1, [entry(2, 1, 'b')])]);
     const third = await reopen();
     await openStore(third);
-    await written(third, [vote(1, 5, 's1')]);
+    await appendDurably(third, [voteWrite(1, 5, 's1')]);
     const expected = [entry(1, 1, 'a'), entry(2, 1, 'b')];
     const votes = { currentTerm: 5, votedFor: 's1' };
-    same(await openStore(await reopen()), { ...nothing, identity, entries: expected, ...votes });
+    checkRecovered(await openStore(await reopen()), {
+      ...emptyState,
+      identity,
+      entries: expected,
+      ...votes,
+    });
   },
 
   async 'remembers the latest store id of each peer'({ store, reopen }) {
-    await begin(store);
+    await openAndBootstrap(store);
     store.remember('s2', 'store-2');
     store.remember('__proto__', 'store-3');
     store.remember('s2', 'store-4');
-    await written(store, [vote(1, 1, undefined)]);
+    await appendDurably(store, [voteWrite(1, 1, undefined)]);
     const { knownStores } = await openStore(await reopen());
-    const known = JSON.stringify([knownStores.s2, knownStores.__proto__]);
-    check(known === '["store-4","store-3"]', `the known stores are ${known}`);
+    const storeIds = JSON.stringify([knownStores.s2, knownStores.__proto__]);
+    check(storeIds === '["store-4","store-3"]', `the known stores are ${storeIds}`);
   },
 };
 
-const durabilityFacts: Facts<LogStoreUnderTest> = {
+const durabilityTests: ContractTests<LogStoreUnderTest> = {
   async 'acknowledges writes in order'({ store }) {
-    await begin(store);
-    const told: number[] = [];
-    await written(
+    await openAndBootstrap(store);
+    const acknowledged: number[] = [];
+    await appendDurably(
       store,
-      Array.from({ length: 100 }, (_, i) => entries(i + 1, [entry(i + 1, 1, `${i}`)])),
-      told,
+      Array.from({ length: 100 }, (_, i) => entriesWrite(i + 1, [entry(i + 1, 1, `${i}`)])),
+      acknowledged,
     );
-    check(told.at(-1) === 100, 'the last write is acknowledged');
+    check(acknowledged.at(-1) === 100, 'the last write is acknowledged');
     check(
-      told.every((number, i) => i === 0 || number > told[i - 1]!),
-      `in order: ${String(told)}`,
+      acknowledged.every((number, i) => i === 0 || number > acknowledged[i - 1]!),
+      `in order: ${String(acknowledged)}`,
     );
   },
 
   async 'keeps the order of the writes that share a sync'({ store, reopen }) {
-    await begin(store);
-    await written(store, [
-      entries(1, [entry(1, 1, 'a'), entry(2, 1, 'b')]),
-      vote(2, 2, 's2'),
-      entries(3, [entry(2, 2, 'c')]),
-      vote(4, 3, undefined),
-      entries(5, [entry(3, 3, 'd')]),
+    await openAndBootstrap(store);
+    await appendDurably(store, [
+      entriesWrite(1, [entry(1, 1, 'a'), entry(2, 1, 'b')]),
+      voteWrite(2, 2, 's2'),
+      entriesWrite(3, [entry(2, 2, 'c')]),
+      voteWrite(4, 3, undefined),
+      entriesWrite(5, [entry(3, 3, 'd')]),
     ]);
     const expected = [entry(1, 1, 'a'), entry(2, 2, 'c'), entry(3, 3, 'd')];
-    same(await openStore(await reopen()), {
-      ...nothing,
+    checkRecovered(await openStore(await reopen()), {
+      ...emptyState,
       identity,
       currentTerm: 3,
       entries: expected,
@@ -176,8 +195,8 @@ const durabilityFacts: Facts<LogStoreUnderTest> = {
   },
 
   async 'acknowledges no write before it is durable'({ store, reopen }) {
-    await begin(store);
-    const first = entries(1, [entry(1, 1, 'a')]);
+    await openAndBootstrap(store);
+    const first = entriesWrite(1, [entry(1, 1, 'a')]);
     const reopened = new Promise<LogStore>((resolve, reject) => {
       store.listen({
         persisted: () => void reopen().then(resolve, reject),
@@ -186,60 +205,64 @@ const durabilityFacts: Facts<LogStoreUnderTest> = {
       });
     });
     store.append(first);
-    same(await openStore(await reopened), { ...nothing, identity, entries: first.entries });
+    checkRecovered(await openStore(await reopened), {
+      ...emptyState,
+      identity,
+      entries: first.entries,
+    });
   },
 
   async 'acknowledges an empty write'({ store }) {
-    await begin(store);
-    const empty = { ...vote(1, 0, undefined), isVote: false };
-    await written(store, [empty, { ...empty, number: 2 }]);
+    await openAndBootstrap(store);
+    const empty = { ...voteWrite(1, 0, undefined), isVote: false };
+    await appendDurably(store, [empty, { ...empty, number: 2 }]);
   },
 };
 
-const roomFacts: Facts<LogStoreUnderTest> = {
+const freeSpaceTests: ContractTests<LogStoreUnderTest> = {
   async 'is reported when available'({ store }) {
-    await begin(store);
-    const room = await new Promise<boolean>((resolve, reject) => {
+    await openAndBootstrap(store);
+    const hasRoom = await new Promise<boolean>((resolve, reject) => {
       store.listen({ persisted: () => {}, failed: reject, room: resolve });
       store.findRoom();
     });
-    check(room, 'there is free space');
+    check(hasRoom, 'there is free space');
   },
 };
 
-const closingFacts: Facts<LogStoreUnderTest> = {
+const closingTests: ContractTests<LogStoreUnderTest> = {
   async 'waits until all queued writes are durable'({ store, reopen }) {
-    await begin(store);
-    const told: number[] = [];
+    await openAndBootstrap(store);
+    const acknowledged: number[] = [];
     const failures: Error[] = [];
     store.listen({
-      persisted: (number) => told.push(number),
+      persisted: (number) => acknowledged.push(number),
       failed: (error) => failures.push(error),
       room: () => {},
     });
-    for (let i = 1; i <= 20; i++) store.append(entries(i, [entry(i, 1, `${i}`)]));
+    for (let i = 1; i <= 20; i++) store.append(entriesWrite(i, [entry(i, 1, `${i}`)]));
     // Checked inside the callback: an acknowledgement after it would be too late.
-    const last = await new Promise((resolve) => store.close(() => resolve(told.at(-1))));
+    const last = await new Promise((resolve) => store.close(() => resolve(acknowledged.at(-1))));
     check(failures.length === 0, `no write fails, but got ${String(failures)}`);
-    check(last === 20, `all writes are acknowledged, but got ${String(told)}`);
+    check(last === 20, `all writes are acknowledged, but got ${String(acknowledged)}`);
     check((await openStore(await reopen())).entries.length === 20, 'all entries are stored');
   },
 
   async 'is idempotent'({ store }) {
-    await begin(store);
+    await openAndBootstrap(store);
     await Promise.all([closeStore(store), closeStore(store)]);
     await closeStore(store);
   },
 
   async 'releases the lock that keeps a second store from opening'({ store, another }) {
     if (another === undefined) return;
-    await begin(store);
+    await openAndBootstrap(store);
     const second = another();
-    const error = await refusal<Recovered>((done) => second.open(done));
+    const error = await errorOf<Recovered>((done) => second.open(done));
     check(codeOf(error) === 'RAFT_STORE_LOCKED', `rejected with ${String(error)}`);
     check(!error!.message.includes('\n'), 'the message is one line');
     await closeStore(second);
-    await written(store, [entries(1, [entry(1, 1, 'a')])]);
+    await appendDurably(store, [entriesWrite(1, [entry(1, 1, 'a')])]);
     await closeStore(store);
     const third = another();
     check((await openStore(third)).entries.length === 1, 'the first store was not affected');
@@ -247,7 +270,7 @@ const closingFacts: Facts<LogStoreUnderTest> = {
   },
 
   async 'closes open snapshot readers and writers'({ store, reopen }) {
-    await begin(store);
+    await openAndBootstrap(store);
     const base = { index: 3, term: 1, stampMs: 0 };
     const writer = await ask<SnapshotWriter>((done) => store.createSnapshot(base, done));
     await ask((done) => writer.commit(done));
@@ -270,19 +293,19 @@ const closingFacts: Facts<LogStoreUnderTest> = {
  * fresh store from `make`.
  */
 export function logStoreContract(make: () => Promise<LogStoreUnderTest>, runner: Runner): void {
-  const end = async (under: LogStoreUnderTest): Promise<void> => under.close?.();
-  registerFacts(
+  const end = async (subject: LogStoreUnderTest): Promise<void> => subject.close?.();
+  registerTests(
     runner,
     { make, end },
     {
-      bootstrap: foundingFacts,
-      writes: writingFacts,
-      durability: durabilityFacts,
-      snapshots: snapshotFacts,
-      'the log after a snapshot': beginningFacts,
-      compaction: compactionFacts,
-      'free space': roomFacts,
-      closing: closingFacts,
+      bootstrap: bootstrapTests,
+      writes: writeTests,
+      durability: durabilityTests,
+      snapshots: snapshotTests,
+      'the log after a snapshot': logAfterSnapshotTests,
+      compaction: compactionTests,
+      'free space': freeSpaceTests,
+      closing: closingTests,
     },
   );
 }

@@ -8,12 +8,12 @@ import type {
 } from '../../actors/store/logStore.js';
 import type { LogBase } from '../../machines/log.js';
 import { ask } from './ask.js';
-import { bytesOf, textOf } from './bytesOf.js';
+import { decodeUtf8, encodeUtf8 } from './bytesOf.js';
 import { check } from './check.js';
-import { entries, entry } from './logStoreSteps.js';
+import { entriesWrite, entry } from './logStoreSteps.js';
 
 /** The last entry that a snapshot covers. */
-export function at(index: number, term = 1): LogBase {
+export function baseAt(index: number, term = 1): LogBase {
   return { index, term, stampMs: 0 };
 }
 
@@ -22,9 +22,13 @@ export function beginSnapshot(store: LogStore, base: LogBase): Promise<SnapshotW
 }
 
 /** Writes a snapshot with one chunk for each text, and commits it. */
-export async function snapshot(store: LogStore, base: LogBase, ...texts: string[]): Promise<void> {
+export async function writeSnapshot(
+  store: LogStore,
+  base: LogBase,
+  ...texts: string[]
+): Promise<void> {
   const writer = await beginSnapshot(store, base);
-  for (const text of texts) await ask((done) => writer.write(bytesOf(text), done));
+  for (const text of texts) await ask((done) => writer.write(encodeUtf8(text), done));
   await ask((done) => writer.commit(done));
 }
 
@@ -33,35 +37,35 @@ export function openSnapshot(store: LogStore, base: LogBase): Promise<SnapshotRe
 }
 
 /** Reads a range of a snapshot as text. */
-export async function part(
+export async function readPart(
   reader: SnapshotReader,
   offset: number,
   length: number,
 ): Promise<string> {
-  return textOf(await ask<Uint8Array>((done) => reader.read(offset, length, done)));
+  return decodeUtf8(await ask<Uint8Array>((done) => reader.read(offset, length, done)));
 }
 
 /** Reads a whole snapshot as text. */
-export async function content(store: LogStore, base: LogBase): Promise<string> {
+export async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
   const reader = await openSnapshot(store, base);
-  const text = await part(reader, 0, reader.length);
+  const text = await readPart(reader, 0, reader.length);
   reader.close();
   return text;
 }
 
 /** Returns one write for each entry from index `from` to `to`, numbered from `number`. */
-export function run(
+export function entryWrites(
   from: number,
   to: number,
   { term = 1, number = from, length = 400 } = {},
 ): Write[] {
   return Array.from({ length: to - from + 1 }, (_, i) =>
-    entries(number + i, [entry(from + i, term, `${from + i}`.padStart(length, '.'))]),
+    entriesWrite(number + i, [entry(from + i, term, `${from + i}`.padStart(length, '.'))]),
   );
 }
 
 /** Checks for a snapshot at `covered` and a contiguous log up to `last`. Returns the log's base. */
-export function follows(recovered: Recovered, covered: number, last: number): LogBase {
+export function checkSnapshotAndLog(recovered: Recovered, covered: number, last: number): LogBase {
   const { base, entries: kept } = recovered;
   check(recovered.snapshot?.index === covered, `snapshot ${recovered.snapshot?.index}`);
   check(base.index <= covered, `the log starts after ${base.index}, the snapshot is at ${covered}`);

@@ -3,14 +3,14 @@ import type { Identity, LogStore, Recovered, Write } from '../../actors/store/lo
 import { type Entry, type EntryKind, proposal } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
 import { ask } from './ask.js';
-import { bytesOf } from './bytesOf.js';
+import { encodeUtf8 } from './bytesOf.js';
 import { check } from './check.js';
 
 /** The identity of the stores under test. */
 export const identity: Identity = { clusterId: 'cluster', serverId: 's1', storeId: 'store-1' };
 
 /** The state of a store that was bootstrapped without entries, except for its identity. */
-export const nothing: Omit<Recovered, 'identity'> = {
+export const emptyState: Omit<Recovered, 'identity'> = {
   currentTerm: 0,
   votedFor: undefined,
   snapshot: undefined,
@@ -26,16 +26,20 @@ export function entry(
   text: string,
   kind: EntryKind = 'command',
 ): Entry {
-  return { ...proposal(kind, bytesOf(text)), index, term, stampMs: 0 };
+  return { ...proposal(kind, encodeUtf8(text)), index, term, stampMs: 0 };
 }
 
 /** A write of entries. */
-export function entries(number: number, written: readonly Entry[]): Write {
-  return { number, currentTerm: 0, votedFor: undefined, isVote: false, entries: written };
+export function entriesWrite(number: number, newEntries: readonly Entry[]): Write {
+  return { number, currentTerm: 0, votedFor: undefined, isVote: false, entries: newEntries };
 }
 
 /** A write of term and vote. */
-export function vote(number: number, currentTerm: number, votedFor: string | undefined): Write {
+export function voteWrite(
+  number: number,
+  currentTerm: number,
+  votedFor: string | undefined,
+): Write {
   return { number, currentTerm, votedFor, isVote: true, entries: [] };
 }
 
@@ -45,44 +49,44 @@ export function openStore(store: LogStore): Promise<Recovered> {
 }
 
 /** Bootstraps a store. Resolves with the error, or with undefined on success. */
-export function foundingError(
+export function bootstrapError(
   store: LogStore,
-  of: Identity,
+  storeIdentity: Identity,
   term = 0,
-  first: readonly Entry[] = [],
+  initialEntries: readonly Entry[] = [],
 ): Promise<Error | undefined> {
   return new Promise((resolve) => {
-    store.found(of, term, first, resolve);
+    store.found(storeIdentity, term, initialEntries, resolve);
   });
 }
 
 /** Bootstraps a store. Rejects on error. */
-export async function found(
+export async function bootstrapStore(
   store: LogStore,
-  of: Identity,
+  storeIdentity: Identity,
   term: number,
-  first: readonly Entry[],
+  initialEntries: readonly Entry[],
 ): Promise<void> {
-  const error = await foundingError(store, of, term, first);
+  const error = await bootstrapError(store, storeIdentity, term, initialEntries);
   if (error !== undefined) throw error;
 }
 
 /** Opens a store and bootstraps it with term 0 and no entries. */
-export async function begin(store: LogStore): Promise<void> {
+export async function openAndBootstrap(store: LogStore): Promise<void> {
   await openStore(store);
-  await found(store, identity, 0, []);
+  await bootstrapStore(store, identity, 0, []);
 }
 
 /** Appends `writes` and waits until the last is durable. */
-export function written(
+export function appendDurably(
   store: LogStore,
   writes: readonly Write[],
-  told: number[] = [],
+  acknowledged: number[] = [],
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     store.listen({
       persisted(number) {
-        told.push(number);
+        acknowledged.push(number);
         if (number === writes.at(-1)!.number) resolve();
       },
       failed: reject,
@@ -99,14 +103,15 @@ export function closeStore(store: LogStore): Promise<void> {
 }
 
 /** Checks that a store recovered the expected state. */
-export function same(found: Recovered, expected: Recovered): void {
-  const [is, should] = [plain(found), plain(expected)];
-  check(is === should, `found ${is} instead of ${should}`);
+export function checkRecovered(actual: Recovered, expected: Recovered): void {
+  const [actualText, expectedText] = [comparableText(actual), comparableText(expected)];
+  check(actualText === expectedText, `found ${actualText} instead of ${expectedText}`);
 }
 
-function plain(recovered: Recovered): string {
+function comparableText(recovered: Recovered): string {
   const { identity, currentTerm, votedFor, snapshot, base, entries, knownStores } = recovered;
-  const position = (of: LogBase | undefined) => of && [of.index, of.term, of.stampMs];
+  const position = (logBase: LogBase | undefined) =>
+    logBase && [logBase.index, logBase.term, logBase.stampMs];
   return JSON.stringify({
     snapshot: position(snapshot),
     base: position(base),

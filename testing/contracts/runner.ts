@@ -16,54 +16,55 @@ export interface Runner {
 }
 
 /** Contract tests by title. Each gets a fresh subject. */
-export type Facts<Under> = Readonly<Record<string, (under: Under) => Promise<void>>>;
+export type ContractTests<Subject> = Readonly<Record<string, (subject: Subject) => Promise<void>>>;
 
 /** Creates the subject of each test, and disposes of it afterwards. */
-interface Subject<Under> {
-  readonly make: () => Promise<Under>;
-  readonly end: (under: Under) => Promise<void>;
+interface SubjectFactory<Subject> {
+  readonly make: () => Promise<Subject>;
+  readonly end: (subject: Subject) => Promise<void>;
 }
 
 /** Timeouts for the test body, the cleanup and the whole test, in ms. */
-const [showingMs, endMs, testMs] = [120_000, 30_000, 155_000];
+const [bodyTimeoutMs, cleanupTimeoutMs, testTimeoutMs] = [120_000, 30_000, 155_000];
 
 /** Registers the tests, with one `describe` for each group. */
-export function registerFacts<Under>(
+export function registerTests<Subject>(
   runner: Runner,
-  subject: Subject<Under>,
-  groups: Readonly<Record<string, Facts<Under>>>,
+  factory: SubjectFactory<Subject>,
+  groups: Readonly<Record<string, ContractTests<Subject>>>,
 ): void {
-  for (const [group, facts] of Object.entries(groups))
+  for (const [group, tests] of Object.entries(groups))
     runner.describe(group, () => {
-      for (const [name, show] of Object.entries(facts))
-        runner.it(name, () => showOn(subject, show), testMs);
+      for (const [name, test] of Object.entries(tests))
+        runner.it(name, () => runTest(factory, test), testTimeoutMs);
     });
 }
 
 /** Runs a test and always cleans up. Rejects with the first error. */
-async function showOn<Under>(
-  { make, end }: Subject<Under>,
-  show: (under: Under) => Promise<void>,
+async function runTest<Subject>(
+  { make, end }: SubjectFactory<Subject>,
+  test: (subject: Subject) => Promise<void>,
 ): Promise<void> {
   let cleanUp = async (): Promise<void> => {};
-  const showing = make().then((under) => {
-    cleanUp = () => end(under);
-    return show(under);
+  const running = make().then((subject) => {
+    cleanUp = () => end(subject);
+    return test(subject);
   });
-  const [shown] = await Promise.allSettled([inTime(showing, showingMs)]);
-  const [ended] = await Promise.allSettled([inTime(cleanUp(), endMs)]);
-  for (const part of [shown, ended]) if (part.status === 'rejected') throw part.reason;
+  const [testResult] = await Promise.allSettled([withTimeout(running, bodyTimeoutMs)]);
+  const [cleanupResult] = await Promise.allSettled([withTimeout(cleanUp(), cleanupTimeoutMs)]);
+  for (const result of [testResult, cleanupResult])
+    if (result.status === 'rejected') throw result.reason;
 }
 
 /** Rejects after `ms`. Without a timeout, some runners would hang or exit silently. */
-async function inTime(part: Promise<void>, ms: number): Promise<void> {
+async function withTimeout(promise: Promise<void>, ms: number): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<never>((_, reject) => {
-    const why = `does not hold: the test completes within ${ms} ms`;
-    timer = setTimeout(() => reject(new Error(why)), ms);
+  const timeout = new Promise<never>((_, reject) => {
+    const message = `does not hold: the test completes within ${ms} ms`;
+    timer = setTimeout(() => reject(new Error(message)), ms);
   });
   try {
-    await Promise.race([part, late]);
+    await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }

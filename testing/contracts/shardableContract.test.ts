@@ -33,13 +33,13 @@ describe('counters', () => shardableContract({ describe, it }, counters));
 describe('the key-value store', () => shardableContract({ describe, it }, store));
 
 /** Returns the titles of the contract tests that fail. */
-async function broken(test: ShardableUnderTest): Promise<readonly string[]> {
+async function failingTests(test: ShardableUnderTest): Promise<readonly string[]> {
   const bodies: [string, () => Promise<void>][] = [];
-  const listed = {
+  const runner = {
     describe: (_: string, body: () => void) => body(),
     it: (name: string, body: () => Promise<void>) => void bodies.push([name, body]),
   };
-  shardableContract(listed, test);
+  shardableContract(runner, test);
   const outcomes = await Promise.allSettled(bodies.map(([, body]) => body()));
   return bodies.flatMap(([name], i) => (outcomes[i]!.status === 'rejected' ? [name] : []));
 }
@@ -59,5 +59,5 @@ it.each<[string, object, string]>([
   ],
 ])('the contract fails for a state machine that %s', async (_, mistake, name) => {
   const make = () => ({ ...shardedCounters(), ...mistake });
-  expect((await broken({ ...counters, make })).join()).toContain(name);
+  expect((await failingTests({ ...counters, make })).join()).toContain(name);
 });

@@ -2,44 +2,44 @@
 import type { Transport, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
 import { check } from './check.js';
-import { answeringFacts, endingFacts } from './forwardFacts.js';
-import { newcomerFacts, reachFacts } from './membersFacts.js';
-import { type Facts, type Runner, registerFacts } from './runner.js';
+import { responseTests, streamClosingTests } from './forwardFacts.js';
+import { joiningTests, reachTests } from './membersFacts.js';
+import { type ContractTests, type Runner, registerTests } from './runner.js';
 import {
-  aMoment,
   converse,
   eventually,
   heartbeat,
   openPair,
+  sleepOneMs,
   stopped,
   type TransportPair,
 } from './transportPair.js';
 
-const messageFacts: Facts<TransportPair> = {
+const messageTests: ContractTests<TransportPair> = {
   async 'delivers a message as it was sent'(pair) {
     await openPair(pair);
     const { a, b } = pair;
     await converse(a, 'a', b, 'b');
-    const arrived = arrivals(b);
+    const arrived = collectMessages(b);
     const sent: Message = { ...heartbeat('a', 7), entries: [entryOf(41), entryOf(42)] };
     a.send('b', 0, sent);
     await eventually(() => arrived.length > 0, 'the message arrives');
-    const plain = (m: Message) =>
+    const toJson = (m: Message) =>
       JSON.stringify({ ...m, atMs: 0 }, (_, v) => (v instanceof Uint8Array ? [...v] : v));
     const fields = (m: Message) =>
-      plain(m)
+      toJson(m)
         .split(/(?=[,{}])/)
         .sort();
     check(
       String(fields(arrived[0]!)) === String(fields(sent)),
-      `it arrived as ${plain(arrived[0]!)}`,
+      `it arrived as ${toJson(arrived[0]!)}`,
     );
   },
 
   async 'preserves message order on a lossless link'(pair) {
     await openPair(pair);
     await converse(pair.a, 'a', pair.b, 'b');
-    const arrived = arrivals(pair.b);
+    const arrived = collectMessages(pair.b);
     const count = 1_000;
     for (let term = 1; term <= count; term++) pair.a.send('b', 0, heartbeat('a', term));
     await eventually(() => arrived.length === count, 'all messages arrive');
@@ -94,7 +94,7 @@ const messageFacts: Facts<TransportPair> = {
     await openPair(pair);
     const { a, b } = pair;
     await converse(a, 'a', b, 'b');
-    const arrived = arrivals(b);
+    const arrived = collectMessages(b);
     a.send('b', 1, heartbeat('a', 1_000));
     a.send('b', 0, heartbeat('a', 1_001));
     await eventually(() => arrived.length > 0, 'the message for group 0 arrives');
@@ -102,12 +102,12 @@ const messageFacts: Facts<TransportPair> = {
   },
 };
 
-const closingFacts: Facts<TransportPair> = {
+const closingTests: ContractTests<TransportPair> = {
   async 'delivers nothing after close has completed'(pair) {
     await openPair(pair);
     const { a, b } = pair;
     await converse(b, 'b', a, 'a');
-    const arrived = arrivals(a);
+    const arrived = collectMessages(a);
     let notices = 0;
     a.notices$.subscribe(() => notices++);
     b.send('a', 0, heartbeat('b', 1));
@@ -115,7 +115,7 @@ const closingFacts: Facts<TransportPair> = {
     const [messagesBefore, noticesBefore] = [arrived.length, notices];
     for (let i = 0; i < 10; i++) {
       b.send('a', 0, heartbeat('b', 2));
-      await aMoment();
+      await sleepOneMs();
     }
     await stopped(b);
     check(arrived.length === messagesBefore, 'no message arrives');
@@ -124,12 +124,12 @@ const closingFacts: Facts<TransportPair> = {
 
   async 'may be closed twice, and calls each callback once'(pair) {
     await openPair(pair);
-    let answered = 0;
-    pair.a.close(() => answered++);
-    pair.a.close(() => answered++);
-    await eventually(() => answered >= 2, 'both callbacks are called');
+    let callbackCount = 0;
+    pair.a.close(() => callbackCount++);
+    pair.a.close(() => callbackCount++);
+    await eventually(() => callbackCount >= 2, 'both callbacks are called');
     await stopped(pair.a);
-    check(answered === 2, 'each callback is called once');
+    check(callbackCount === 2, 'each callback is called once');
   },
 
   async 'may be closed before or during open'(pair) {
@@ -141,42 +141,48 @@ const closingFacts: Facts<TransportPair> = {
   },
 };
 
-const handshakeFacts: Facts<TransportPair> = {
+const handshakeTests: ContractTests<TransportPair> = {
   async 'reports the store id of a peer on first contact'(pair) {
-    const known = pair.options('b').storeId;
-    const met: Record<'a' | 'b', TransportNotice[]> = { a: [], b: [] };
-    pair.a.notices$.subscribe((notice) => met.a.push(notice));
-    pair.b.notices$.subscribe((notice) => met.b.push(notice));
-    await openPair(pair, { a: { knownStores: { b: known } } });
+    const storeId = pair.options('b').storeId;
+    const noticesBySide: Record<'a' | 'b', TransportNotice[]> = { a: [], b: [] };
+    pair.a.notices$.subscribe((notice) => noticesBySide.a.push(notice));
+    pair.b.notices$.subscribe((notice) => noticesBySide.b.push(notice));
+    await openPair(pair, { a: { knownStores: { b: storeId } } });
     await converse(pair.a, 'a', pair.b, 'b');
     await converse(pair.b, 'b', pair.a, 'a');
-    await eventually(() => met.b.some((notice) => notice.type === 'metStore'), 'b meets a');
+    await eventually(
+      () => noticesBySide.b.some((notice) => notice.type === 'metStore'),
+      'b meets a',
+    );
     const stores = (notices: TransportNotice[]) => notices.filter((n) => n.type === 'metStore');
     const expected = [{ type: 'metStore', serverId: 'a', storeId: pair.options('a').storeId }];
-    check(JSON.stringify(stores(met.b)) === JSON.stringify(expected), 'b is notified of a once');
-    check(stores(met.a).length === 0, 'a is not notified, since it already knew b');
+    check(
+      JSON.stringify(stores(noticesBySide.b)) === JSON.stringify(expected),
+      'b is notified of a once',
+    );
+    check(stores(noticesBySide.a).length === 0, 'a is not notified, since it already knew b');
   },
 
   async 'rejects a server of another cluster'(pair) {
-    await refusal(pair, { b: { clusterId: 'another' } }, /cluster/);
+    await testRejection(pair, { b: { clusterId: 'another' } }, /cluster/);
   },
 
   async 'rejects a known server with a different store'(pair) {
-    await refusal(pair, { a: { knownStores: { b: 'the store before' } } }, /store/);
+    await testRejection(pair, { a: { knownStores: { b: 'the store before' } } }, /store/);
   },
 };
 
 /** Both sides keep sending. No message may arrive, and one side must report the reason. */
-async function refusal(
+async function testRejection(
   pair: TransportPair,
   overrides: Parameters<typeof openPair>[1],
   expected: RegExp,
 ): Promise<void> {
   const { a, b } = pair;
   const reasons: string[] = [];
-  let passed = 0;
+  let deliveredCount = 0;
   for (const transport of [a, b]) {
-    transport.messages$.subscribe(() => passed++);
+    transport.messages$.subscribe(() => deliveredCount++);
     transport.notices$.subscribe((notice) => {
       if (notice.type === 'refused') reasons.push(notice.reason);
     });
@@ -185,17 +191,17 @@ async function refusal(
   await eventually(() => {
     a.send('b', 0, heartbeat('a', 1));
     b.send('a', 0, heartbeat('b', 1));
-    check(passed === 0, 'nothing gets through');
+    check(deliveredCount === 0, 'nothing gets through');
     return reasons.some((reason) => expected.test(reason));
   }, `a notice that matches ${expected}`);
-  check(passed === 0, 'nothing gets through');
+  check(deliveredCount === 0, 'nothing gets through');
   check(
     reasons.every((reason) => !reason.includes('\n')),
     'a reason is one line',
   );
 }
 
-function arrivals(transport: Transport): Message[] {
+function collectMessages(transport: Transport): Message[] {
   const messages: Message[] = [];
   transport.messages$.subscribe((message) => messages.push(message));
   return messages;
@@ -219,17 +225,17 @@ function entryOf(index: number) {
  * fresh pair from `make`.
  */
 export function transportContract(make: () => Promise<TransportPair>, runner: Runner): void {
-  registerFacts(
+  registerTests(
     runner,
     { make, end: (pair) => pair.close() },
     {
-      messages: messageFacts,
-      closing: closingFacts,
-      handshake: handshakeFacts,
-      'forwarded requests': answeringFacts,
-      'closing with requests in flight': endingFacts,
-      'membership changes': reachFacts,
-      'joining servers': newcomerFacts,
+      messages: messageTests,
+      closing: closingTests,
+      handshake: handshakeTests,
+      'forwarded requests': responseTests,
+      'closing with requests in flight': streamClosingTests,
+      'membership changes': reachTests,
+      'joining servers': joiningTests,
     },
   );
 }

@@ -24,19 +24,19 @@ export interface TransportPair {
 }
 
 /** Timeout for `eventually`, in ms. */
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 /** Polls until `condition` is true. On timeout, fails with `expectation`. */
-export async function eventually(condition: () => boolean, what: string): Promise<void> {
-  const endMs = performance.now() + patienceMs;
+export async function eventually(condition: () => boolean, expectation: string): Promise<void> {
+  const endMs = performance.now() + timeoutMs;
   while (!condition()) {
-    check(performance.now() < endMs, `${what}, within ${patienceMs} ms`);
-    await aMoment();
+    check(performance.now() < endMs, `${expectation}, within ${timeoutMs} ms`);
+    await sleepOneMs();
   }
 }
 
 /** Sleeps for 1 ms. */
-export function aMoment(): Promise<void> {
+export function sleepOneMs(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 1));
 }
 
