@@ -93,7 +93,7 @@ function possibleMoves(
   if (snapshot.status !== 'active') return [];
   const moves: Move[] = events(snapshot)
     .filter((event) => canReceive(event, snapshot))
-    .map((event) => ({ eventIn: () => event, step: (before) => model.step(before, event) }));
+    .map((event) => ({ eventAt: () => event, step: (before) => model.step(before, event) }));
   const fire: Move = {
     eventAt: (before) => before.clock.timers[0]!.event,
     step: (before) => model.fire(before),

@@ -1,6 +1,6 @@
 /**
- * Every law that there is, for runs of the search's own state machine: those of Raft, of its disks
- * and of its clients, what keeps a cluster going, and what a campaign must have seen.
+ * The complete list of invariants for one Raft group: protocol, disks, clients, membership and
+ * liveness, plus the observers that only count situations.
  */
 import type { Law } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
@@ -17,7 +17,7 @@ import { progress } from './progress.js';
 import { raftLaws } from './raft/raftLaws.js';
 import { successorIsReady } from './raft/successorIsReady.js';
 
-/** The laws that hold for every state machine; and, for one that does what `model` says, those. */
+/** Returns the invariants that hold for any state machine, plus linearizability given a `model`. */
 export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   return [
     ...raftLaws,
@@ -34,5 +34,5 @@ export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   ];
 }
 
-/** All of them, for the running sum. */
+/** All invariants for the built-in running sum. */
 export const allLaws: readonly Law[] = lawsFor(runningSum);

@@ -1,7 +1,4 @@
-/**
- * What elections must have met for their laws to mean anything. No law by itself: it counts, and
- * `required.ts` says what a campaign may not have missed.
- */
+/** Election situations. */
 import type { Step } from '../../actors/serverActor.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -10,7 +7,7 @@ import type { Law, Watch } from '../../sim/law.js';
 
 export const electionSightings: Law = {
   name: 'Sightings of Elections',
-  sentence: 'Counts what befalls candidates and leaders, and breaks never.',
+  sentence: 'Counts situations in elections, and is never violated.',
   watch: () => new ElectionSightings(),
 };
 
@@ -25,10 +22,12 @@ class ElectionSightings implements Watch {
     'a leader of an older term was rejected': 0,
     'a leader that no quorum answered stepped down': 0,
   };
-  /** Who stood in a term. */
+  /** The candidates of each term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
   #newestLeaderTerm = 0;
-  /** Of those who lead on beside a newer leader, the last that was counted. */
+  /**
+   * The term of the last stale leader that was counted, so that it is not counted at every step.
+   */
   #deposedTerm = 0;
 
   step(server: ServerId, step: Step): undefined {

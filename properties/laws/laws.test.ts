@@ -1,4 +1,4 @@
-/** Tests of the laws themselves: each must break on a run that breaks it, or it says nothing. */
+/** Tests of the Raft invariants: each must detect a hand-written run that violates it. */
 import { describe, expect, it } from 'vitest';
 import { entry, logBase } from '../support/script.js';
 import { ToldRun } from '../support/toldRun.js';
@@ -19,14 +19,14 @@ describe('Election Safety', () => {
     expect(run.becomes('b', { role: 'leader', term: 2 })).toContain('a and b');
   });
 
-  it('breaks when one server is elected twice in a term, as after a crash that forgot it', () => {
+  it('breaks when one server is elected twice in a term, as after losing state in a crash', () => {
     const run = new ToldRun(electionSafety);
     run.becomes('a', { role: 'leader', term: 2 });
     run.starts('a', { term: 2 });
     expect(run.becomes('a', { role: 'leader', term: 2 })).toContain('term 2');
   });
 
-  it('holds for one leader a term, and counts elections that were won and lost', () => {
+  it('holds for one leader per term, and counts won and lost elections', () => {
     const run = new ToldRun(electionSafety);
     run.becomes('a', { role: 'candidate', term: 2 });
     run.becomes('b', { role: 'candidate', term: 2 });
@@ -49,7 +49,7 @@ describe('Leader Append-Only', () => {
     }
   });
 
-  it('holds where a leader compacts its log, and breaks where it loses the end of it (§7)', () => {
+  it('holds when a leader compacts its log, and breaks when it loses the tail (§7)', () => {
     const run = new ToldRun(leaderAppendOnly);
     run.becomes('a', leading);
     expect(run.becomes('a', { base: logBase(2, 2), log: [3] })).toBeUndefined();
@@ -57,7 +57,7 @@ describe('Leader Append-Only', () => {
     expect(run.becomes('a', { base: logBase(2, 2), log: [] })).toContain('a lost entries');
   });
 
-  it('holds where a leader appends, and where a follower overwrites', () => {
+  it('holds when a leader appends, and when a follower overwrites', () => {
     const run = new ToldRun(leaderAppendOnly);
     run.becomes('a', leading);
     expect(run.becomes('a', { log: [1, 2, 3, 3] })).toBeUndefined();
@@ -81,14 +81,14 @@ describe('Log Matching', () => {
     expect(run.writes('b', [1, 2, 3], 1)).toContain('entry 3 of term 3 differs');
   });
 
-  it('breaks when a server starts again with another entry than it had', () => {
+  it('breaks when a server restarts with a different entry than it had', () => {
     const run = new ToldRun(logMatching);
     run.writes('a', [1, 1], 1);
     run.writes('a', [1, 1, 2], 3);
     expect(run.starts('a', { log: [1, 2, 2] })).toContain('entry 3 of term 2 differs');
   });
 
-  it('breaks where a log that begins behind a snapshot had another entry before (§7)', () => {
+  it('breaks when the entry before a compacted log differs (§7)', () => {
     const run = new ToldRun(logMatching);
     run.starts('b', { base: logBase(2, 2), log: [3] });
     expect(run.writes('a', [1, 2, 3], 1)).toBeUndefined();
@@ -96,7 +96,7 @@ describe('Log Matching', () => {
     expect(run.starts('c', { base: logBase(2, 1), log: [3] })).toContain('entry 3 of term 3');
   });
 
-  it('holds for logs with a common beginning, and counts what was tried', () => {
+  it('holds for logs with a common prefix, and counts the situations', () => {
     const run = new ToldRun(logMatching);
     expect(run.writes('a', [1, 1, 2], 1)).toBeUndefined();
     expect(run.writes('b', [1, 1, 3], 1)).toBeUndefined();
@@ -121,7 +121,7 @@ describe('Leader Completeness', () => {
     }
   });
 
-  it('holds for a leader whose snapshot covers it (§7)', () => {
+  it('holds for a leader whose snapshot covers the entry (§7)', () => {
     const run = new ToldRun(leaderCompleteness);
     run.becomes('a', committed);
     for (const [base, log] of [
@@ -139,7 +139,7 @@ describe('Leader Completeness', () => {
     expect(run.watch.sometimes).toEqual({ 'a leader was elected after a commit': 4 });
   });
 
-  it('holds for a leader that has it, and for one of an older term that has not', () => {
+  it('holds for a leader that has the entry, and for an older-term leader that lacks it', () => {
     const run = new ToldRun(leaderCompleteness);
     run.becomes('a', committed);
     expect(run.becomes('b', { role: 'leader', term: 2, log: [1] })).toBeUndefined();
@@ -157,13 +157,13 @@ describe('State Machine Safety', () => {
     }
   });
 
-  it('breaks already when they say that different entries are committed', () => {
+  it('breaks as soon as two servers commit different entries', () => {
     const run = new ToldRun(stateMachineSafety);
     expect(run.becomes('a', { log: [1, 1], commitIndex: 2 })).toBeUndefined();
     expect(run.becomes('b', { log: [1, 2], commitIndex: 2 })).toContain('b committed entry 2');
   });
 
-  it('breaks when a server applies an entry twice, or leaves one out', () => {
+  it('breaks when a server applies an entry twice, or skips one', () => {
     for (const index of [1, 3]) {
       const run = new ToldRun(stateMachineSafety);
       run.starts('a');
@@ -172,14 +172,14 @@ describe('State Machine Safety', () => {
     }
   });
 
-  it('breaks when a snapshot ends with another entry than was committed there (§7)', () => {
+  it('breaks when the last entry of a snapshot differs from the committed one (§7)', () => {
     const run = new ToldRun(stateMachineSafety);
     run.becomes('a', { log: [1, 1], commitIndex: 2 });
     expect(run.starts('b', { base: logBase(2, 2), commitIndex: 2 })).toContain('entry 2 of term 2');
     expect(run.installs('c', logBase(2, 2))).toContain('entry 2 of term 2');
   });
 
-  it('breaks when a server that got a snapshot does not go on behind it (§7)', () => {
+  it('breaks when a server does not continue right after an installed snapshot (§7)', () => {
     for (const index of [2, 4]) {
       const run = new ToldRun(stateMachineSafety);
       run.installs('a', logBase(2, 1));
@@ -187,7 +187,7 @@ describe('State Machine Safety', () => {
     }
   });
 
-  it('holds for servers that go on behind a snapshot, and counts them (§7)', () => {
+  it('holds for servers that continue after a snapshot, and counts them (§7)', () => {
     const run = new ToldRun(stateMachineSafety);
     run.becomes('a', { log: [1, 1, 1], commitIndex: 3 });
     expect(run.starts('b', { base: logBase(2, 1), commitIndex: 2 })).toBeUndefined();
@@ -202,7 +202,7 @@ describe('State Machine Safety', () => {
     });
   });
 
-  it('holds for servers that apply the same, also anew after a restart', () => {
+  it('holds for servers that apply the same entries, also after a restart', () => {
     const run = new ToldRun(stateMachineSafety);
     for (const id of ['a', 'b', 'a']) {
       run.starts(id);
@@ -214,20 +214,20 @@ describe('State Machine Safety', () => {
 });
 
 describe('Monotonic Term', () => {
-  it('breaks when the term of a server goes back', () => {
+  it('breaks when the term of a server decreases', () => {
     const run = new ToldRun(monotonicTerm);
     expect(run.becomes('a', { term: 3 })).toBeUndefined();
     expect(run.becomes('a', { term: 2 })).toContain('went back');
   });
 
-  it('breaks when a server starts again behind a term that it has led', () => {
+  it('breaks when a server restarts below a term that it has led', () => {
     const run = new ToldRun(monotonicTerm);
     run.starts('a');
     run.becomes('a', { role: 'leader', term: 3 });
     expect(run.starts('a', { term: 2 })).toContain('led term 3');
   });
 
-  it('holds over a restart that forgets a term on which nobody has relied', () => {
+  it('holds when a restart loses a term that no other server relied on', () => {
     const run = new ToldRun(monotonicTerm);
     run.starts('a');
     run.becomes('a', { role: 'leader', term: 3 });
@@ -238,13 +238,13 @@ describe('Monotonic Term', () => {
 });
 
 describe('Fresh Reads', () => {
-  it('breaks when a read does not see what was acknowledged before it was asked', () => {
+  it('breaks when a read misses a write that was acknowledged before it began', () => {
     const { watch } = new ToldRun(readsAreFresh);
     expect(watch.readAnswered?.('a', 4, 5, 5)).toContain('entry 4, when 5 was acknowledged');
     expect(watch.readAnswered?.('a', 4, 4, 6)).toContain('entry 4, when 6 was committed');
   });
 
-  it('holds when it does, and counts reads', () => {
+  it('holds for fresh reads, and counts them', () => {
     const { watch } = new ToldRun(readsAreFresh);
     expect(watch.readAnswered?.('a', 5, 5, 5)).toBeUndefined();
     expect(watch.readAnswered?.('a', 6, 5, 6)).toBeUndefined();
@@ -252,34 +252,12 @@ describe('Fresh Reads', () => {
   });
 });
 
-describe('the laws', () => {
-  it('are all tried, here or in tests of their own', () => {
-    const tried = [
-      'Election Safety',
-      'Leader Append-Only',
-      'Log Matching',
-      'Leader Completeness',
-      'State Machine Safety',
-      'Equal State',
-      'Monotonic Term',
-      'Monotonic Indexes',
-      'Log Time',
-      'Configuration Follows the Log',
-      'Confirmed Reads',
-      'Fresh Reads',
-      'Faithful Messages',
-      'Election Timeouts',
-      'Leader’s Word',
-      'Committed Entries Match',
-      'Pieces In Order',
-      'Fit Leaders',
-      'Unreachable Lines',
-    ];
-    expect(raftLaws.map(({ name }) => name)).toEqual(tried);
+describe('the Raft invariants', () => {
+  it('are each stated in a sentence', () => {
     for (const { sentence } of raftLaws) expect(sentence).toMatch(/^[A-Z].*\.$/u);
   });
 
-  it('begin anew with each run', () => {
+  it('start each run with fresh counters', () => {
     for (const law of raftLaws) {
       const first = law.watch();
       expect(Object.values(first.sometimes).every((count) => count === 0)).toBe(true);

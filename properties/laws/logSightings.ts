@@ -1,7 +1,4 @@
-/**
- * What logs and snapshots must have met for their laws to mean anything. No law by itself: it
- * counts, and `required.ts` says what a campaign may not have missed.
- */
+/** Log and snapshot situations. */
 import type { Step } from '../../actors/serverActor.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -9,7 +6,7 @@ import type { Law, Watch } from '../../sim/law.js';
 
 export const logSightings: Law = {
   name: 'Sightings of Logs',
-  sentence: 'Counts what befalls logs and snapshots, and breaks never.',
+  sentence: 'Counts situations in logs and snapshots, and is never violated.',
   watch: () => new LogSightings(),
 };
 
@@ -23,9 +20,9 @@ class LogSightings implements Watch {
     'a snapshot was taken of what a snapshot had brought': 0,
   };
   #committed = 0;
-  /** What was committed anywhere when a server began to take a snapshot. */
+  /** The cluster's commit index when each server began to receive a snapshot. */
   readonly #installingSince = new Map<ServerId, number>();
-  /** What the snapshot covers that a server has its state from. */
+  /** The index of the snapshot from which each server restored its state. */
   readonly #restoredFrom = new Map<ServerId, number>();
 
   started(server: ServerId, { after }: Step): undefined {

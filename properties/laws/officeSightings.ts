@@ -1,14 +1,11 @@
-/**
- * What befalls reads and leadership transfers, without which their laws mean nothing. No law by
- * itself: it counts, and `required.ts` says what a campaign may not have missed.
- */
+/** Read and leadership transfer situations. */
 import type { Step } from '../../actors/serverActor.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
 
 export const officeSightings: Law = {
   name: 'Sightings of Office',
-  sentence: 'Counts what befalls reads and leaders that hand over, and breaks never.',
+  sentence: 'Counts situations in reads and leadership transfers, and is never violated.',
   watch: () => new OfficeSightings(),
 };
 
@@ -22,7 +19,7 @@ class OfficeSightings implements Watch {
     'a transfer was given up': 0,
     'a leader whose disk does not serve handed over': 0,
   };
-  /** Who stands since it was told to, and in which term. */
+  /** The term in which each server campaigns because it received TimeoutNow. */
   readonly #told = new Map<ServerId, number>();
 
   step(server: ServerId, { event, before, after, effects }: Step): undefined {

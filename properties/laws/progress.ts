@@ -1,13 +1,12 @@
 /**
- * Progress: liveness, as far as a run that ends can show it. When nothing changes for the worse any
- * more and a majority hears each other, a leader is elected and commits, within the time that the
- * schedule leaves it: several election timeouts (§5.6: broadcast time and faults permitting).
+ * Progress: bounded liveness. Once no new faults occur and a majority is connected, a leader is
+ * elected and commits within the schedule's quiet period of several election timeouts (§5.6).
  */
 import type { Law } from '../../sim/law.js';
 
 export const progress: Law = {
   name: 'Progress',
-  sentence: 'A majority that is left alone commits a new entry within some election timeouts.',
+  sentence: 'An undisturbed majority commits a new entry within a few election timeouts.',
   watch() {
     const sometimes = { 'the cluster was left alone, and went on': 0 };
     return {

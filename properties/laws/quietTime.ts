@@ -1,36 +1,38 @@
-/** For how long a cluster that is left alone may take to make progress. */
+/** Computes the quiet period: the time that an undisturbed cluster gets to make progress. */
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** What remains of a cluster makes progress within ten election timeouts, ms. */
+/** The base period, ten election timeouts, in ms. */
 const quietMs = 4_000;
-/** Who is to make a majority may first have to get what it has not, entry by entry, ms. */
+/** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
-/** An election and its first commit on slow disks take some ten syncs; it may take several. */
+/**
+ * Allowed fsyncs on slow disks. An election and its first commit take about ten, and may repeat.
+ */
 const syncsMax = 50;
-/** What is longer than any time in which a cluster is left alone, ms. */
+/** Duration of a permanent fault, longer than any quiet period, in ms. */
 export const lastingMs = 40_000;
 
-/** What a speed depends on. */
+/** The parts of a schedule that determine the cluster's speed. */
 type Pace = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
 
-/** The `quietMs` of a schedule; 0 where nothing is owed. */
+/** Returns the `quietMs` of a schedule, or 0 if progress cannot be required. */
 export function quietMsOf(pace: Pace): number {
   const slowestMs = saveMs(pace);
   const timeoutMs = pace.settings?.electionTimeoutMinMs ?? 200;
-  // Servers wait longer for votes that take long to save, but not for ever (§5.6).
+  // Servers extend their timeouts when votes are slow to save, but only up to a limit (§5.6).
   if (slowestMs > 2 * timeoutMs) return 0;
   const slowMs = timeoutMs > 4 * slowestMs ? 0 : syncsMax * slowestMs;
   return quietMs + slowMs + (isOneByOne(pace) ? catchUpMs : 0);
 }
 
-/** How long the slowest disk may take to save a vote. */
+/** Returns the time that the slowest disk may need to save a vote, in ms. */
 function saveMs({ slowDisksMs = [], segmentRecordsMax }: Pace): number {
-  // A segment is created before what waits for it is written: two syncs more.
+  // Creating a segment before the write costs two more fsyncs.
   return (segmentRecordsMax === undefined ? 1 : 3) * Math.max(0, ...slowDisksMs);
 }
 
-/** Whether each entry waits for the one before it to be on a slow disk. */
+/** Whether each entry is sent only after the previous one is on a slow disk. */
 function isOneByOne({ slowDisksMs = [], settings = {} }: Pace): boolean {
   const { messagesInFlightMax, entriesPerMessageMax, bytesPerMessageMax } = settings;
   return (

@@ -1,4 +1,4 @@
-/** Tests of what a campaign must have seen: it has to be counted, and to be missed. */
+/** Tests that the required situations are counted, and reported when they are missing. */
 import { describe, expect, it } from 'vitest';
 import { assertTried, NotTried, search } from '../search/assertLaws.js';
 import { allLaws } from './allLaws.js';
@@ -6,12 +6,12 @@ import { manyRuns, missedIn, required, requiredOfMany } from './required.js';
 
 const counted = allLaws.flatMap((law) => Object.keys(law.watch().sometimes));
 
-describe('what is required of a campaign', () => {
-  it('is all that its laws count, each by one of them', () => {
+describe('the required situations', () => {
+  it('are exactly those that the invariants count', () => {
     expect([...required, ...requiredOfMany].toSorted()).toEqual(counted.toSorted());
   });
 
-  it('is missed where it was counted and never happened', () => {
+  it('are missed if their count is zero', () => {
     const [first, second] = required;
     expect(missedIn({ [first!]: 0, [second!]: 1, 'not required': 0 }, 1)).toEqual([first]);
     const [rare] = requiredOfMany;
@@ -19,7 +19,7 @@ describe('what is required of a campaign', () => {
     expect(missedIn({ [rare!]: 0 }, manyRuns)).toEqual([rare]);
   });
 
-  it('is missed by a campaign of few runs, which says so', () => {
+  it('are reported as missed by a very short campaign', () => {
     const result = search({ runs: 2, seed: 1, servers: [1], shrinkRunsMax: 0 });
     expect(result.missed).toContain('votes were split, and nobody was elected');
     expect(result.missed).not.toContain('a leader was elected');
@@ -29,8 +29,8 @@ describe('what is required of a campaign', () => {
   });
 });
 
-describe('what is counted', () => {
-  it('has a name of its own in each law', () => {
+describe('the counted situations', () => {
+  it('have names that are unique across all invariants', () => {
     expect(counted.toSorted()).toEqual([...new Set(counted)].toSorted());
   });
 });

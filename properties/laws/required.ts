@@ -1,9 +1,9 @@
 /**
- * What a campaign must have seen: each "always" has its "sometimes". A campaign in which one of
- * these did not happen once has not tried what it says that it tried.
+ * The "sometimes" assertions: situations that a campaign must reach. An invariant that held in runs
+ * which never exercised it proves nothing. The strings are the keys of the invariants' counters.
  */
 
-/** What some hundred runs meet. */
+/** Situations that every campaign of a few hundred runs reaches. */
 export const required: readonly string[] = [
   // elections
   'a leader was elected',
@@ -90,7 +90,7 @@ export const required: readonly string[] = [
   'the cluster was left alone, and went on',
 ];
 
-/** What is met once in some hundred runs, and required of campaigns of so many. */
+/** Situations that occur once in several hundred runs. Required only from `manyRuns` runs on. */
 export const requiredOfMany: readonly string[] = [
   'recovery cut a torn batch off',
   'a leader with a bad disk was about to hand over',
@@ -106,7 +106,7 @@ export const requiredOfMany: readonly string[] = [
 ];
 export const manyRuns = 3_000;
 
-/** Of what is required of so many runs (few), what was counted and never happened. */
+/** Returns the situations required for `runs` runs whose count is zero. */
 export function missedIn(sometimes: Readonly<Record<string, number>>, runs = 0): readonly string[] {
   const all = runs < manyRuns ? required : [...required, ...requiredOfMany];
   return all.filter((what) => sometimes[what] === 0);

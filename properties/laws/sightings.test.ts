@@ -1,4 +1,4 @@
-/** Tests of what is counted so that laws mean something: each counts what it says. */
+/** Tests that each situation counter counts what its name says. */
 import { describe, expect, it } from 'vitest';
 import type { ServerContext } from '../../machines/context.js';
 import type { Installation } from '../../machines/installation.js';
@@ -10,13 +10,13 @@ import { electionSightings } from './electionSightings.js';
 import { logSightings } from './logSightings.js';
 import { officeSightings } from './officeSightings.js';
 
-/** What was counted, and how often. */
+/** Returns the counters that are not zero. */
 function seen(run: WritingRun): Record<string, number> {
   const counts = Object.entries(run.watch.sometimes);
   return Object.fromEntries(counts.filter(([, count]) => count > 0));
 }
 
-/** A log by the terms of its entries. */
+/** Builds a log from the terms of its entries. */
 function logOf(...terms: number[]): Log {
   return Log.empty().append(entriesAfter(0, terms));
 }
@@ -35,14 +35,14 @@ function append(term: number, more: object = {}) {
 }
 
 describe('sightings of elections', () => {
-  it('count a split vote, when two stood, and neither was elected', () => {
+  it('count a split vote when neither of two candidates wins', () => {
     const run = new WritingRun(electionSightings);
     for (const id of ['a', 'b']) run.becomes(id, 'candidate').steps(id, { currentTerm: 2 });
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
     expect(seen(run)).toEqual({ 'votes were split, and nobody was elected': 1 });
   });
 
-  it('count no split vote where one stood alone, or was elected', () => {
+  it('count no split vote for a lone candidate, or if a candidate won', () => {
     const run = new WritingRun(electionSightings);
     run.becomes('a', 'candidate').steps('a', { currentTerm: 2 });
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
@@ -52,7 +52,7 @@ describe('sightings of elections', () => {
     expect(seen(run)).toEqual({});
   });
 
-  it('count votes that are refused for the log, and given again', () => {
+  it('count votes that are refused for a stale log, and votes that are granted twice', () => {
     const ask = {
       type: 'RequestVoteRequest',
       from: 'c',
@@ -70,7 +70,7 @@ describe('sightings of elections', () => {
     expect(seen(run)['a vote was asked for again, and given again']).toBe(1);
   });
 
-  it('count those who step back for a leader, and leaders that nobody follows any more', () => {
+  it('count candidates that yield to a leader, and stale leaders', () => {
     const run = new WritingRun(electionSightings);
     run.becomes('a', 'candidate').steps('a', { currentTerm: 2 });
     run.becomes('a', 'follower').steps('a', {}, append(2));
@@ -92,7 +92,7 @@ describe('sightings of elections', () => {
 });
 
 describe('sightings of logs', () => {
-  it('count what a later leader commits of an earlier term, but not of its own', () => {
+  it('count commits of entries from an earlier term, but not from the current one', () => {
     const run = new WritingRun(logSightings);
     run.steps('a', { currentTerm: 2, log: logOf(1, 2, 2), leadership: leading() });
     run.steps('a', { commitIndex: 2 });
@@ -122,7 +122,7 @@ describe('sightings of logs', () => {
     expect(seen(run)).toEqual({ 'a late duplicate carried what its follower had': 1 });
   });
 
-  it('count what happens while a snapshot is on its way, and after', () => {
+  it('count situations during and after a snapshot transfer', () => {
     const run = new WritingRun(logSightings);
     const piece = { type: 'InstallSnapshotRequest', offset: 0 } as never;
     const installing = (offset: number) => ({ installation: { offset } as Installation });
@@ -142,7 +142,7 @@ describe('sightings of logs', () => {
   });
 });
 
-describe('sightings of office', () => {
+describe('sightings of reads and transfers', () => {
   const reading: Partial<Leadership> = { reads: [{ batch: 1, round: 1, readIndex: 1 }], round: 1 };
   const transfer = { to: 'b', sinceMs: 0, isTold: false };
 
@@ -152,7 +152,7 @@ describe('sightings of office', () => {
     return run;
   }
 
-  it('count how reads are answered, and left', () => {
+  it('count how reads are confirmed or abandoned', () => {
     const run = inOffice();
     const ask = { type: 'ReadRequest', batch: 1, atMs: 0 } as const;
     const answer = { type: 'confirmReads', batch: 1, readIndex: 1 } as const;
@@ -169,7 +169,7 @@ describe('sightings of office', () => {
     });
   });
 
-  it('count transfers that succeed, that are given up, and that a disk has caused', () => {
+  it('count transfers that succeed, are aborted, or are caused by a bad disk', () => {
     const run = inOffice({ disk: 'full' });
     run.steps('a', { leadership: leading({ transfer }) }, heartbeat);
     run.steps('a', { leadership: leading() }, heartbeat);

@@ -1,4 +1,4 @@
-/** Tests of the laws about what is made of the log: each must break on a run that breaks it. */
+/** Tests of the invariants on state that derives from the log: each must detect a violation. */
 import { describe, expect, it } from 'vitest';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import type { Applied } from '../../actors/serverActor.js';
@@ -15,7 +15,7 @@ import { equalState } from './raft/equalState.js';
 import { monotonicIndexes } from './raft/monotonicIndexes.js';
 
 describe('Equal State', () => {
-  it('breaks when two servers answer the same entry differently', () => {
+  it('breaks when two servers return different results for one entry', () => {
     for (const other of [
       { type: 'done', index: 1, value: 7 },
       { type: 'threw', index: 1, error: 'no' },
@@ -23,28 +23,28 @@ describe('Equal State', () => {
     ] as const) {
       const run = new ToldRun(equalState);
       expect(run.applies('a', entry(1, 1))).toBeUndefined();
-      expect(run.applies('b', entry(1, 1), other)).toContain('b answered entry 1');
+      expect(run.applies('b', entry(1, 1), other)).toContain('b got result');
     }
   });
 
-  it('holds when they answer alike, and counts it', () => {
+  it('holds for equal results, and counts them', () => {
     const run = new ToldRun(equalState);
     const object = () => ({ type: 'done', index: 1, value: { total: 1 } }) as const;
     for (const id of ['a', 'b']) expect(run.applies(id, entry(1, 1), object())).toBeUndefined();
     expect(run.watch.sometimes).toMatchObject({ 'an entry was answered by two servers': 1 });
   });
 
-  it('breaks when two servers hold something else after the same entries', () => {
+  it('breaks when two servers have different states after the same entries', () => {
     const { watch } = new ToldRun(equalState);
     expect(watch.stateSeen?.('a', 16, '0a')).toBeUndefined();
     expect(watch.stateSeen?.('b', 16, '0a')).toBeUndefined();
     expect(watch.stateSeen?.('b', 17, '0b')).toBeUndefined();
     expect(watch.sometimes).toMatchObject({ 'the states of two servers were compared': 1 });
-    expect(watch.stateSeen?.('c', 16, '0b')).toContain('c holds another state than a');
+    expect(watch.stateSeen?.('c', 16, '0b')).toContain('c has a different state than a');
   });
 
-  it('is held against what servers never tell: a state machine that answers the same', () => {
-    /** It counts commands, one too many on the second server, and answers nothing. */
+  it('detects diverging states even if all results are equal', () => {
+    /** Counts commands, but twice on the second server. Returns no result. */
     const counts: MakeStateMachine<number, undefined> = (id) => {
       let count = 0;
       return {
@@ -70,13 +70,13 @@ describe('Equal State', () => {
 });
 
 describe('Monotonic Indexes', () => {
-  it('breaks when a commit index goes back', () => {
+  it('breaks when a commit index decreases', () => {
     const run = new ToldRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1], commitIndex: 2 });
     expect(run.becomes('a', { commitIndex: 1 })).toContain('went back from 2');
   });
 
-  it('breaks when a server applies what is not committed, or what it has applied', () => {
+  it('breaks when a server applies an uncommitted entry, or applies one again', () => {
     const run = new ToldRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1], commitIndex: 1 });
     expect(run.applies('a', entry(1, 1))).toBeUndefined();
@@ -84,7 +84,7 @@ describe('Monotonic Indexes', () => {
     expect(run.applies('a', entry(1, 1))).toContain('went back to entry 1');
   });
 
-  it('breaks when a server restores a snapshot of less than it has applied', () => {
+  it('breaks when a server restores a snapshot that is behind its applied index', () => {
     const run = new ToldRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1], commitIndex: 1 });
     run.applies('a', entry(1, 1));
@@ -92,7 +92,7 @@ describe('Monotonic Indexes', () => {
     expect(run.becomes('a', { commitIndex: 2 }, [restore])).toContain('went back to entry 0');
   });
 
-  it('breaks when a server starts from an older snapshot than it has put in place', () => {
+  it('breaks when a server starts from an older snapshot than it has stored', () => {
     const run = new ToldRun(monotonicIndexes);
     run.watch.snapshotPlaced?.('a', 5, '');
     expect(run.starts('a', { base: logBase(4, 1), commitIndex: 4 })).toContain('of entry 5');
@@ -100,7 +100,7 @@ describe('Monotonic Indexes', () => {
     expect(run.starts('a')).toBeUndefined();
   });
 
-  it('holds over a restart, which begins from the snapshot in place', () => {
+  it('holds across a restart from the stored snapshot', () => {
     const run = new ToldRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1, 1], commitIndex: 3 });
     for (const index of [1, 2, 3]) run.applies('a', entry(index, 1));
@@ -122,14 +122,14 @@ describe('Configuration Follows the Log', () => {
     expect(run.writes('a', { entries: [configurationEntry(1, 1, other)] })).toContain('of its log');
   });
 
-  it('breaks when it goes on with one that was overwritten', () => {
+  it('breaks when a server keeps using a configuration that was overwritten', () => {
     const run = new WritingRun(configurationFollowsTheLog);
     run.writes('a', { entries: [configurationEntry(1, 1, other)] });
     expect(run.steps('a', changed)).toBeUndefined();
     expect(run.writes('a', { from: 1, entries: [2] })).toContain('not that of its snapshot');
   });
 
-  it('breaks when it is another one than stands there', () => {
+  it('breaks when the configuration in use differs from the entry at its index', () => {
     const run = new WritingRun(configurationFollowsTheLog);
     run.writes('a', { entries: [configurationEntry(1, 1, other)] });
     const wrong = { configuration: configuration(1, members(['a'])) };
@@ -137,7 +137,7 @@ describe('Configuration Follows the Log', () => {
   });
 });
 
-/** An entry of session 2: its command of this sequence. */
+/** A log entry with command `sequence` of session 2. */
 function command(index: number, sequence: number, firstUnacknowledged = 1): Entry {
   const bytes = new Uint8Array(0);
   const what = { ...proposal('command', bytes), sessionId: 2, sequence, firstUnacknowledged };
@@ -150,7 +150,7 @@ function answered(index: number): Applied['outcome'] {
 
 const expired = { type: 'expired', reason: 'gone' } as const;
 
-/** Session 2 is open. */
+/** Returns a run in which session 2 is open. */
 function open(): ToldRun {
   const run = new ToldRun(sessionsFollowTheLog);
   run.applies('a', entry(2, 1, undefined, 'openSession'));
@@ -158,7 +158,7 @@ function open(): ToldRun {
 }
 
 describe('Sessions Follow the Log', () => {
-  it('breaks when a copy is answered otherwise than the command was', () => {
+  it('breaks when a duplicate gets a different result than the original command', () => {
     const run = open();
     expect(run.applies('a', command(3, 1), answered(3))).toBeUndefined();
     expect(run.applies('a', command(4, 1), answered(4))).toContain('where the log says 3');
@@ -167,10 +167,10 @@ describe('Sessions Follow the Log', () => {
   it('breaks when a fresh command is not applied', () => {
     expect(open().applies('a', command(3, 1), answered(2))).toContain('where the log says 3');
     const forgotten = { type: 'unknown', reason: 'not waited for' } as const;
-    expect(open().applies('a', command(3, 1), forgotten)).toContain('said unknown');
+    expect(open().applies('a', command(3, 1), forgotten)).toContain('got unknown');
   });
 
-  it('breaks when a command is applied of a session that was never opened, or has ended', () => {
+  it('breaks when a command of an unknown or closed session is applied', () => {
     const run = new ToldRun(sessionsFollowTheLog);
     expect(run.applies('a', command(3, 1), answered(3))).toContain('the log says expired');
     const closed = open();
@@ -178,40 +178,40 @@ describe('Sessions Follow the Log', () => {
     expect(closed.applies('a', command(4, 1), answered(4))).toContain('the log says expired');
   });
 
-  it('breaks when an expired session is opened again by a command of it', () => {
+  it('breaks when a command revives an expired session', () => {
     const run = open();
     expect(run.applies('a', command(3, 1), expired)).toBeUndefined();
     expect(run.applies('a', command(4, 1), answered(4))).toContain('the log says expired');
   });
 
-  it('breaks when a session expired, and one that was used before it did not', () => {
+  it('breaks when a session expires before a less recently used one', () => {
     const run = open();
     run.applies('a', entry(3, 1, undefined, 'openSession'));
     expect(run.applies('a', { ...command(4, 1), sessionId: 3 }, expired)).toBeUndefined();
     expect(run.applies('a', command(5, 1), answered(5))).toContain('the log says expired');
   });
 
-  it('breaks when what a client has acknowledged is applied once more', () => {
+  it('breaks when an acknowledged command is applied again', () => {
     const run = open();
     run.applies('a', command(3, 1), answered(3));
     expect(run.applies('a', command(4, 2, 2), answered(4))).toBeUndefined();
     expect(run.applies('a', command(5, 1), answered(5))).toContain('the log says unknown');
   });
 
-  it('breaks when a command far ahead is applied', () => {
+  it('breaks when a command beyond the sequence window is applied', () => {
     expect(open().applies('a', command(3, 257), answered(3))).toContain('the log says notDone');
     expect(open().applies('a', command(3, 256), answered(3))).toBeUndefined();
   });
 
-  it('asks each entry once, of whoever applies it first', () => {
+  it('checks each entry once, on the first server that applies it', () => {
     const run = open();
     expect(run.applies('b', entry(2, 1, undefined, 'openSession'))).toBeUndefined();
     expect(run.watch.sometimes).toEqual({ 'a session was opened': 1 });
   });
 });
 
-describe('these laws', () => {
-  it('begin anew with each run', () => {
+describe('these invariants', () => {
+  it('start each run with fresh counters', () => {
     for (const law of [
       equalState,
       monotonicIndexes,

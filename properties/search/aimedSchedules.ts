@@ -1,8 +1,7 @@
 /**
- * Schedules that are aimed at single lines of the statecharts: those that an ordinary campaign
- * takes once in thousands of runs, or never. Each tells how its line comes about. What chance
- * leaves open decides whether it does, so that a schedule has hit if one seed of {@link aimedSeeds}
- * takes the line.
+ * Targeted schedules. Each is written to reach one statechart transition that a random campaign
+ * takes once in thousands of runs, or never. Timing still depends on the seed, so a schedule
+ * succeeds if any of {@link targetedSeedCount} seeds takes its transition.
  */
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
@@ -22,12 +21,12 @@ import {
   snapshotsOnly,
 } from './aimedWindows.js';
 
-/** So many seeds, from 1 on, are tried with each. */
+/** Each schedule is tried with the seeds from 1 to this number. */
 export const aimedSeeds = 60;
 
 /**
- * Leadership changes hands, and every message is heard again up to a second later: the order to
- * stand at once reaches servers that stand, lead and follow in terms of their own.
+ * Repeated leadership transfers while every message is replayed up to 600 ms later. TimeoutNow then
+ * reaches candidates, leaders and followers in other terms.
  */
 const handedOverTwice = aimed(
   1_500,
@@ -40,7 +39,7 @@ const handedOverTwice = aimed(
   { settings: hasty },
 );
 
-/** Snapshots in small pieces, of leaders that follow each other, heard again and out of order. */
+/** Successive leaders send snapshots in small chunks, which are replayed and reordered. */
 const snapshotStorm = aimed(
   1_500,
   [
@@ -55,8 +54,8 @@ const snapshotStorm = aimed(
 );
 
 /**
- * The first leader’s words to the third server come so late that the second one has told it of a
- * newer term by then; the first, which does not hear the second, learns of it by the answer.
+ * Delays the first leader's messages to the third server until that server has seen the second
+ * server's newer term. The first leader, cut off from the second, learns the term from the reply.
  */
 function lateQuestion(lateMs: number, ...more: readonly FaultWindow[]): Schedule<number> {
   const fromFirst = slow(0, 0, 2, lateMs);
@@ -65,8 +64,8 @@ function lateQuestion(lateMs: number, ...more: readonly FaultWindow[]): Schedule
 }
 
 /**
- * The same, but that the first server stands and hears of no vote: the second, which has given it
- * its own, stands in the next term.
+ * Like `lateRequest`, but the first server is a candidate whose votes are lost. The second server,
+ * having voted for it, campaigns in the next term.
  */
 function lateQuestionOfCandidate(...more: readonly FaultWindow[]): Schedule<number> {
   const secondStands = [first(150, 1, 300), slow(400, 1, 0)];
@@ -74,11 +73,11 @@ function lateQuestionOfCandidate(...more: readonly FaultWindow[]): Schedule<numb
   return aimed(700, [...firstLeads, slow(0, 0, 2, 240), unheard, ...secondStands, ...more]);
 }
 
-/** The third server was down, and needs a snapshot; it starts again at 500 ms. */
+/** The third server is down until 500 ms, and then needs a snapshot. */
 const third = [...firstLeads, down(230, 2, 270)] as const;
 const whileAway = commands(300, 350, 400);
 
-/** The second piece of the snapshot takes so long; what is said before and after does not. */
+/** Delays only the second chunk of the snapshot, by `lateMs`. */
 function latePiece(lateMs: number): FaultWindow {
   return { ...slow(490, 0, 2, lateMs, 8), when: 'receiver' };
 }
@@ -88,10 +87,10 @@ function pieces(windows: readonly FaultWindow[]): Schedule<number> {
   return aimed(1_300, [...third, ...windows], { settings, load: whileAway });
 }
 
-/** The second server stands, at about 770 ms, and the third hears of it, but not the first. */
+/** The second server campaigns at about 770 ms. Its messages reach only the third server. */
 const secondStands = [first(520, 1, 400), slow(565, 1, 0)] as const;
 
-/** The first server restarts, and stands in term 2; the second votes for it, and nobody hears. */
+/** The first server restarts and campaigns in term 2. The second server's vote for it is lost. */
 const firstStands = [
   from(570, { kind: 'crash', server: 0 }, 10),
   first(520, 0, 200),
@@ -101,8 +100,8 @@ const firstStands = [
 ] as const satisfies readonly FaultWindow[];
 
 /**
- * A follower that hears late of its own disk gets the first piece of a snapshot from a leader, and
- * meanwhile, of another leader, a newer snapshot, whose state is eight digits shorter.
+ * A follower with delayed disk callbacks gets the first chunk of a snapshot, and then a newer
+ * snapshot from another leader. The newer state is eight digits shorter.
  */
 function slowToHear(chunkBytesMax: number): Schedule<number> {
   const windows = [
@@ -118,7 +117,7 @@ function slowToHear(chunkBytesMax: number): Schedule<number> {
   return aimed(1_600, windows, { settings: { ...snapshotsOnly, chunkBytesMax }, load });
 }
 
-/** A disk takes long over a snapshot; a new leader’s is eight digits longer. */
+/** A slow disk is still storing a snapshot when a new leader's, eight digits longer, arrives. */
 function slowToPlace(chunkBytesMax: number): Schedule<number> {
   const windows = [
     ...firstLeads,
@@ -133,14 +132,14 @@ function slowToPlace(chunkBytesMax: number): Schedule<number> {
   return aimed(1_000, windows, { settings: { ...snapshotsOnly, chunkBytesMax }, load });
 }
 
-/** A follower’s disk is full when it gets a snapshot. */
+/** A follower's disk is full when it receives a snapshot. */
 function noRoomForSnapshot(chunkBytesMax: number): Schedule<number> {
   const settings = { ...snapshotsOnly, chunkBytesMax };
   const full: FaultWindow = from(495, { kind: 'fullDisk', server: 2 }, 300);
   return aimed(900, [...third, full], { settings, load: whileAway });
 }
 
-/** Votes for the first server are not heard; the second is elected, and not heard for so long. */
+/** The first server's votes are lost. The second wins, but cannot reach it for `silenceMs`. */
 function secondIsElected(unheardMs: number): FaultWindow[] {
   return [
     ...firstLeads,
@@ -154,7 +153,7 @@ export const aimedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'follower: TimeoutNowRequest line 2': handedOverTwice,
   'leader: RequestVoteRequest line 3': handedOverTwice,
 
-  // The order to stand comes late: the successor has missed its leader, and asks by itself.
+  // TimeoutNow arrives late: the successor has timed out and started a pre-vote of its own.
   'preCandidate: TimeoutNowRequest line 2': aimed(1_000, [
     ...firstLeads,
     slow(599, 0, 1, 300),
@@ -167,13 +166,13 @@ export const aimedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'candidate: InstallSnapshotResponse line 2': snapshotStorm,
 
   'leader: PreVoteResponse line 1': lateQuestion(400),
-  // Nobody leads in the newer term, and the late pre-vote is not answered: the late vote is.
+  // The newer term has no leader. The late pre-vote's response is lost, but not the late vote's.
   'leader: RequestVoteResponse line 1': lateQuestion(
     400,
     lost(300, 'RequestVoteResponse', 300),
     lost(530, 'PreVoteResponse'),
   ),
-  // By then it has heard no quorum for so long that it has stepped down.
+  // By then the leader has lost contact with its quorum and stepped down.
   'follower: RequestVoteResponse line 1': lateQuestion(
     600,
     lost(300, 'RequestVoteResponse', 500),
@@ -214,7 +213,7 @@ export const aimedSchedules: Readonly<Record<string, Schedule<number>>> = {
     lost(785, 'PreVoteResponse'),
   ]),
 
-  // A piece is heard again when whoever got it stands for election itself.
+  // A chunk is replayed after its receiver has become a candidate.
   'candidate: InstallSnapshotRequest line 2': pieces([
     { ...from(490, { kind: 'replay', percent: 100, maxMs: 700 }, 3), when: 'receiver' },
     from(640, { kind: 'crash', server: 0 }),
@@ -222,16 +221,16 @@ export const aimedSchedules: Readonly<Record<string, Schedule<number>>> = {
     lost(650, 'RequestVoteResponse'),
   ]),
 
-  // The first server stands, and nobody hears that it gets votes. The second is elected in the
-  // next term, and the first hears of it only when it leads.
+  // The first server's votes are lost. The second is elected in the next term, and its first
+  // message to reach the first server is an AppendEntries.
   'candidate: AppendEntriesRequest line 1': aimed(700, secondIsElected(23)),
-  // And here only when it has committed, and has nothing but a snapshot left for the first.
+  // The same, but the new leader has already compacted its log and must send a snapshot.
   'candidate: InstallSnapshotRequest line 1': aimed(
     700,
     [...secondIsElected(32), from(424, { kind: 'slowDisk', server: 1, extraMs: 15 })],
     { settings: { ...snapshotsOnly, commitNoticeMs: 50 } },
   ),
-  // Two stand in one term, and the one that is not elected hears nothing of it for a while.
+  // Two candidates in one term. The loser receives nothing from the winner for a while.
   'candidate: InstallSnapshotRequest line 3': aimed(
     700,
     [0, 1].flatMap((server) => [
@@ -242,7 +241,7 @@ export const aimedSchedules: Readonly<Record<string, Schedule<number>>> = {
     ]),
     { settings: { ...snapshotsOnly, commitNoticeMs: 50 } },
   ),
-  // A leader that nobody hears any more hears nothing of the next one, but its snapshot.
+  // A leader is cut off, and the first message that it gets from its successor is a snapshot.
   'leader: InstallSnapshotRequest line 1': aimed(
     1_000,
     [
@@ -256,14 +255,14 @@ export const aimedSchedules: Readonly<Record<string, Schedule<number>>> = {
     { settings: { ...snapshotsOnly, heartbeatMs: 100, commitNoticeMs: 100 } },
   ),
 
-  // It is cut off, and then asked to hand over to somebody that has answered just now.
+  // An isolated leader is asked to transfer leadership to a server that responded recently.
   'transferring: timer.heartbeat line 1': aimed(1_100, [
     ...firstLeads,
     isolated(500, 0, longMs),
     ...handedOver(600, 1, 1),
   ]),
 
-  // Votes that nobody hears of fill a disk that has no room for another segment.
+  // Repeated elections fill a disk that has no space for another segment.
   'candidate: timer.election line 2': aimed(
     4_000,
     [
@@ -277,19 +276,19 @@ export const aimedSchedules: Readonly<Record<string, Schedule<number>>> = {
     [...firstLeads, from(300, { kind: 'fullDisk', server: 1 })],
     { segmentBytes: 2_048, load: commands(...Array.from({ length: 60 }, (_, n) => 400 + 10 * n)) },
   ),
-  // There is room for the first piece, and not for the next; or not for any.
+  // The disk has space for only the first chunk, or for none.
   'raft: snapshotFailed line 1': noRoomForSnapshot(50),
   'storing: snapshotFailed line 1': noRoomForSnapshot(50),
   'completing: snapshotFailed line 1': noRoomForSnapshot(128 * 1_024),
 
-  // The newer snapshot comes whole, or in pieces as the older one.
+  // The newer snapshot arrives in one chunk, or in several like the older one.
   'storing: chunk line 1': slowToHear(298),
   'storing: chunk line 2': slowToHear(74),
-  // When all of the first snapshot is there, and the disk is putting it in place.
+  // The first snapshot is complete, and the disk is still committing it.
   'completing: chunk line 1': slowToPlace(128 * 1_024),
   'completing: chunk line 2': slowToPlace(298),
 
-  // Nobody hears a client that stops and would close its session.
+  // A client stops, and its request to close the session gets no response.
   'closing: wake line 1': aimed(1_500, [from(890, { kind: 'pause', server: 2 })], {
     load: [
       { at: 700, client: 5, command: 1 },

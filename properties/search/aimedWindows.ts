@@ -1,12 +1,11 @@
 /**
- * The words that aimed schedules are written in: who stands first, which link is slow, what is
- * lost, and for how long. A window has no end where none is given.
+ * Builders for hand-written schedules. A fault window without a duration lasts until the run ends.
  */
 import type { Settings } from '../../machines/settings.js';
 import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 
-/** Several elections fit into the time of an ordinary one. */
+/** Short timeouts: several elections fit into the time of one default election. */
 export const hasty: Partial<Settings> = {
   heartbeatMs: 12,
   commitNoticeMs: 4,
@@ -16,18 +15,18 @@ export const hasty: Partial<Settings> = {
   retryMaxMs: 30,
 };
 
-/** Whoever is behind at all gets a snapshot. */
+/** Settings with which any follower that lags at all gets a snapshot. */
 export const snapshotsOnly: Partial<Settings> = { snapshotAfterEntries: 1, trailingEntriesMax: 0 };
 
-/** To the end, and beyond. */
+/** A duration that outlasts every targeted schedule, in ms. */
 export const longMs = 5_000;
 
-/** A fault from `at` on, for so long (to the end). */
+/** A fault that starts at `at` and lasts for `dur` ms. */
 export function from(at: number, fault: Fault, dur = longMs): FaultWindow {
   return { at, dur, fault };
 }
 
-/** Messages between two servers take so long that what they say is of a time gone by. */
+/** Delays messages from `server` to `to` by `extraMs`. */
 export function slow(
   at: number,
   server: number,
@@ -38,20 +37,20 @@ export function slow(
   return from(at, { kind: 'slowLink', server, to, extraMs }, dur);
 }
 
-/** Messages of this type are lost. */
+/** Drops all messages of this type. */
 export function lost(at: number, type: Extract<Fault, { kind: 'lossOf' }>['type'], dur = longMs) {
   return from(at, { kind: 'lossOf', type, percent: 100 }, dur);
 }
 
-/** This server's timers are as short as they may be: it stands before the others. */
+/** Gives `server` the shortest election timeout, so that it campaigns before the others. */
 export function first(at: number, server: number, dur: number): FaultWindow {
   return from(at, { kind: 'impatient', server }, dur);
 }
 
-/** The first server leads, since it begins anew, and stands before the others. */
+/** Makes the first server the leader: it restarts with the shortest election timeout. */
 export const firstLeads = [first(0, 0, 200), from(0, { kind: 'kill', server: 0 }, 1)] as const;
 
-/** A server hears nobody, and nobody hears it. */
+/** Cuts a server off from all others. */
 export function isolated(
   at: number,
   server: number | 'leader' | 'follower',
@@ -61,25 +60,25 @@ export function isolated(
 }
 
 /**
- * A server is down. One that was cut off for so long would expect its leader to be silent as long
- * again, and refuse pre-votes meanwhile.
+ * Crashes a server. Isolation would not do: a server that was isolated expects an equally long
+ * silence from its leader again, and rejects pre-votes meanwhile.
  */
 export function down(at: number, server: number, dur: number): FaultWindow {
   return from(at, { kind: 'crash', server }, dur);
 }
 
-/** Leadership changes hands every so many ms. */
+/** Transfers leadership `times` times, every `everyMs`. */
 export function handedOver(at: number, times: number, everyMs: number): FaultWindow[] {
   const transfer: Fault = { kind: 'transfer', server: 'leader' };
   return Array.from({ length: times }, (_, n) => from(at + n * everyMs, transfer, 1));
 }
 
-/** A command of one, at each of these times. */
+/** A command that adds 1 at each of these times. */
 export function commands(...times: readonly number[]): LoadItem<number>[] {
   return times.map((at) => ({ at, client: 0, command: 1 }));
 }
 
-/** Three servers, ordinary but for the rest of a schedule; the windows come in any order. */
+/** A three-server schedule. `windows` may be in any order. */
 export function aimed(
   forMs: number,
   windows: readonly FaultWindow[],

@@ -1,7 +1,32 @@
 /**
- * The search: fast-check draws schedules, the simulator plays them, and the laws are held against
- * every step. What breaks one is shrunk to the few faults that matter. For a state machine of your
- * own, say what its commands are; and, if you have one, what its answers have to be.
+ * The search: property-based testing of a cluster under deterministic simulation.
+ *
+ * fast-check generates schedules of faults, client requests and settings. The simulator runs each
+ * one and checks the invariants (type `Law`) at every step. A failing schedule is shrunk to the few
+ * faults that matter. To test your own state machine, pass it with a generator of its commands and,
+ * optionally, a sequential model for the linearizability check.
+ *
+ * Parts:
+ * - schedules.ts generates schedules by swarm testing: each run enables its own subset of fault
+ *   kinds and settings. faultSketches.ts, faultChains.ts, faultTemplates.ts and memberChanges.ts
+ *   contribute the faults.
+ * - play.ts runs one case, which is a schedule and a seed.
+ * - campaign.ts runs many cases and merges their results; minimize.ts shrinks a failure.
+ * - ../laws holds the invariants. Each also counts the situations that exercise it ("sometimes"
+ *   assertions), and `assertTried` fails if a required one never occurred.
+ * - transitionCounter.ts, coverage.ts and unreachable.ts measure transition coverage of the
+ *   statecharts; targetedSchedules.ts reaches the rare transitions.
+ * - ../mutants injects known bugs, to verify that the search finds them.
+ *
+ * Invariants:
+ * - A case determines its run, so every failure can be replayed.
+ * - Case n depends only on the campaign's seed and n, so a campaign can be split across machines.
+ * - Shrinking accepts a smaller schedule only if it violates the same invariant.
+ *
+ * Limits: the search samples schedules and proves nothing about the others. Runs are short (4 s of
+ * virtual time by default) and have at most seven servers. Liveness is checked only as progress
+ * within a bounded time after the faults. Shrinking has a budget of runs, so its result may not be
+ * minimal. The network and the disks are simulated: TCP and file system code are not exercised.
  */
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import type { server } from '../../machines/server.js';
@@ -22,39 +47,37 @@ import { type ScheduleOptions, schedules } from './schedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 
 export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
-  /** What is replicated (a running sum); with it comes `command`. */
+  /** The state machine to replicate (default: a running sum). Requires `command`. */
   readonly stateMachine?: MakeStateMachine<C, R, any, any>;
-  /** What it must have answered, for clients to take it for one machine. */
+  /** A sequential specification of the state machine, for the linearizability check. */
   readonly model?: Model<any, any, any>;
-  /** So many schedules (300). */
+  /** Number of schedules to run (default 300). */
   readonly runs?: number;
-  /** 1 */
+  /** Random seed (default 1). */
   readonly seed?: number;
-  /** All that there are. */
+  /** The invariants to check (default: all). */
   readonly laws?: readonly Law[];
-  /** A mutant in place of the server's machine. */
+  /** Replaces the server's machine, for mutation testing. */
   readonly machine?: typeof server;
-  /** It goes on until so many runs have failed (3), and keeps the one with the least to read. */
+  /** Stops after this many failures (default 3), and reports the one with the shortest schedule. */
   readonly failuresMax?: number;
-  /**
-   * Shrinking what breaks a law takes at most so many runs (1,000); 0: leave it as it was found.
-   */
+  /** Maximum number of runs for shrinking one failure (default 1,000). 0 disables shrinking. */
   readonly shrinkRunsMax?: number;
   /**
-   * Where {@link assertLaws} writes a failure down: schedule, trace, a page to look through it
-   * (`page.html`) and a picture (`run.svg`), in a folder of its own below this one. Only in Node.
+   * {@link assertLaws} writes each failure to a new subfolder of this directory: the schedule, the
+   * trace, an interactive page (`page.html`) and a picture (`run.svg`). Node only.
    */
   readonly reportDirectory?: string;
   /**
-   * From each of 60 moments on so many other futures are tried, and the page tells how many fail
-   * (5); 0: none.
+   * Number of alternative continuations to run from each of 60 points of a failing run (default 5).
+   * The report page shows how many of them fail. 0 disables this.
    */
   readonly reportFutures?: number;
-  /** Whether the lines of the servers' statecharts are counted (false). It costs some 5 %. */
+  /** Whether to measure transition coverage of the statecharts (default false). Costs about 5%. */
   readonly countsTransitions?: boolean;
 }
 
-/** What is broken is shown with so many lines of what led to it. */
+/** Maximum number of lines in the space-time diagram of a failure. */
 const diagramLines = 40;
 
 export type { Case } from './campaign.js';
@@ -66,22 +89,22 @@ export interface Found<C = number> {
 }
 
 export interface SearchResult<C = number> {
-  /** How many were played: up to the last failure that was waited for, or all. */
+  /** Number of runs played. Fewer than requested if `failuresMax` was reached. */
   readonly runs: number;
   readonly events: number;
-  /** Of the runs that broke a law, the one with the shortest schedule. */
+  /** The failure with the shortest schedule, if any run failed. */
   readonly found: Failure<C> | undefined;
-  /** How often those things happened without which the laws were not tried. */
+  /** How often each situation occurred that exercises an invariant. */
   readonly sometimes: Readonly<Record<string, number>>;
-  /** What of that is required, and never happened: the laws were not tried then. */
+  /** The required situations that never occurred. Their invariants were not exercised. */
   readonly missed: readonly string[];
-  /** How often each kind of fault struck, and made a difference. */
+  /** For each kind of fault, how often it was injected and how often it had an effect. */
   readonly faults: Campaign['faults'];
-  /** The lines of the servers' statecharts that were taken, if they were counted. */
+  /** Transition coverage of the statecharts, if `countsTransitions` was set. */
   readonly transitions: Transitions | undefined;
 }
 
-/** Searches for a schedule that breaks a law. */
+/** Searches for a schedule that violates an invariant. */
 export function search<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
   const { runs = 300, seed = 1, failuresMax = 3, shrinkRunsMax, countsTransitions } = options;
   const counter = countsTransitions === true ? new TransitionCounter() : undefined;
@@ -105,15 +128,15 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
   return { ...tried, found: clearest(result!), transitions: isCounted ? transitions : undefined };
 }
 
-/** Thrown by {@link assertLaws}: the law, its sentence, what broke it, and how that went. */
+/** An invariant violation. Thrown by {@link assertLaws}, with the schedule that reproduces it. */
 export class LawBroken extends Error {
   readonly found: Found<any>;
-  /** The folder in which it was written down, if it was. */
+  /** The folder of the failure report, if one was written. */
   readonly report: string | undefined;
 
   /**
-   * `diagram`: the run as a space-time diagram in text; `report`: where it was written down, or why
-   * it could not be.
+   * `diagram` is the run's space-time diagram as text. `report` is the report's folder, or the
+   * error that prevented writing it.
    */
   constructor(found: Found<any>, diagram: readonly string[] = [], report?: string | Error) {
     const { law, sentence, at, server: who, detail } = found.violation;
@@ -134,11 +157,11 @@ export class LawBroken extends Error {
 
 function reportLines(report: string | Error | undefined): string[] {
   if (report === undefined) return [];
-  if (typeof report === 'string') return ['', `Look through it: ${report}/page.html`];
-  return ['', `It could not be written down: ${report.message}`];
+  if (typeof report === 'string') return ['', `Report: ${report}/page.html`];
+  return ['', `Could not write the report: ${report.message}`];
 }
 
-/** Throws {@link LawBroken} if the search finds anything; else answers what was tried. */
+/** Runs {@link search} and returns its result. Throws {@link LawBroken} on a violation. */
 export function assertLaws<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
   const result = search(options);
   if (result.found === undefined) return result;
@@ -153,14 +176,14 @@ export function assertLaws<C = number, R = unknown>(options: Search<C, R> = {}):
   throw new LawBroken(found, diagram, writeReport(`${reportDirectory}/${name}`, files));
 }
 
-/** The run, with all that there is to see of it. */
+/** Replays a failing case and records everything that the report shows. */
 function filmed<C, R>(options: Search<C, R>, { case: one }: Found<C>): Film {
   const { stateMachine, model, machine, laws = lawsFor(model) } = options;
   if (stateMachine === undefined) return filmCase(one as never, { laws: options.laws, machine });
   return film({ ...one, stateMachine, model, machine, laws });
 }
 
-/** What chance would have made of the run, from many moments on. */
+/** Runs alternative continuations of a failing case from many points in time. */
 function triedFutures<C, R>(
   options: Search<C, R>,
   { case: one }: Found<C>,
@@ -176,17 +199,17 @@ function triedFutures<C, R>(
   return [...steps].at(-1);
 }
 
-/** Thrown by {@link assertTried}: what never happened, so that laws were not tried. */
+/** Thrown by {@link assertTried}: required situations never occurred in the search. */
 export class NotTried extends Error {
   readonly missed: readonly string[];
   constructor(runs: number, missed: readonly string[]) {
-    super(`In none of ${runs} runs:\n${missed.map((what) => `- ${what}`).join('\n')}`);
+    super(`Never occurred in ${runs} runs:\n${missed.map((what) => `- ${what}`).join('\n')}`);
     this.name = 'NotTried';
     this.missed = missed;
   }
 }
 
-/** Throws {@link NotTried} if something that is required happened in no run. */
+/** Throws {@link NotTried} if a required situation occurred in no run. */
 export function assertTried({ runs, missed }: Pick<SearchResult, 'runs' | 'missed'>): void {
   if (missed.length > 0) throw new NotTried(runs, missed);
 }
@@ -194,7 +217,7 @@ export function assertTried({ runs, missed }: Pick<SearchResult, 'runs' | 'misse
 function drawnFor<C, R>(options: Search<C, R>) {
   const { stateMachine, command } = options;
   if ((stateMachine === undefined) !== (command === undefined)) {
-    throw new TypeError('a state machine of your own goes with its commands: give both, or none');
+    throw new TypeError('stateMachine and command go together: pass both or neither');
   }
   return schedules(options);
 }

@@ -1,12 +1,9 @@
-/**
- * Scenes about long logs, on a small scale: servers that die between two segments, and servers that
- * have much to apply.
- */
+/** Templates for long logs. */
 import * as fc from 'fast-check';
 import type { Deed, Target } from '../../sim/faults/fault.js';
 import { type Asking, commandsOf, during, readsOf, type Scene, some } from './sceneParts.js';
 
-/** Servers die just when their logs go on in another segment, or have lost one. */
+/** Servers crash just when their log rotates to a new segment or deletes an old one. */
 export function betweenSegments<C>(at: fc.Arbitrary<number>, { command }: Asking<C>) {
   const death = fc.record({
     kind: fc.constantFrom(...(['crash', 'crash', 'kill', 'stall'] as const)),
@@ -47,8 +44,8 @@ export function betweenSegments<C>(at: fc.Arbitrary<number>, { command }: Asking
 }
 
 /**
- * Servers apply entry by entry, and much is committed at once. Meanwhile leaders fall, and a
- * follower that was away gets all of it, or a snapshot.
+ * Many entries commit at once while servers apply only a few per tick. Meanwhile leaders fail, and
+ * a follower that was isolated catches up through the log or a snapshot.
  */
 export function longBacklog<C>(at: fc.Arbitrary<number>, { command, query }: Asking<C>) {
   return fc
@@ -84,7 +81,7 @@ export function longBacklog<C>(at: fc.Arbitrary<number>, { command, query }: Ask
     });
 }
 
-/** What befalls those that have much to apply. */
+/** A fault that hits a server while it has a backlog of entries to apply. */
 function trouble() {
   return fc.record({
     kind: fc.constantFrom(

@@ -15,18 +15,18 @@ function played(options: Partial<Parameters<typeof campaign<number>>[0]>): Campa
   return last!;
 }
 
-/** Breaks a law wherever a client asks for something odd. */
+/** Reports a violation if a client sends an odd number. */
 function playOdd(one: Case): Run {
   const run = play(one);
   const odd = one.schedule.load.find(({ command = 0 }) => command % 2 === 1);
-  const sentence = 'Nobody asks for odd numbers.';
+  const sentence = 'No client sends an odd number.';
   if (odd === undefined) return run;
   const violation = { law: 'Evenness', sentence, detail: 'odd', at: odd.at, server: 's1' };
   return { ...run, ok: false, violations: [violation] };
 }
 
 describe('a campaign', () => {
-  it('is the same for the same seed, and another for another', () => {
+  it('is determined by its seed', () => {
     const once = played({ runs: 6 });
     expect(played({ runs: 6 })).toEqual(once);
     expect(once).toMatchObject({ ok: true, seed: 5, runs: 6, failures: [], broken: {} });
@@ -34,8 +34,8 @@ describe('a campaign', () => {
     expect(once.events).toBeGreaterThan(1_000);
   });
 
-  it('finds, spread over machines, to the last digit what one machine finds', () => {
-    // What is not wholly shrunk is to be the same, too.
+  it('gives exactly the same result when split across machines', () => {
+    // A small budget, because partly shrunk failures must match too.
     const shrinkRunsMax = 12;
     for (const one of [play, playOdd]) {
       const whole = played({ play: one, shrinkRunsMax });
@@ -48,7 +48,7 @@ describe('a campaign', () => {
     }
   });
 
-  it('draws each run from the seed and its number alone', () => {
+  it('generates each run from the seed and the run number alone', () => {
     expect(drawn(drawnFrom, 5, 3)).toEqual(drawn(drawnFrom, 5, 3));
     const seeds = Array.from({ length: 200 }, (_, number) => drawn(drawnFrom, 5, number).seed);
     expect(new Set(seeds).size).toBe(200);
@@ -77,11 +77,11 @@ describe('a campaign', () => {
 });
 
 describe('a search', () => {
-  it('goes on until three runs have failed, and keeps the one with the least to read', () => {
+  it('stops after three failures, and reports the one with the shortest schedule', () => {
     const nobodyAsks: Law = {
       name: 'Silence',
-      sentence: 'Nobody asks for anything.',
-      watch: () => ({ sometimes: {}, started: () => 'a server is there to be asked' }),
+      sentence: 'No server starts.',
+      watch: () => ({ sometimes: {}, started: () => 'a server started' }),
     };
     const { runs, found } = search({ laws: [nobodyAsks], runs: 9, seed: 3, shrinkRunsMax: 0 });
     expect(runs).toBe(3);

@@ -1,7 +1,7 @@
 /**
- * A campaign: many runs, each with a schedule and a seed of its own. Each run depends on the seed
- * of the campaign and on its own number, and on nothing else, so that a campaign can be spread over
- * machines, and what they found can be put together to what one machine would have found.
+ * A campaign is a series of runs, each with its own schedule and seed. A run depends only on the
+ * campaign's seed and the run's number. So a campaign can be split across machines, and the merged
+ * result equals that of a single machine.
  */
 import * as fc from 'fast-check';
 import type { Case } from '../../sim/format/scheduleFormat.js';
@@ -15,26 +15,26 @@ import { type Transitions, together } from './transitionCounter.js';
 export type { Case } from '../../sim/format/scheduleFormat.js';
 
 export interface CampaignOptions<C> {
-  /** What runs are drawn from. */
+  /** The generator of schedules. */
   readonly schedules: fc.Arbitrary<Schedule<C>>;
   readonly play: (one: Case<C>) => Run;
-  /** How many in all (300), */
+  /** Total number of runs (default 300). */
   readonly runs?: number;
-  /** drawn from this (1); */
+  /** The campaign's seed (default 1). */
   readonly seed?: number;
-  /** of which this machine plays each `of`th, beginning with number `index`, from 0 on. */
+  /** Plays only the runs whose number is `index` modulo `of`. Run numbers start at 0. */
   readonly shard?: { readonly index: number; readonly of: number };
-  /** No more than so many failures are shrunk and kept, the first ones (3). */
+  /** Maximum number of failures to shrink and keep (default 3). The earliest are kept. */
   readonly failuresMax?: number;
-  /** Shrinking one takes at most so many runs (1,000); 0: leave it as it was found. */
+  /** Maximum number of runs for shrinking one failure (default 1,000). 0 disables shrinking. */
   readonly shrinkRunsMax?: number;
-  /** The lines of the statecharts that were taken so far (none are counted). */
+  /** Returns the transition coverage so far (default: not measured). */
   readonly transitions?: () => Transitions;
 }
 
-/** A run that broke a law, and the least that breaks it so. */
+/** A run that violated an invariant, with its shrunk case. */
 export interface Failure<C = number> {
-  /** Which run of the campaign. */
+  /** The run's number in the campaign. */
   readonly run: number;
   readonly violation: Violation;
   readonly case: Case<C>;
@@ -45,27 +45,27 @@ export interface Campaign<C = number> {
   readonly seed: number;
   readonly runs: number;
   readonly virtualMs: number;
-  /** Messages, timers and disk completions handed to servers. */
+  /** Number of messages, timers and disk completions delivered to servers. */
   readonly events: number;
-  /** Of all runs together, in whatever order they were played. */
+  /** A combined digest of all runs, independent of the order in which they were played. */
   readonly digest: string;
-  /** The first failures, by the number of their run. */
+  /** The earliest failures, ordered by run number. */
   readonly failures: readonly Failure<C>[];
-  /** How often each law was broken. */
+  /** How many runs violated each invariant. */
   readonly broken: Readonly<Record<string, number>>;
   readonly faults: Readonly<Record<string, FaultCount>>;
-  /** How often those things happened without which the laws were not tried. */
+  /** How often each situation occurred that exercises an invariant. */
   readonly sometimes: Readonly<Record<string, number>>;
-  /** What of that is required, and never happened. */
+  /** The required situations that never occurred. */
   readonly missed: readonly string[];
-  /** The lines of the statecharts that were taken. */
+  /** Transition coverage of the statecharts. */
   readonly transitions: Transitions;
 }
 
 const failuresMaxDefault = 3;
 const noTransitions: Transitions = { taken: 0, total: 0, untaken: [] };
 
-/** Plays a campaign, and answers after each run how far it is. */
+/** Plays a campaign, and yields the cumulative result after each run. */
 export function* campaign<C>(
   options: CampaignOptions<C>,
 ): Generator<Campaign<C>, Campaign<C>, void> {
@@ -85,7 +85,7 @@ export function* campaign<C>(
   return soFar;
 }
 
-/** Puts together what was found by the shards of one campaign. */
+/** Merges the results of the shards of one campaign. */
 export function merged<C>(
   parts: readonly Campaign<C>[],
   failuresMax = failuresMaxDefault,
@@ -123,21 +123,22 @@ export function merged<C>(
   };
 }
 
-/** The failure that says most with least: of the kept ones, that with the shortest schedule. */
+/** Returns the kept failure with the shortest schedule. */
 export function clearest<C>({ failures }: Campaign<C>): Failure<C> | undefined {
   const size = ({ case: { schedule } }: Failure<C>) =>
     schedule.windows.length + schedule.load.length + schedule.deviations.length;
   return failures.toSorted((a, b) => size(a) - size(b))[0];
 }
 
-/** The schedule and the seed of one run. */
+/** Generates the schedule and the seed of run `number`. */
 export function drawn<C>(
   schedules: fc.Arbitrary<Schedule<C>>,
   seed: number,
   number: number,
 ): Case<C> {
   const ofRun = mixed(seed, number);
-  // What fast-check draws first leans to the small and the extreme: good for some, not for all.
+  // fast-check biases its first values toward small and extreme ones. Allow that in a third of
+  // runs.
   const leaning = number % 3 === 0 ? schedules : fc.noBias(schedules);
   const [schedule] = fc.sample(leaning, { seed: ofRun, numRuns: 1 });
   return { schedule: schedule!, seed: ofRun >>> 1 };
@@ -149,7 +150,7 @@ function mixed(seed: number, number: number): number {
   return y ^ (y >>> 15);
 }
 
-/** The least that breaks the same law. */
+/** Shrinks a case to a smaller one that violates the same invariant. */
 function least<C>(
   { play, shrinkRunsMax }: CampaignOptions<C>,
   { schedule, seed }: Case<C>,
@@ -178,7 +179,7 @@ function ofRun<C>(seed: number, number: number, run: Run): Campaign<C> {
     runs: 1,
     virtualMs,
     events,
-    // Two runs that change places make a difference.
+    // Mix in the run number, so that swapping two runs changes the digest.
     digest: digestText([Math.imul(high ^ number, 0x85ebca6b), Math.imul(low, 2 * number + 1)]),
     broken,
     faults,

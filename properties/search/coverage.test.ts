@@ -1,6 +1,6 @@
 /**
- * Tests of transition coverage: each aimed schedule takes its line, and together with some hundred
- * ordinary runs they take all lines that can be taken.
+ * Each targeted schedule takes its transition. Together with 200 random runs, they take every
+ * reachable transition.
  */
 import { describe, expect, it } from 'vitest';
 import { aimedSchedules, aimedSeeds } from './aimedSchedules.js';
@@ -14,12 +14,12 @@ import { TransitionCounter, together } from './transitionCounter.js';
 import { assertCovered, unreachable } from './unreachable.js';
 
 const aims = new Map<string, Aimed>();
-/** Laws are held against such runs elsewhere. */
+/** No invariants: other tests check them on such runs. */
 const ordinary = { runs: 200, seed: 4, laws: [], countsTransitions: true, shrinkRunsMax: 0 };
 
-describe('a schedule that is aimed at a line takes it', () => {
+describe('a targeted schedule takes its transition', () => {
   for (const line of Object.keys(aimedSchedules)) {
-    it(`which is ${line}`, () => {
+    it(`for ${line}`, () => {
       const aimed = aimAt(line);
       aims.set(line, aimed);
       expect(aimed.seed).toBeLessThanOrEqual(aimedSeeds);
@@ -28,7 +28,7 @@ describe('a schedule that is aimed at a line takes it', () => {
 });
 
 describe('the charts', () => {
-  it('are taken to the last line that can be, by aimed and by ordinary runs', () => {
+  it('are fully covered by targeted and random runs together', () => {
     const { transitions: taken } = search(ordinary);
     const aimed = [...aims.values()].map(({ transitions }) => transitions);
     expect(() => assertCovered(together([...aimed, taken!]))).not.toThrow();
@@ -36,7 +36,7 @@ describe('the charts', () => {
 });
 
 describe('a search', () => {
-  it('meets snapshots that reach a candidate, and pieces that come while one is stored', () => {
+  it('delivers snapshots to candidates, and chunks while another is being stored', () => {
     const lines = [
       ...[1, 2, 3].map((line) => `candidate: InstallSnapshotRequest line ${line}`),
       ...[1, 2].map((line) => `candidate: InstallSnapshotResponse line ${line}`),
@@ -48,7 +48,7 @@ describe('a search', () => {
     const from = schedules();
     for (let number = 0; number < runsToCover; number++) {
       const one = drawn(from, 6, number);
-      // Of its runs, only the short ones are aimed at a line.
+      // The targeted schedules are the only short ones.
       if (one.schedule.forMs < forMsDefault) play(one, counting);
       if (number % 100 === 99 && untaken().length === 0) break;
     }
@@ -56,8 +56,8 @@ describe('a search', () => {
   });
 });
 
-describe('a rare line', () => {
-  it('has a schedule that is aimed at it', () => {
+describe('a rare transition', () => {
+  it('has a targeted schedule', () => {
     expect(rareLines.filter((line) => !(line in aimedSchedules))).toEqual([]);
   });
 });
@@ -66,17 +66,17 @@ describe('a campaign', () => {
   const untaken = [...Object.keys(unreachable), ...rareLines];
   const covered = { runs: runsToCover, transitions: { untaken } };
 
-  it('of many runs owes every line but the rare ones and those that cannot be taken', () => {
+  it('of many runs must take every transition except rare and unreachable ones', () => {
     expect(() => assertCampaignCovered(covered)).not.toThrow();
     const transitions = { untaken: [...untaken, 'a: b line 1'] };
     expect(() => assertCampaignCovered({ ...covered, transitions })).toThrow(/never taken: a: b/u);
   });
 
-  it('of few runs owes nothing, but takes no line that cannot be taken', () => {
+  it('of few runs may miss transitions, but must not take an unreachable one', () => {
     const few = { runs: runsToCover - 1, transitions: { untaken: [...untaken, 'a: b line 1'] } };
     expect(() => assertCampaignCovered(few)).not.toThrow();
     expect(() => assertCampaignCovered({ ...few, transitions: { untaken: rareLines } })).toThrow(
-      /although/u,
+      /listed as unreachable/u,
     );
   });
 });

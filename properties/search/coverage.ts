@@ -1,7 +1,6 @@
 /**
- * Transition coverage of campaigns: every line of the statecharts is taken, by ordinary runs or, if
- * it is rare, by schedules that are aimed at it; or it cannot be taken, and is listed with the
- * reason.
+ * Transition coverage of campaigns. Every statechart transition must be taken by random runs or, if
+ * it is rare, by a targeted schedule. Otherwise it must be listed as unreachable, with a reason.
  */
 
 import { allLaws } from '../laws/allLaws.js';
@@ -11,8 +10,8 @@ import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachable.js';
 
 /**
- * Lines that ordinary campaigns need not take: one run in 200 does, or fewer. A schedule is aimed
- * at each.
+ * Transitions that a random campaign need not take, because at most one run in 200 does. Each has a
+ * targeted schedule.
  */
 export const rareLines: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
@@ -34,12 +33,12 @@ export const rareLines: readonly string[] = [
   'completing: snapshotFailed line 1',
 ];
 
-/** After so many ordinary runs all lines are taken but the rare ones and those that cannot be. */
+/** Number of random runs that must cover all transitions except the rare and unreachable ones. */
 export const runsToCover = 3_000;
 
 /**
- * Throws `NotCovered` if a campaign of so many runs has not taken what it should, or has taken what
- * cannot be. Campaigns of fewer than {@link runsToCover} runs owe no line.
+ * Throws `NotCovered` if a campaign missed a transition or took an unreachable one. A campaign of
+ * fewer than {@link runsToCover} runs may miss any transition.
  */
 export function assertCampaignCovered(campaign: {
   readonly runs: number;
@@ -49,17 +48,17 @@ export function assertCampaignCovered(campaign: {
   assertCovered(transitions, runs < runsToCover ? transitions.untaken : rareLines);
 }
 
-/** What came of the schedule that is aimed at a line. */
+/** The result of playing a targeted schedule. */
 export interface Aimed {
-  /** The first seed with which it takes the line; undefined: none does. */
+  /** The first seed with which the transition is taken, or undefined if there is none. */
   readonly seed: number | undefined;
-  /** What its runs have taken up to there. */
+  /** The coverage of all runs up to that seed. */
   readonly transitions: Transitions;
 }
 
 /**
- * Plays the schedule that is aimed at this line, with one seed after another, until it is taken.
- * @throws Error if a law breaks
+ * Plays the targeted schedule for a transition with successive seeds, until it is taken.
+ * @throws Error if an invariant is violated
  */
 export function aimAt(line: string): Aimed {
   const schedule = aimedSchedules[line]!;

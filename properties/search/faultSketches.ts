@@ -1,6 +1,6 @@
 /**
- * Faults as they are drawn: first what any kind may need, then, when it is known which kinds a run
- * has, the fault.
+ * Generates faults in two phases. A sketch holds random parameters for any kind of fault. It
+ * becomes a concrete fault once the run's set of fault kinds is known.
  */
 import * as fc from 'fast-check';
 import type { MessageType } from '../../machines/messages.js';
@@ -14,8 +14,7 @@ import {
 } from '../../sim/faults/fault.js';
 
 /**
- * Troubles come together: half of all instants lie shortly after a multiple of a quarter of a
- * second.
+ * Generates a time. Half of all times lie just after a multiple of 250 ms, so that faults overlap.
  */
 export function instant(forMs: number): fc.Arbitrary<number> {
   const quarter = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
@@ -28,10 +27,10 @@ export function instant(forMs: number): fc.Arbitrary<number> {
   );
 }
 
-/** All kinds but those that `memberChanges.ts` draws, who know who could come. */
+/** All fault kinds except the membership faults, which `memberChanges.ts` generates. */
 export type SketchedKind = Exclude<FaultKind, 'change' | 'rejoin'>;
 
-/** A fault before it is known which kinds this run has: what any kind may need. */
+/** Random parameters for a fault whose kind is not yet known. `kind` indexes the run's kinds. */
 export interface Sketch {
   readonly at: number;
   readonly dur: number;
@@ -57,7 +56,7 @@ export function sketch(forMs: number): fc.Arbitrary<Sketch> {
 }
 
 /**
- * Mostly those that matter: who leads, who does something that the protocol rests on, who is next.
+ * Generates a fault's target, weighted toward the leader and servers at critical protocol steps.
  */
 export function target(): fc.Arbitrary<Target> {
   const others = ['upToDate', 'onlyUpToDate', 'follower', 'candidate'] as const;
@@ -77,7 +76,7 @@ function deed(): fc.Arbitrary<Deed> {
   );
 }
 
-/** So late can anything be, or happen again, in those faults that are about a run's length. */
+/** Upper bound for the delay of a replayed message, in ms. */
 const longMs = 2_000;
 
 export function faultWindow(
@@ -135,7 +134,7 @@ export function faultOf(
 
 type OfSome = 'loss' | 'lossOf' | 'duplication' | 'replay' | 'corruption' | 'delay';
 
-/** A fault of some messages, by chance. */
+/** Builds a fault that hits a random percentage of messages. */
 function faultOfSome(kind: OfSome, percent: number, ms: number): Fault {
   switch (kind) {
     case 'lossOf':

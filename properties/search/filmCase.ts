@@ -1,4 +1,4 @@
-/** Films of cases: with the own state machine of the search, under all laws, and checked. */
+/** Records a case of the built-in running sum for the run page, with all invariants checked. */
 import { runningSum as runningSumModel } from '../../sim/linearizability/runningSum.js';
 import { type Film, film } from '../../sim/page/film.js';
 import { allLaws } from '../laws/allLaws.js';
@@ -6,13 +6,13 @@ import type { Case } from './campaign.js';
 import { type PlayOptions, runningSum } from './play.js';
 
 export interface FilmCaseOptions extends Omit<PlayOptions, 'onEvent'> {
-  /** Stop at this virtual time, ms. */
+  /** The virtual time at which to stop, in ms. */
   readonly until?: number | undefined;
-  /** Whether each step tells what each guard said (false). */
+  /** Whether each step records the results of its guards (default false). */
   readonly guards?: boolean | undefined;
 }
 
-/** Plays one case, as `play` does, and keeps all that a page of it shows. */
+/** Plays one case like `play`, and records everything that the run page shows. */
 export function filmCase(one: Case, { laws = allLaws, ...options }: FilmCaseOptions = {}): Film {
   return film({ ...one, stateMachine: runningSum, model: runningSumModel, laws, ...options });
 }

@@ -1,9 +1,9 @@
-/** What clients ask for, as it is drawn. */
+/** Generators of client requests. */
 import * as fc from 'fast-check';
 import { type LoadItem, sessionClientsFrom } from '../../sim/schedule.js';
 import { instant } from './faultSketches.js';
 
-/** One of the clients with a session stops. */
+/** Generates the shutdown of a client that has a session. */
 export function stop(forMs: number): fc.Arbitrary<{ at: number; client: number; stop: true }> {
   return fc.record({
     at: instant(forMs),

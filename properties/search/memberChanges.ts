@@ -1,41 +1,41 @@
 /**
- * Members that change during a run: one set after another, most of them a server or two apart, so
- * that there is somebody left to come. Whoever begins with an empty folder waits to be wanted.
+ * Generates membership changes. Most add or remove one or two servers, so that spare servers remain
+ * for later changes. Servers that are not initial members start empty and wait to be added.
  */
 import * as fc from 'fast-check';
 import type { FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { instant, type SketchedKind, target } from './faultSketches.js';
 
-/** Whether a kind of fault is drawn elsewhere. */
+/** Whether `faultSketches.ts` generates this kind of fault. */
 export function isSketched(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin';
 }
 
-/** How many there are, mostly enough for several changes. */
+/** Cluster sizes, including spare servers. Most allow several changes. */
 const sizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
 
 interface Turn {
   readonly at: number;
   readonly dur: number;
-  /** How many leave, and how many come. */
+  /** Number of servers that leave, and that join. */
   readonly leave: number;
   readonly come: number;
-  /** Who leaves: counted from here on. */
+  /** Index of the first member that leaves. */
   readonly from: number;
-  /** Whether somebody wants the members from before, a moment later. */
+  /** Whether the change is reverted a few ms later. */
   readonly isTakenBack: boolean;
 }
 
 export interface MemberChangesOptions {
-  /** The kinds that a run may have. */
+  /** The fault kinds that a run may have. */
   readonly faults: readonly FaultKind[];
-  /** Whether the number of servers is given. */
+  /** Whether the caller fixed the number of servers. */
   readonly isSized: boolean;
   readonly forMs: number;
 }
 
-/** The same schedules: a third change their members, or all where nothing else is asked. */
+/** Adds membership changes to a third of the schedules, or to all if no other fault is allowed. */
 export function withMemberChanges<C>(
   plain: fc.Arbitrary<Schedule<C>>,
   { faults, isSized, forMs }: MemberChangesOptions,
@@ -71,7 +71,7 @@ function turn(forMs: number): fc.Arbitrary<Turn> {
   });
 }
 
-/** Somebody comes back under its old id, with a new folder. */
+/** A server returns under its old id with a new data folder. */
 function comeback(forMs: number): fc.Arbitrary<FaultWindow> {
   return fc.record({
     at: instant(forMs),
@@ -80,7 +80,7 @@ function comeback(forMs: number): fc.Arbitrary<FaultWindow> {
   });
 }
 
-/** Whom each turn leads to, if the one before has: at least one server is always left. */
+/** Converts changes to fault windows, assuming that each succeeds. One member always remains. */
 function changes(turns: readonly Turn[], founders: number, servers: number): FaultWindow[] {
   let members = Array.from({ length: founders }, (_, number) => number);
   let next = founders;

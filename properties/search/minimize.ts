@@ -1,8 +1,8 @@
 /**
- * Takes away from a failing schedule whatever it fails without: first all that comes after the
- * broken law, then windows and requests in ever smaller groups, then settings, then time. Schedules
- * are made for this: a window heals by itself, chance is keyed by what it is for, and what is not
- * listed is benign, so that parts do not move each other.
+ * Shrinks a failing schedule by delta debugging. Removes everything after the violation, then
+ * faults and requests in ever smaller groups, then settings, and finally shortens the faults. This
+ * works because the parts of a schedule are independent: each fault heals by itself, random choices
+ * are keyed by their purpose, and anything that is not listed is benign.
  */
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
@@ -10,12 +10,12 @@ import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Violation } from '../../sim/law.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** Plays a schedule: the broken law, or undefined. */
+/** Plays a schedule, and returns the violation or undefined. */
 export type Verdict<C> = (schedule: Schedule<C>) => Violation | undefined;
 
 /**
- * A schedule that still breaks a law, and from which no single part can go; or, after `playsMax`, a
- * smaller one.
+ * Returns a smaller schedule that still fails. Unless `playsMax` runs are used up first, no single
+ * part of it can be removed.
  */
 export function minimize<C>(
   failing: Schedule<C>,
@@ -50,17 +50,17 @@ export function minimize<C>(
   }
   atOnce(windows, triesWindows);
   shorten(windows, triesWindows);
-  // What was needed beside long faults may not be beside short ones.
+  // A fault that was needed next to long faults may be redundant next to short ones.
   takeAway(windows, triesWindows);
   return best;
 }
 
-/** Where there are several groups. */
+/** The partitions between groups, in a multi-group schedule. */
 function cutOffsOf(schedule: Schedule<any> & Pick<Partial<GroupsSchedule>, 'cutOffs'>) {
   return schedule.cutOffs ?? [];
 }
 
-/** What came after the law was broken had no part in it. */
+/** Drops everything after the time of the violation. */
 function until<C>(schedule: Schedule<C>, at: number): Schedule<C> {
   return {
     ...schedule,
@@ -71,7 +71,7 @@ function until<C>(schedule: Schedule<C>, at: number): Schedule<C> {
   };
 }
 
-/** Tries without each half, each quarter, and so on, down to each single one. */
+/** Tries removing each half, each quarter, and so on down to single elements. */
 function takeAway<T>(list: () => readonly T[], tries: (rest: readonly T[]) => boolean): void {
   for (
     let size = Math.ceil(list().length / 2);
@@ -85,7 +85,7 @@ function takeAway<T>(list: () => readonly T[], tries: (rest: readonly T[]) => bo
   }
 }
 
-/** The schedule with ordinary disks, and with one setting less. */
+/** Returns simplifications, each of which resets one option, or all settings, to the default. */
 function plainer<C>({ slowDisksMs, settings = {}, ...rest }: Schedule<C>): Partial<Schedule<C>>[] {
   const candidates: Partial<Schedule<C>>[] = [{ settings: {} }];
   if (Object.keys(rest.clients ?? {}).length > 0) candidates.push({ clients: {} });
@@ -101,19 +101,19 @@ function plainer<C>({ slowDisksMs, settings = {}, ...rest }: Schedule<C>): Parti
   return candidates.filter(isPlayable);
 }
 
-/** What a schedule has that does not mention it. */
+/** The values that apply if a schedule omits them. */
 const usual = { segmentBytes: 256 * 1_024, sessionsMax: 4_096 } as const;
 
 function pick(name: keyof typeof usual): Partial<typeof usual> {
   return { [name]: usual[name] };
 }
 
-/** Settings belong together: not every one can go alone. */
+/** Settings depend on each other, so removing one can make the rest invalid. */
 function isPlayable<C>({ settings }: Partial<Schedule<C>>): boolean {
   return settings === undefined || settingsFlaw({ ...defaultSettings, ...settings }) === undefined;
 }
 
-/** Tries to begin each fault at its time, instead of at a deed. */
+/** Tries starting each fault at its fixed time instead of on a trigger. */
 function atOnce(
   windows: () => readonly FaultWindow[],
   tries: (windows: readonly FaultWindow[]) => boolean,
@@ -124,7 +124,7 @@ function atOnce(
   }
 }
 
-/** Tries half of each window's time, again and again. */
+/** Halves the duration of each fault for as long as the schedule still fails. */
 function shorten(
   windows: () => readonly FaultWindow[],
   tries: (windows: readonly FaultWindow[]) => boolean,

@@ -11,10 +11,10 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const noLeader: Law = {
   name: 'No Leader!',
-  sentence: 'Nobody leads.',
+  sentence: 'No server leads.',
   watch: () => ({
     sometimes: {},
-    step: (_, { after }) => (after.matches('leader') ? 'somebody leads' : undefined),
+    step: (_, { after }) => (after.matches('leader') ? 'a server leads' : undefined),
   }),
 };
 
@@ -25,10 +25,10 @@ function brokenWith(options: Search): LawBroken {
     if (error instanceof LawBroken) return error;
     throw error;
   }
-  throw new Error('the law was not broken');
+  throw new Error('the invariant was not violated');
 }
 
-describe('the report of a broken law', () => {
+describe('the report of a violation', () => {
   it('is a folder with schedule, trace, history, page and picture', () => {
     const { report, message, found } = brokenWith({
       reportDirectory: folder,
@@ -36,7 +36,7 @@ describe('the report of a broken law', () => {
     });
     expect(path.dirname(report!)).toBe(folder);
     expect(path.basename(report!)).toMatch(/^no-leader-/u);
-    expect(message).toContain(`Look through it: ${report}/page.html`);
+    expect(message).toContain(`Report: ${report}/page.html`);
     const names = ['history.jsonl', 'page.html', 'run.svg', 'schedule.json', 'trace.jsonl'];
     expect(readdirSync(report!).sort()).toEqual(names);
     const read = (name: string) => readFileSync(path.join(report!, name), 'utf8');
@@ -45,18 +45,18 @@ describe('the report of a broken law', () => {
     expect(read('page.html')).toMatch(/"futures":\{"of":1,"moments":\[(?:\{[^}]+\},?){60}\]/u);
   });
 
-  it('is not made unless it is asked for', () => {
+  it('is written only on request', () => {
     const { report, message } = brokenWith({});
     expect(report).toBeUndefined();
     expect(message).not.toContain('page.html');
   });
 
-  it('does not hide what was found where it cannot be written', () => {
+  it('does not hide the violation if it cannot be written', () => {
     const file = path.join(folder, 'file');
     writeFileSync(file, '');
     const { report, message } = brokenWith({ reportDirectory: file, reportFutures: 0 });
     expect(report).toBeUndefined();
-    expect(message).toContain('No Leader!: Nobody leads.');
-    expect(message).toContain('It could not be written down: ');
+    expect(message).toContain('No Leader!: No server leads.');
+    expect(message).toContain('Could not write the report: ');
   });
 });

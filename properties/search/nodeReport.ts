@@ -1,18 +1,18 @@
 /**
- * Writes down what a search has found, where there are files. The platform's module is asked for
- * when it is needed: what imports this runs in a browser, too.
+ * Writes a failure report to disk. `node:fs` is loaded on demand, because the modules that import
+ * this one also run in browsers.
  */
 
-/** What there is of Node, in Node. */
+/** Node's `process`, or undefined on other platforms. */
 const platform = (globalThis as { process?: typeof process }).process;
 
 /**
- * Writes these files into a folder, which is made if it is not there. Answers the folder, or why
- * nothing could be written: what was found is not to be lost by that.
+ * Writes `files` into `folder`, creating it if needed. Returns the folder, or the error: throwing
+ * it would hide the failure that is being reported.
  */
 export function writeReport(folder: string, files: ReadonlyMap<string, string>): string | Error {
   const disk = platform?.getBuiltinModule?.('node:fs');
-  if (disk === undefined) return new Error('there are no files here; leave reportDirectory out');
+  if (disk === undefined) return new Error('no file system on this platform; omit reportDirectory');
   try {
     disk.mkdirSync(folder, { recursive: true });
     for (const [name, text] of files) disk.writeFileSync(`${folder}/${name}`, text);

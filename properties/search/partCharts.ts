@@ -1,7 +1,7 @@
 /**
- * The charts of which a server is made besides its roles: a change of members, what it knows of a
- * follower, and of a snapshot on its way in. A server keeps them as plain data and steps them by
- * the charts' own functions, so which line of them was taken is seen by what a step has changed.
+ * Transition coverage for a server's subcharts: membership change, follower progress and snapshot
+ * installation. A server stores their states as plain data and steps them with plain functions, so
+ * the transition is inferred by comparing the context before and after each step.
  */
 import type { Step } from '../../actors/serverActor.js';
 import { changeMachine, changeState } from '../../machines/change.js';
@@ -12,7 +12,7 @@ import { type Progress, progressMachine } from '../../machines/progress.js';
 import type { Law } from '../../sim/law.js';
 import type { TransitionCounter } from './transitionCounter.js';
 
-/** Counts the lines of these charts. No law: it breaks never. */
+/** Returns an observer that counts the subcharts' transitions. It is never violated. */
 export function partCharts(counter: TransitionCounter): Law {
   counter.expect(changeMachine);
   counter.expect(progressMachine);
@@ -35,12 +35,12 @@ export function partCharts(counter: TransitionCounter): Law {
   };
   return {
     name: 'Lines of Parts',
-    sentence: 'Counts what becomes of changes, followers and snapshots, and breaks never.',
+    sentence: 'Counts the transitions of the subcharts, and is never violated.',
     watch: () => ({ sometimes: {}, step }),
   };
 }
 
-/** The line of a change that leads from one configuration of a leader to the next. */
+/** Returns the transition that leads from one configuration of a leader to the next. */
 function changeLine(event: string | undefined, was: Configuration, is: Configuration): string {
   const state = changeState(was);
   if (event !== 'ChangeMembers') return `${state}: committed line 1`;
@@ -53,7 +53,7 @@ function installationLine(event: string | undefined, { installation }: ServerCon
   return installation?.state === 'completing' ? 'chunk line 1' : 'chunk line 2';
 }
 
-/** The lines that lead from one to the other; an answer often makes a leader send at once. */
+/** Returns the transitions between two states. One step can take several: receive, then send. */
 function progressLines(was: Progress, is: Progress): string[] {
   const lines: string[] = [];
   const { installing } = is;

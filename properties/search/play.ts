@@ -1,4 +1,4 @@
-/** Plays schedules under all laws: those of the search's own state machine, or of another. */
+/** Runs one case in the simulator, on the built-in running sum or on another state machine. */
 import { fromReducer } from '../../actors/applying/fromReducer.js';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import { clientMachine } from '../../machines/client/client.js';
@@ -12,29 +12,29 @@ import type { Case } from './campaign.js';
 import { partCharts } from './partCharts.js';
 import type { TransitionCounter } from './transitionCounter.js';
 
-/** A small state machine whose answers depend on every command before. */
+/** A small state machine in which every result depends on all earlier commands. */
 export const runningSum = fromReducer({
   initial: 0,
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
 export interface PlayOptions {
-  /** All. */
+  /** The invariants to check (default: all). */
   readonly laws?: readonly Law[] | undefined;
-  /** A mutant in place of the server's machine. */
+  /** Replaces the server's machine, for mutation testing. */
   readonly machine?: typeof server | undefined;
-  /** Another machine in place of that of clients. */
+  /** Replaces the client's machine. */
   readonly clientMachine?: typeof clientMachine | undefined;
-  /** Called with every event, for a trace. */
+  /** Receives every trace event. */
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;
 }
 
-/** Plays one case to its end, or to the first broken law. */
+/** Plays one case to its end, or to the first violation. */
 export function play(one: Case, { laws = allLaws, ...machines }: PlayOptions = {}): Run {
   return playOn(runningSum, one, { laws, ...machines });
 }
 
-/** The same with another state machine. */
+/** Like `play`, with a custom state machine. */
 export function playOn<C, R>(
   stateMachine: MakeStateMachine<C, R, any, any>,
   { schedule, seed }: Case<C>,
@@ -49,7 +49,7 @@ export interface Played {
   readonly servers: readonly string[];
 }
 
-/** The same, and what happened; if `until` is given, only up to this virtual time, ms. */
+/** Like `play`, and also returns the trace. Stops at the virtual time `until` (ms), if given. */
 export function playForTrace(
   { schedule, seed }: Case,
   options: PlayOptions & { readonly until?: number | undefined; readonly guards?: boolean } = {},
@@ -65,7 +65,7 @@ export function playForTrace(
   return { run: simulation.result(), trace, servers };
 }
 
-/** The same laws and machine, which tell of the lines of the statecharts that are taken. */
+/** Returns play options that report every transition taken to `counter`. */
 export function countedBy(
   counter: TransitionCounter,
   { laws = allLaws, machine = server }: PlayOptions = {},

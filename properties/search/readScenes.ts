@@ -1,22 +1,19 @@
-/**
- * Scenes about reads: what a leader may still answer while one follower gets a snapshot, and when
- * it has told another one to take over.
- */
+/** Templates for reads. */
 import * as fc from 'fast-check';
 import type { Fault, Target } from '../../sim/faults/fault.js';
 import { type Asking, commandsOf, during, readsOf, type Scene, some } from './sceneParts.js';
 
-/** They are over before the next heartbeat. */
+/** Leases that expire before the next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
 
-/** What befalls a leader that is being asked: mostly a pause, after which it knows little. */
+/** Faults for a leader that is serving reads. Pauses are most likely, since they leave it stale. */
 const disturbances = [
   ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
 ];
 
 /**
- * A follower was away, and gets a snapshot piece by piece, while clients read. Its leader is
- * disturbed meanwhile: it hears late, is cut off, or hands over.
+ * A returning follower receives a snapshot in chunks while clients read. Meanwhile the leader is
+ * paused or cut off, or transfers leadership.
  */
 export function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: Asking<C>) {
   return fc
@@ -57,8 +54,8 @@ export function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query 
 }
 
 /**
- * A leader that reads by leases hands over, and nothing comes of it: whom it has chosen does not
- * hear of it, or too late. Clients go on reading, also when it has given up.
+ * A leader that serves lease reads starts a transfer, which fails because TimeoutNow arrives late
+ * or never. Clients keep reading, also after the transfer is aborted.
  */
 export function vainTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Asking<C>) {
   return fc
@@ -74,7 +71,7 @@ export function vainTransfer<C>(at: fc.Arbitrary<number>, { command, query }: As
       later: fc.constantFrom(...(['isolate', 'mute', 'deafen', 'transfer'] as const)),
     })
     .map(({ at, unheard, beforeMs, moreMs, commands, queries, ...rest }): Scene<C> => {
-      // It gives up when an election would have taken too long.
+      // The leader aborts the transfer after `electionTimeoutMaxMs`.
       const { electionTimeoutMaxMs, laterMs, later } = rest;
       const unheardMs = beforeMs + electionTimeoutMaxMs + moreMs;
       return {
@@ -86,7 +83,7 @@ export function vainTransfer<C>(at: fc.Arbitrary<number>, { command, query }: As
           during(at + laterMs, 400, { kind: later, server: 'leader' }),
         ],
         load: [
-          // It has not got all that it needs when it is chosen.
+          // These commands leave the successor behind at the moment when it is chosen.
           ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
           ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
           ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
@@ -95,7 +92,7 @@ export function vainTransfer<C>(at: fc.Arbitrary<number>, { command, query }: As
     });
 }
 
-/** What keeps a successor from hearing that it is one. */
+/** Generates a fault that keeps TimeoutNow from reaching the successor. */
 function unheardSuccessor(): fc.Arbitrary<Fault> {
   const lost: Fault = { kind: 'lossOf', type: 'TimeoutNowRequest', percent: 100 };
   return fc.oneof(

@@ -1,23 +1,23 @@
-/** What scenes are made of: who asks for what, and when something goes wrong. */
+/** Building blocks of templates. */
 import * as fc from 'fast-check';
 import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 
-/** A part of a schedule that belongs together. */
+/** A partial schedule whose faults, load and settings are designed to work together. */
 export type Scene<C> = Partial<Schedule<C>> & Pick<Schedule<C>, 'windows' | 'load'>;
 
-/** What clients ask for. */
+/** Generators of the clients' commands and queries. */
 export interface Asking<C> {
   readonly command: fc.Arbitrary<C>;
   readonly query: fc.Arbitrary<unknown>;
 }
 
-/** A fault from `at` on, for `dur`. */
+/** A fault that starts at `at` and lasts for `dur` ms. */
 export function during(at: number, dur: number, fault: Fault): FaultWindow {
   return { at, dur, fault };
 }
 
-/** One client asks for these, one after the other. */
+/** Two clients take turns sending these commands. */
 export function commandsOf<C>(
   from: number,
   everyMs: number,
@@ -26,7 +26,7 @@ export function commandsOf<C>(
   return commands.map((command, n) => ({ at: from + n * everyMs, client: n % 2, command }));
 }
 
-/** Several clients ask, in turn: a few of them hold to a leader that is deposed. */
+/** Five clients take turns sending these queries, so that some still use a deposed leader. */
 export function readsOf<C>(
   from: number,
   everyMs: number,
@@ -38,7 +38,7 @@ export function readsOf<C>(
   });
 }
 
-/** So many of these. */
+/** Generates an array of `minLength` to `maxLength` elements. */
 export function some<T>(what: fc.Arbitrary<T>, least: number, most: number): fc.Arbitrary<T[]> {
   return fc.array(what, { minLength: least, maxLength: most, size: 'max' });
 }

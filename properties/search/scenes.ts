@@ -1,7 +1,7 @@
 /**
- * Scenes: troubles that random instants seldom bring together, each with the settings and the
- * requests that it takes. A run has one of them or none. What chance draws is when, whom and how
- * long; any part can go without the rest.
+ * Fault templates: combinations of faults that independent random timing rarely produces, each with
+ * the settings and load that it needs. A run uses at most one template. Times, targets and
+ * durations are random, and shrinking can remove any part.
  */
 import * as fc from 'fast-check';
 import type { FaultKind } from '../../sim/faults/fault.js';
@@ -12,10 +12,10 @@ import { betweenSegments, longBacklog } from './backlogScenes.js';
 import { snapshotWithReads, vainTransfer } from './readScenes.js';
 import { type Scene, some } from './sceneParts.js';
 
-/** So long is a run, unless somebody wants another, virtual ms. */
+/** Default length of a run, in virtual ms. */
 export const forMsDefault = 4_000;
 
-/** What clients ask for (numbers, and the state as it is), and what may go wrong (all). */
+/** The subset of `ScheduleOptions` that templates respect. */
 interface SceneOptions<C> {
   readonly command?: fc.Arbitrary<C>;
   readonly query?: fc.Arbitrary<unknown>;
@@ -26,7 +26,7 @@ interface SceneOptions<C> {
   readonly loadMax?: number;
 }
 
-/** A scene as the whole of a run, as far as these options let it happen. */
+/** Turns a template into a full schedule, without the parts that the options exclude. */
 export function staged<C>(
   scene: Scene<C>,
   { servers, forMs }: Pick<Schedule<C>, 'servers' | 'forMs'>,
@@ -60,12 +60,12 @@ export function sceneOf<C>(options: SceneOptions<C>): fc.Arbitrary<Scene<C>> {
     { arbitrary: vainTransfer(at, asking), weight: 3 },
     { arbitrary: betweenSegments(at, asking), weight: 3 },
     { arbitrary: longBacklog(at, asking), weight: 3 },
-    // There are many of them.
+    // A higher weight, because there are many targeted schedules.
     { arbitrary: known(command), weight: 4 },
   );
 }
 
-/** A schedule that is aimed at a rare line; where clients ask for no numbers, with these. */
+/** Picks a targeted schedule. If `command` is given, it replaces the numeric commands. */
 function known<C>(command: fc.Arbitrary<C> | undefined): fc.Arbitrary<Scene<C>> {
   const schedule = fc.constantFrom(...Object.values(aimedSchedules)).map(endingInTime);
   if (command === undefined) return schedule as fc.Arbitrary<unknown> as fc.Arbitrary<Scene<C>>;
@@ -77,7 +77,7 @@ function known<C>(command: fc.Arbitrary<C> | undefined): fc.Arbitrary<Scene<C>> 
   });
 }
 
-/** Its faults are over with it, so that the cluster can go on. */
+/** Ends all faults when the schedule ends, so that the cluster can make progress afterwards. */
 function endingInTime(schedule: Schedule<number>): Schedule<number> {
   const { forMs } = schedule;
   const windows = schedule.windows.map((one) => ({

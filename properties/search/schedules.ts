@@ -1,7 +1,7 @@
 /**
- * Schedules as arbitraries: what fast-check draws, and how it takes away again what does not
- * matter. Windows are in absolute time and heal by themselves, and whatever is not listed is
- * benign, so that any part of a schedule can go without moving the rest.
+ * The fast-check generator of schedules: faults, client requests and settings. Fault windows use
+ * absolute times and heal by themselves, and anything that is not listed is benign. So shrinking
+ * can remove any part of a schedule without shifting the rest.
  */
 import * as fc from 'fast-check';
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
@@ -21,43 +21,43 @@ import { swarmSettings } from './swarmSettings.js';
 
 export interface ScheduleOptions<C = number> {
   /**
-   * The size of clusters, or those that are drawn from (mostly 3 and 5; three servers can never
-   * show a doubly counted vote).
+   * The cluster size, or the sizes to choose from. The default is mostly 3 and 5: three servers can
+   * never expose a vote that is counted twice.
    */
   readonly servers?: number | readonly number[];
-  /** The kinds that a run may have; each run draws which of them exist in it at all. */
+  /** The allowed fault kinds. Each run enables a random subset of them. */
   readonly faults?: readonly FaultKind[];
-  /** How long runs are, virtual ms (4,000). */
+  /** Length of a run, in virtual ms (default 4,000). */
   readonly forMs?: number;
-  /** At most so many fault windows (24) and requests (60). */
+  /** Maximum number of fault windows (default 24) and of requests (default 60). */
   readonly windowsMax?: number;
   readonly loadMax?: number;
-  /** What clients ask for (numbers, to be added), */
+  /** Generates the clients' commands (default: numbers to add). */
   readonly command?: fc.Arbitrary<C>;
-  /** and what they query (nothing but the state as it is). */
+  /** Generates the clients' queries (default: undefined, which reads the whole state). */
   readonly query?: fc.Arbitrary<unknown>;
 }
 
-/** What a campaign draws its schedules from. */
+/** A generator of schedules for a campaign. */
 export type Schedules<C = number> = fc.Arbitrary<Schedule<C>>;
 
-/** The same schedule, again and again. */
+/** Returns a generator that always produces `schedule`. */
 export function always<C>(schedule: Schedule<C>): Schedules<C> {
   return fc.constant(schedule);
 }
 
-/** The kinds of the ordinary search: those that every law survives. */
+/** The default fault kinds: those under which every invariant must hold. */
 export const faultKinds: readonly FaultKind[] = survivable;
 
-/** Those that destroy durable state: most runs have none, and so enough servers to the end. */
+/** Kinds that destroy durable state. Most runs have none, so that a quorum survives to the end. */
 const destroying: ReadonlySet<FaultKind> = new Set(
   faultKinds.filter((kind) => faultRules[kind].ruins !== undefined),
 );
 
-/** Mostly those that people run, and now and then each of the others. */
+/** Cluster sizes, weighted toward those used in practice. */
 const sizes = [3, 3, 3, 3, 5, 5, 5, 5, 1, 2, 4, 6, 7] as const;
 
-/** What may be wrong for good, with the others going on without it, or all in spite of it. */
+/** Kinds that may be permanent: the cluster must make progress while they are active. */
 const lastingKinds = [
   ...(['deafen', 'mute', 'isolate', 'flap', 'clog', 'slowLink', 'bridge', 'ring'] as const),
   ...(['crash', 'kill', 'pause', 'impatient', 'drift', 'strobe'] as const),
@@ -65,7 +65,7 @@ const lastingKinds = [
   ...(['duplication', 'replay', 'wipe', 'bitRot', 'loseFile'] as const),
 ];
 
-/** A fault that does not end. */
+/** Generates a permanent fault. */
 function lastingFault(): fc.Arbitrary<Fault> {
   const sketched = fc.record({
     kind: fc.constantFrom(...lastingKinds),
@@ -76,12 +76,12 @@ function lastingFault(): fc.Arbitrary<Fault> {
   return sketched.map(({ kind, ...rest }) => faultOf(kind, { ...rest, side: [0] }));
 }
 
-/** The faults of the figures of the paper: who is cut off, who is down, who stands still. */
+/** The faults in the Raft paper's figures: partitions, crashes and pauses. */
 const classic: readonly FaultKind[] = [
   ...(['isolate', 'crash', 'partition', 'deafen', 'mute', 'pause'] as const),
 ];
 
-/** Which kinds exist in a run: mostly a few, since many keep each other from going far. */
+/** Picks a run's fault kinds. Usually only a few, because many at once keep a run shallow. */
 function kindsAmong(all: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
   const faults = all.filter(isSketched);
   if (faults.length === 0) return fc.constant([]);
@@ -102,7 +102,7 @@ function kindsAmong(all: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKi
   );
 }
 
-/** What a run is drawn from, before it is known which kinds it has. */
+/** The random parts of a run, before its sketches are turned into faults. */
 interface Draft<C> {
   readonly kinds: readonly SketchedKind[];
   readonly windows: readonly Sketch[];
@@ -112,7 +112,7 @@ interface Draft<C> {
   readonly isHarsh: boolean;
 }
 
-/** Throws a TypeError where a kind of fault is none. */
+/** Returns a generator of schedules. Throws a TypeError for an unknown fault kind. */
 export function schedules<C = number>(options: ScheduleOptions<C> = {}): Schedules<C> {
   const { faults = faultKinds, forMs = forMsDefault, servers: sized } = options;
   assertKinds(faults);
@@ -126,7 +126,7 @@ export function schedules<C = number>(options: ScheduleOptions<C> = {}): Schedul
   return withMemberChanges(plain, { faults, isSized: sized !== undefined, forMs });
 }
 
-/** Anything that may go wrong, in any order. */
+/** Generates a schedule of random faults, without a template. */
 function medley<C>(options: ScheduleOptions<C>): Schedules<C> {
   const { servers = sizes, faults = faultKinds, forMs = forMsDefault } = options;
   return fc
@@ -142,7 +142,7 @@ function medley<C>(options: ScheduleOptions<C>): Schedules<C> {
       sessionsMax: fc.constantFrom(4_096, 4_096, 4_096, 1, 2),
       clients: fc.option(fc.constantFrom(...fewOrShort), { freq: 2 }),
       stops: fc.array(stop(forMs), { maxLength: Math.min(2, options.loadMax ?? 2), size: 'max' }),
-      // Drawn last, so that what a seed drew before this existed is still what it draws.
+      // Generated last: an earlier position would change the schedule that each seed produces.
       fewRecords: fc.nat(11).map((drawn) => fewRecords[11 - drawn] ?? {}),
       areAllSlow: fc.nat(11).map((drawn) => drawn === 11),
     })
@@ -167,7 +167,7 @@ function medley<C>(options: ScheduleOptions<C>): Schedules<C> {
     });
 }
 
-/** Disks on which saving a vote takes about as long as a server waits for its leader. */
+/** Disks so slow that saving a vote takes about one election timeout. */
 function slowDisks(servers: number): Pick<Schedule, 'slowDisksMs'> {
   return { slowDisksMs: Array.from({ length: servers }, () => 250) };
 }
@@ -176,10 +176,10 @@ function assertKinds(kinds: readonly string[]): void {
   const known = Object.keys(faultRules);
   const unknown = kinds.find((kind) => !known.includes(kind));
   if (unknown === undefined) return;
-  throw new TypeError(`"${unknown}" is no kind of fault; the kinds are ${known.join(', ')}`);
+  throw new TypeError(`unknown fault kind "${unknown}"; the kinds are ${known.join(', ')}`);
 }
 
-/** Either trouble here and there, or a story or two with little besides. */
+/** Generates either many independent faults, or one or two fault chains and few other faults. */
 function plotOf<C>(options: ScheduleOptions<C>, forMs: number) {
   const { windowsMax = 24, loadMax = 60, query = fc.constant(undefined) } = options;
   const command = options.command ?? (fc.nat(1_000) as fc.Arbitrary<unknown> as fc.Arbitrary<C>);
@@ -214,10 +214,7 @@ function windowsOf<C>(
   ];
 }
 
-/**
- * In a harsh run many messages overtake each other from its beginning to its end, and some are
- * heard again; leadership changes hands.
- */
+/** The faults of a harsh run: constant reordering and replay, and frequent leadership transfers. */
 function harshWindows(forMs: number): FaultWindow[] {
   const transfers = Array.from({ length: Math.floor(forMs / 250) }, (_, n) => ({
     at: 250 * (n + 1),
@@ -231,14 +228,14 @@ function harshWindows(forMs: number): FaultWindow[] {
   ];
 }
 
-/** There everything goes by snapshots, in the smallest of pieces. */
+/** In a harsh run, followers catch up only through snapshots, sent in tiny chunks. */
 const harsh: Partial<Settings> = {
   snapshotAfterEntries: 1,
   trailingEntriesMax: 0,
   chunkBytesMax: 50,
 };
 
-/** Clients with one request under way, or two; that soon ask again, or leave their sessions. */
+/** Client variants: a small request window, a short retry timeout, or a short session lifetime. */
 const fewOrShort: readonly Partial<ClientSettings>[] = [
   { requestsInFlightMax: 1 },
   { unansweredMax: 2 },
@@ -246,7 +243,7 @@ const fewOrShort: readonly Partial<ClientSettings>[] = [
   { sessionUnusedMs: 100 },
 ];
 
-/** Segments of one record, or of three: what a log does at the end of one it does all the time. */
+/** Segments of one or three records, so that the log rotates constantly. */
 const fewRecords: readonly WalLimits[] = [
   { segmentBytes: 2_048, segmentRecordsMax: 1 },
   { segmentBytes: 2_048, segmentRecordsMax: 1 },

@@ -1,7 +1,7 @@
 /**
- * Stories: a few faults that follow from each other, as they do in the figures of the paper. A
- * leader is cut off, and clients go on asking; its successor is hit just before or after the first
- * is back. Random instants seldom come so together.
+ * Fault chains: a few faults timed relative to each other, as in the figures of the Raft paper. For
+ * example, a leader is cut off while clients keep writing, and its successor fails just as the old
+ * leader returns. Independent random times rarely line up like that.
  */
 import * as fc from 'fast-check';
 import type { Target } from '../../sim/faults/fault.js';
@@ -10,27 +10,27 @@ import type { Sketch } from './faultSketches.js';
 
 export interface Story<C> {
   readonly acts: readonly Sketch[];
-  /** What clients ask for meanwhile. */
+  /** The client requests during the chain. */
   readonly load: readonly LoadItem<C>[];
 }
 
-/** One act before it is known when it begins. */
+/** One fault of a chain and its load, before its start time is known. */
 interface Act<C> {
   readonly sketch: Omit<Sketch, 'at' | 'dur' | 'when'>;
   readonly dur: number;
-  /** After the one before it has begun, or ended. */
+  /** Whether `gapMs` counts from the beginning or the end of the previous link. */
   readonly follows: 'beginning' | 'end';
-  /** How long after; before, if negative. */
+  /** Offset from that point, in ms. May be negative. */
   readonly gapMs: number;
   readonly commands: readonly C[];
-  /** Who asks: one client all the while, as one that holds to a leader does. */
+  /** The one client that sends all commands, so that they keep going to the same leader. */
   readonly client: number;
   readonly everyMs: number;
-  /** What others query meanwhile, each of them another client. */
+  /** Queries during the fault, each from a different client. */
   readonly reads: readonly unknown[];
 }
 
-/** Whom an act befalls: who leads, who leads next, or whom that rests on. */
+/** Preferred targets: the leader, its successor, and the servers that they depend on. */
 const leads: readonly Target[] = ['leader', 'elected', 'voter', 'committer', 'quorum', 'upToDate'];
 
 export function storyOf<C>(

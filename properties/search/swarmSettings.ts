@@ -1,11 +1,11 @@
-/** Settings as a search draws them: each run has others, and few have those of production. */
+/** Random server settings. */
 import * as fc from 'fast-check';
 import type { Settings } from '../../machines/settings.js';
 import { hasty } from './aimedWindows.js';
 
 /**
- * Swarm: some runs have one entry a message, a window of one, a snapshot after every entry or two,
- * sent in small pieces, or election timeouts that nearly meet.
+ * Generates settings for swarm testing. Few runs get the production values: most have one entry per
+ * message, a window of one, frequent snapshots, tiny chunks, or a narrow election timeout range.
  */
 export function swarmSettings(): fc.Arbitrary<Partial<Settings>> {
   return fc

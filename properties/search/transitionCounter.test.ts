@@ -1,4 +1,4 @@
-/** Tests of the coverage of statecharts: a line counts as taken when it was, and not before. */
+/** Tests of transition coverage. */
 import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
 import { progressMachine, unknownProgress } from '../../machines/progress.js';
@@ -32,7 +32,7 @@ const lines = [
 ];
 
 describe('a transition counter', () => {
-  it('tells the lines of a chart that were not taken', () => {
+  it('reports the transitions that were not taken', () => {
     const counter = new TransitionCounter();
     const actor = createActor(counter.counted(door)).start();
     expect(counter.result.untaken.toSorted()).toEqual(lines.toSorted());
@@ -47,7 +47,7 @@ describe('a transition counter', () => {
     expect(counter.result.taken).toBe(3);
   });
 
-  it('goes on counting where the machine is given other implementations', () => {
+  it('keeps counting after provide()', () => {
     const counter = new TransitionCounter();
     const stuck = counter.counted(door).provide({ guards: { isStuck: () => true } });
     createActor(stuck).start().send({ type: 'push' });
@@ -55,14 +55,14 @@ describe('a transition counter', () => {
     expect(counter.result.taken).toBe(1);
   });
 
-  it('leaves the machine as it was', () => {
+  it('does not affect the original machine', () => {
     const counter = new TransitionCounter();
     counter.counted(door);
     createActor(door).start().send({ type: 'push' });
     expect(counter.result.taken).toBe(0);
   });
 
-  it('puts campaigns together: what one of them took is taken', () => {
+  it('merges campaigns: a transition is taken if any of them took it', () => {
     const one = { taken: 1, total: 3, untaken: ['b', 'c'] };
     const other = { taken: 2, total: 3, untaken: ['b'] };
     expect(together([one, other])).toEqual({ taken: 2, total: 3, untaken: ['b'] });
@@ -73,7 +73,7 @@ describe('coverage', () => {
   const [impossible, another] = Object.keys(unreachable);
   const all = Object.keys(unreachable);
 
-  it('is whole when nothing is untaken but what cannot be taken, or only rarely', () => {
+  it('is complete if only unreachable and rare transitions are untaken', () => {
     expect(() => assertCovered({ untaken: all })).not.toThrow();
     expect(() =>
       assertCovered({ untaken: [...all, 'a: b line 1'] }, ['a: b line 1']),
@@ -81,14 +81,14 @@ describe('coverage', () => {
     expect(() => assertCovered({ untaken: [...all, 'a: b line 1'] })).toThrow(/never taken: a: b/u);
   });
 
-  it('is wrong when something was taken that cannot be', () => {
+  it('fails if an unreachable transition was taken', () => {
     const untaken = all.filter((line) => line !== impossible);
-    expect(() => assertCovered({ untaken })).toThrow(`taken, although: ${impossible}`);
+    expect(() => assertCovered({ untaken })).toThrow(`listed as unreachable: ${impossible}`);
     expect(() => assertCovered({ untaken })).toThrow(NotCovered);
     expect(() => assertCovered({ untaken })).not.toThrow(another);
   });
 
-  it('is excused only for lines that there are', () => {
+  it('lists only existing transitions as unreachable', () => {
     const counter = new TransitionCounter();
     counter.expect(server);
     partCharts(counter);
@@ -96,8 +96,8 @@ describe('coverage', () => {
   });
 });
 
-describe('a server that is counted', () => {
-  it('does what any other does', () => {
+describe('an instrumented server', () => {
+  it('behaves exactly like a plain one', () => {
     const load = [600, 700].map((at) => ({ at, client: 0, command: 1 }));
     const schedule = { servers: 3, forMs: 1_000, windows: [], load, deviations: [] };
     const counter = new TransitionCounter();
@@ -108,7 +108,7 @@ describe('a server that is counted', () => {
     expect(counter.result.untaken).not.toContain('preCandidate: always line 1');
   });
 
-  it('tells a search how much of the charts it has tried', () => {
+  it('reports its coverage to a search', () => {
     const { transitions } = search({
       runs: 3,
       servers: [3],
@@ -121,8 +121,8 @@ describe('a server that is counted', () => {
   });
 });
 
-describe('the charts of the parts of a server', () => {
-  it('are counted by what a step has changed', () => {
+describe('the subcharts of a server', () => {
+  it('are counted by comparing the context before and after a step', () => {
     const counter = new TransitionCounter();
     const run = new WritingRun(partCharts(counter));
     const probing = unknownProgress(2, 0);

@@ -1,7 +1,7 @@
 /**
- * Transition coverage: which lines of the statecharts were taken, over however many runs. A line is
- * one candidate of one event in one state, named by state, event and place, as in
- * `follower: AppendEntriesRequest line 3`. Machines that are not counted know nothing of it.
+ * Counts which statechart transitions are taken, across any number of runs. A transition is named
+ * by state, event and position, as in `follower: AppendEntriesRequest line 3`. Counting uses an
+ * instrumented copy of the machine, so the original is unaffected.
  */
 import type { AnyActorScope, AnyStateMachine, AnyTransitionDefinition } from 'xstate';
 import type { LineListener } from '../../machines/ruleTable.js';
@@ -10,16 +10,16 @@ import { onLinesTaken } from '../../machines/xstateInternals.js';
 type StateNode = AnyStateMachine['root'];
 type Lines = ReadonlyMap<AnyTransitionDefinition, string>;
 
-/** How much of the charts was taken. */
+/** Transition coverage. */
 export interface Transitions {
   readonly taken: number;
   readonly total: number;
-  /** The lines that were not, by name. */
+  /** Names of the transitions that were never taken. */
   readonly untaken: readonly string[];
 }
 
 export class TransitionCounter {
-  /** Every line of every chart, and whether it was taken. */
+  /** Whether each known transition was taken, by name. */
   readonly #lines = new Map<string, boolean>();
 
   get result(): Transitions {
@@ -28,7 +28,7 @@ export class TransitionCounter {
     return { taken: total - untaken.length, total, untaken };
   }
 
-  /** The same machine, which tells of each line that it takes. */
+  /** Returns a copy of `machine` that reports each transition to this counter. */
   counted<M extends AnyStateMachine>(machine: M): M {
     this.expect(machine);
     const lines = linesOf(machine.root);
@@ -38,7 +38,7 @@ export class TransitionCounter {
     const systems = new WeakSet<object>();
     const counting: Partial<AnyStateMachine> & LineListener = {
       lineTaken: (line) => took([line as AnyTransitionDefinition]),
-      // Lines without an event are told by the system alone.
+      // Eventless transitions are reported only by XState's inspection events.
       getInitialSnapshot(this: AnyStateMachine, scope: AnyActorScope, input) {
         if (!systems.has(scope.system)) {
           systems.add(scope.system);
@@ -51,20 +51,20 @@ export class TransitionCounter {
     return Object.assign(Object.create(machine), counting);
   }
 
-  /** These lines are to be taken by somebody who tells it. */
+  /** Adds the transitions of `machine` to the total. The caller reports them with `take`. */
   expect(machine: AnyStateMachine): void {
     for (const name of linesOf(machine.root).values()) {
       if (!this.#lines.has(name)) this.#lines.set(name, false);
     }
   }
 
-  /** A line was taken. One that is in no chart is not counted. */
+  /** Marks a transition as taken. Ignores unknown names. */
   take(name: string): void {
     if (this.#lines.has(name)) this.#lines.set(name, true);
   }
 }
 
-/** Coverage of several campaigns together: a line is taken if one of them took it. */
+/** Merges the coverage of several campaigns: a transition is taken if any of them took it. */
 export function together(parts: readonly Transitions[]): Transitions {
   const [first, ...others] = parts;
   const isUntaken = (name: string) => others.every(({ untaken }) => untaken.includes(name));
@@ -73,7 +73,7 @@ export function together(parts: readonly Transitions[]): Transitions {
   return { taken: total - untaken.length, total, untaken };
 }
 
-/** The lines of a state's table and of those within it, by their place. */
+/** Names the transitions of a state and its descendants. */
 function linesOf(state: StateNode): Lines {
   const lines = new Map<AnyTransitionDefinition, string>();
   const always = ['always', state.always ?? []] as const;

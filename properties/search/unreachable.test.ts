@@ -1,4 +1,4 @@
-/** Tests of the law that holds the reasons for lines that cannot be taken against every step. */
+/** Tests of the invariant that checks why transitions are unreachable. */
 import { describe, expect, it } from 'vitest';
 import { WritingRun } from '../support/writingRun.js';
 import { unreachableLines } from './unreachable.js';
@@ -16,36 +16,36 @@ function started(): WritingRun {
   return run;
 }
 
-describe('a line that cannot be taken', () => {
-  it('is that of a server told to stand in a term that it has not heard of', () => {
+describe('Unreachable Lines', () => {
+  it('is violated by a TimeoutNow for a term that the server has not seen', () => {
     const run = started();
     expect(run.steps('a', {}, stand(3))).toBeUndefined();
     expect(run.steps('a', {}, stand(2))).toBeUndefined();
     expect(run.watch.sometimes).toEqual({ 'a server was told to stand in a term that it knew': 2 });
-    expect(run.steps('a', {}, stand(4))).toMatch(/term 4, and knows only 3/u);
+    expect(run.steps('a', {}, stand(4))).toMatch(/term 4, but is in term 3/u);
   });
 
-  it('may be taken so by a server that somebody has made forget', () => {
+  it('allows that for a server whose folder was replaced', () => {
     const run = started();
     run.watch.folderReplaced!('a');
     expect(run.steps('a', {}, stand(4))).toBeUndefined();
   });
 
-  it('is that of a server asked to append while it hands over', () => {
+  it('is violated by a proposal during a leadership transfer', () => {
     const run = started();
     run.steps('a', leading());
     expect(run.steps('a', leading({ transfer }), ask)).toBeUndefined();
-    expect(run.steps('a', {}, ask)).toMatch(/hands over to b/u);
+    expect(run.steps('a', {}, ask)).toMatch(/transfer to b/u);
   });
 
-  it('is that of a leader that hears of a snapshot of another', () => {
+  it('is violated when a leader stores a received snapshot', () => {
     const run = started();
     expect(run.steps('a', {}, stored)).toBeUndefined();
     run.steps('a', leading());
     expect(run.steps('a', {}, stored)).toMatch(/leads/u);
   });
 
-  it('is that of a server that hears of a message before it has arrived', () => {
-    expect(started().steps('a', {}, piece)).toMatch(/a piece of a message of b/u);
+  it('is violated by a message fragment', () => {
+    expect(started().steps('a', {}, piece)).toMatch(/a fragment of a message from b/u);
   });
 });

@@ -1,8 +1,7 @@
 /**
- * Lines of the charts that no campaign can take, by name, each with the reason. They stay in the
- * charts, since a chart alone cannot know the reason, which lies in what other servers say, in the
- * actor, or in the network. A law holds the reasons against every step, and breaks where one of
- * them does not.
+ * The transitions that no campaign can take, each with the reason. They stay in the charts because
+ * the reasons lie outside them: in other servers, the actor or the simulated network. An invariant
+ * checks these reasons at every step.
  */
 import type { Step } from '../../actors/serverActor.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -10,8 +9,8 @@ import type { Law, Watch } from '../../sim/law.js';
 import type { Transitions } from './transitionCounter.js';
 
 const toldInItsTerm =
-  'A leader tells to stand at once only whom it knows to hold its whole log, no-op included; ' +
-  'that server has answered in this term, and had saved the term before it answered.';
+  'A leader sends TimeoutNow only to a server that has its whole log, no-op included. ' +
+  'That server has responded in this term, and saved the term before responding.';
 
 export const unreachable: Readonly<Record<string, string>> = {
   'follower: TimeoutNowRequest line 1': toldInItsTerm,
@@ -19,28 +18,28 @@ export const unreachable: Readonly<Record<string, string>> = {
   'candidate: TimeoutNowRequest line 1': toldInItsTerm,
   'leader: TimeoutNowRequest line 1': toldInItsTerm,
   'transferring: ClientRequest line 1':
-    'The actor takes no proposals while its server hands over, and appends those that it has ' +
-    'taken before it begins to.',
+    'The actor accepts no proposals during a leadership transfer, and appends the ' +
+    'accepted ones before the transfer begins.',
   'leader: snapshotStored line 1':
-    'A server that takes office abandons what it was receiving, and hears no more of it.',
+    'A new leader abandons any snapshot that it was receiving, and gets no more events for it.',
   'settled: ChangeMembers line 1':
-    'Servers of a simulation stay where they are, and such a change only says where they went.',
+    'This change only updates addresses, and simulated servers never move.',
   'follower: pieceArrived line 1':
-    'Only TCP cuts a long message into pieces; the network of a simulation hands it on whole.',
+    'Only TCP fragments long messages; the simulated network delivers them whole.',
   'follower: connectionEnded line 1':
-    'Only TCP has connections; the network of a simulation takes each message by itself.',
+    'Only TCP has connections; the simulated network delivers each message separately.',
 };
 
-/** Nobody takes a line that is listed as {@link unreachable}. */
+/** No server takes a transition that is listed as {@link unreachable}. */
 export const unreachableLines: Law = {
   name: 'Unreachable Lines',
-  sentence: 'No server takes a line of its chart that whatever surrounds it rules out.',
+  sentence: 'No server takes a transition that its environment rules out.',
   watch: () => new UnreachableLinesWatch(),
 };
 
 class UnreachableLinesWatch implements Watch {
   readonly sometimes = { 'a server was told to stand in a term that it knew': 0 };
-  /** Servers that may have forgotten what they had saved. */
+  /** Servers that may have lost saved state. */
   readonly #forgetful = new Set<ServerId>();
 
   folderReplaced(server: ServerId): void {
@@ -56,33 +55,35 @@ class UnreachableLinesWatch implements Watch {
           return undefined;
         }
         if (this.#forgetful.has(server)) return undefined;
-        return `${server} is told to stand in term ${event.term}, and knows only ${currentTerm}`;
+        return `${server} got TimeoutNow for term ${event.term}, but is in term ${currentTerm}`;
       case 'ClientRequest':
         if (leadership?.transfer === undefined) return undefined;
-        return `${server} is asked to append while it hands over to ${leadership.transfer.to}`;
+        return `${server} got a proposal during a transfer to ${leadership.transfer.to}`;
       case 'snapshotStored':
         if (leadership === undefined) return undefined;
-        return `${server} leads, and hears of a snapshot that another sent it`;
+        return `${server} leads, but stored a snapshot from another server`;
       case 'pieceArrived':
-        return `${server} hears of a piece of a message of ${event.from}, and not of the whole`;
+        return `${server} got a fragment of a message from ${event.from}`;
       case 'connectionEnded':
-        return `${server} hears that ${event.from} is gone, where nobody is connected`;
+        return `${server} lost a connection to ${event.from}, but there are no connections`;
       default:
         return undefined;
     }
   }
 }
 
-/** Thrown by {@link assertCovered}: what was not taken and should be, or the reverse. */
+/** Thrown by {@link assertCovered} if a transition was missed, or an unreachable one was taken. */
 export class NotCovered extends Error {
-  /** Lines that a campaign should take, and this one did not. */
+  /** Transitions that the campaign should have taken and did not. */
   readonly untaken: readonly string[];
-  /** Lines that were taken, and cannot be. */
+  /** Transitions that were taken although they are listed as unreachable. */
   readonly impossible: readonly string[];
   constructor(untaken: readonly string[], impossible: readonly string[]) {
     const lines = [
       ...untaken.map((line) => `- never taken: ${line}`),
-      ...impossible.map((line) => `- taken, although: ${line}: ${unreachable[line]}`),
+      ...impossible.map(
+        (line) => `- taken, but listed as unreachable: ${line}: ${unreachable[line]}`,
+      ),
     ];
     super(`The charts were not covered:\n${lines.join('\n')}`);
     this.name = 'NotCovered';
@@ -92,8 +93,8 @@ export class NotCovered extends Error {
 }
 
 /**
- * Throws {@link NotCovered} unless a campaign has taken every line of the charts but for those that
- * cannot be, and none of these. `rare`: lines that so few runs need not meet.
+ * Throws {@link NotCovered} unless a campaign took all reachable transitions and no unreachable
+ * one. The transitions in `rare` may be missing.
  */
 export function assertCovered(
   { untaken }: Pick<Transitions, 'untaken'>,

@@ -1,4 +1,4 @@
-/** Tests of the laws that clients rely on: each must break on a run that breaks it. */
+/** Tests of the client invariants: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
 import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry } from '../../../machines/entry.js';
@@ -19,7 +19,7 @@ function copyAt(index: number): Entry {
   return { ...entry(index, 1), kind: 'command', sessionId: 2, sequence: 3 };
 }
 
-/** A server applies the command to its state machine. */
+/** Reports that a server applied the command to its state machine. */
 function executes(watch: Watch, one: Entry): string | undefined {
   const bytes = new Uint8Array(0);
   const outcome = { type: 'answered', answer: { index: one.index, threw: false, bytes } } as const;
@@ -27,7 +27,7 @@ function executes(watch: Watch, one: Entry): string | undefined {
   return broken ?? watch.applied?.('a', { entry: one, outcome });
 }
 
-/** A server answers it without its state machine. */
+/** Reports that a server returned a result without running its state machine. */
 function answers(watch: Watch, one: Entry, outcome: Applied['outcome']): string | undefined {
   return watch.applied?.('a', { entry: one, outcome });
 }
@@ -36,14 +36,14 @@ const done = { type: 'settled', client: 7, outcome: 'done', index: 5 } as const;
 const notDone = { type: 'settled', client: 7, outcome: 'notDone', index: undefined } as const;
 
 describe('Exactly Once', () => {
-  it('breaks when a command of a session is applied at a second place', () => {
+  it('breaks when a session command is applied at a second index', () => {
     const watch = exactlyOnce.watch();
     expect(executes(watch, copyAt(5))).toBeUndefined();
     expect(executes(watch, copyAt(5))).toBeUndefined();
     expect(executes(watch, copyAt(8))).toContain('at 5 and 8');
   });
 
-  it('breaks when a copy is answered as of an entry that was not applied', () => {
+  it('breaks when a duplicate gets the result of an entry that was not applied', () => {
     const watch = exactlyOnce.watch();
     executes(watch, copyAt(5));
     const answer = (index: number) => ({ index, threw: false, bytes: new Uint8Array(0) });
@@ -53,7 +53,7 @@ describe('Exactly Once', () => {
     expect(watch.sometimes['a command was answered from the table']).toBe(2);
   });
 
-  it('holds for what has no session, however often it is applied', () => {
+  it('holds for commands without a session, however often they are applied', () => {
     const watch = exactlyOnce.watch();
     for (const index of [5, 6]) expect(executes(watch, entry(index, 1))).toBeUndefined();
   });
@@ -62,7 +62,7 @@ describe('Exactly Once', () => {
 describe('Definite Outcomes', () => {
   const names = [{ sessionId: 2, sequence: 3 }];
 
-  it('breaks when what was not done is applied, before or after it was told', () => {
+  it('breaks when a command is applied before or after it was reported as not done', () => {
     const before = definiteOutcomes.watch();
     executes(before, copyAt(5));
     expect(before.client?.({ ...notDone, names })).toContain('applied at 5');
@@ -71,14 +71,14 @@ describe('Definite Outcomes', () => {
     expect(executes(after, copyAt(5))).toContain('client 7');
   });
 
-  it('breaks so for a command without a session, by its place in the log', () => {
+  it('identifies a command without a session by its index and term', () => {
     const watch = definiteOutcomes.watch();
     watch.client?.({ ...notDone, names: [{ index: 5, term: 1 }] });
     expect(watch.executed?.('a', 5, 2)).toBeUndefined();
     expect(watch.executed?.('a', 5, 1)).toContain('client 7');
   });
 
-  it('breaks when what was done was not applied there', () => {
+  it('breaks when a command reported as done was not applied at that index', () => {
     const watch = definiteOutcomes.watch();
     expect(watch.client?.({ ...done, names })).toContain('entry 5');
     executes(watch, copyAt(5));
@@ -86,7 +86,7 @@ describe('Definite Outcomes', () => {
     expect(watch.client?.({ ...done, names, index: 6 })).toContain('entry 6');
   });
 
-  it('holds whatever becomes of what is unknown', () => {
+  it('holds for any fate of a command whose outcome is unknown', () => {
     const watch = definiteOutcomes.watch();
     expect(watch.client?.({ ...notDone, names, outcome: 'unknown' })).toBeUndefined();
     expect(executes(watch, copyAt(5))).toBeUndefined();
@@ -95,7 +95,7 @@ describe('Definite Outcomes', () => {
 });
 
 describe('Nothing Acknowledged Is Lost', () => {
-  it('breaks when a later leader does not have what a client was told of', () => {
+  it('breaks when a later leader lacks an acknowledged entry', () => {
     const run = new ToldRun(nothingAcknowledgedIsLost);
     run.becomes('a', { role: 'leader', term: 2, log: [1, 1, 1, 1, 2] });
     run.applies('a', entry(5, 2));
@@ -124,7 +124,7 @@ describe('Successor Is Ready', () => {
     awaits: 0,
   } as const;
 
-  it('breaks when a server is told to stand that lacks the end of the log', () => {
+  it('breaks when TimeoutNow goes to a server that lacks the end of the log', () => {
     const run = new ToldRun(successorIsReady);
     run.becomes('b', { log: [1, 1] });
     const leading = { role: 'leader', term: 2, log: [1, 1, 2] } as const;
@@ -137,13 +137,13 @@ describe('Successor Is Ready', () => {
 });
 
 describe('Progress', () => {
-  it('breaks when nothing was committed by a cluster that was left alone', () => {
+  it('breaks when an undisturbed cluster commits nothing', () => {
     const watch = progress.watch();
     expect(watch.leftAlone?.(40)).toBeUndefined();
     expect(watch.leftAlone?.(undefined)).toContain('nothing was committed');
   });
 
-  it('asks nothing of a cluster that has lost its majority, and of others that they go on', () => {
+  it('is required only while a majority survives', () => {
     const crashes = (servers: readonly number[]) => ({
       servers: 3,
       forMs: 1e3,
@@ -168,7 +168,7 @@ describe('Progress', () => {
 });
 
 describe('a client with a session', () => {
-  it('learns that its session has expired, and goes on with another', () => {
+  it('learns that its session has expired, and continues with a new one', () => {
     const ahead = (server: number) => ({ kind: 'clockJump', server, ms: 100 * 60_000 }) as const;
     const load = [600, 610, 2_000, 2_400].map((at) => ({ at, client: 5, command: 1 }));
     const between = [1_500, 1_600].map((at) => ({ at, client: 0, command: 1 }));
@@ -177,7 +177,7 @@ describe('a client with a session', () => {
       forMs: 3e3,
       deviations: [],
       load: [...load, ...between],
-      // Clocks are set while servers run, who do not follow, and adopted when they start again.
+      // Running servers ignore a clock jump, and adopt the new time when they restart.
       windows: [0, 1, 2].flatMap((server) => [
         { at: 700, dur: 1e4, fault: ahead(server) },
         { at: 800, dur: 100, fault: { kind: 'crash', server } as const },
@@ -191,8 +191,8 @@ describe('a client with a session', () => {
   });
 });
 
-describe('the laws of clients', () => {
-  it('each say what they say in a sentence, and begin anew with each run', () => {
+describe('the client invariants', () => {
+  it('are each stated in a sentence, and start each run with fresh counters', () => {
     for (const law of [...clientLaws, progress, successorIsReady]) {
       expect(law.sentence).toMatch(/^[A-Z].*\.$/u);
       const first = law.watch();

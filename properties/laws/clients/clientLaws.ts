@@ -1,5 +1,5 @@
 /**
- * The laws that clients rely on: what they were told is so, and what they asked for happens once.
+ * The invariants that clients rely on: reported outcomes are true, and each request executes once.
  */
 import type { Law } from '../../../sim/law.js';
 import { definiteOutcomes } from './definiteOutcomes.js';

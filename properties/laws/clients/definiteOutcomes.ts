@@ -1,7 +1,7 @@
 /**
- * Definite means definite: what a client was told to be done was applied, there where it was told;
- * what it was told not to be done was not, and never is, on any server, under any of the names
- * under which it was sent. Only *unknown* leaves both open.
+ * Definite outcomes are true. A command reported as done was applied at the reported index. A
+ * command reported as not done is never applied, on any server, under any id with which it was
+ * sent. Only the outcome `unknown` allows both.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -9,7 +9,7 @@ import type { ClientHappening, CommandName, Law, Watch } from '../../../sim/law.
 
 export const definiteOutcomes: Law = {
   name: 'Definite Outcomes',
-  sentence: 'What was answered as done is applied, and what was answered as not done never is.',
+  sentence: 'A command reported as done is applied, and one reported as not done never is.',
   watch: () => new DefiniteOutcomesWatch(),
 };
 
@@ -20,9 +20,9 @@ class DefiniteOutcomesWatch implements Watch {
     'a request was unknown': 0,
     'a client moved': 0,
   };
-  /** Where a state machine was given something, by every name of it. */
+  /** The index at which each command was executed, keyed by each of its ids. */
   readonly #applied = new Map<string, number>();
-  /** What a client holds for not done, and which one. */
+  /** The commands that were reported as not done, with the client that received the report. */
   readonly #notDone = new Map<string, number>();
   readonly #given = new Map<ServerId, string>();
 
@@ -49,12 +49,12 @@ class DefiniteOutcomesWatch implements Watch {
       this.sometimes['a command was done']++;
       const places = names.map((name) => this.#applied.get(nameOf(name)));
       if (places.some((at) => at !== undefined && at === (index ?? at))) return undefined;
-      return `client ${client} was told of entry ${index}, where its command was not applied`;
+      return `client ${client} got done for entry ${index}, where its command was not applied`;
     } else {
       this.sometimes['a command was not done']++;
       for (const name of names) {
         const at = this.#applied.get(nameOf(name));
-        if (at !== undefined) return `client ${client} was told not done; it was applied at ${at}`;
+        if (at !== undefined) return `client ${client} got not done for a command applied at ${at}`;
         this.#notDone.set(nameOf(name), client);
       }
     }
@@ -65,7 +65,7 @@ class DefiniteOutcomesWatch implements Watch {
     this.#applied.set(name, index);
     const client = this.#notDone.get(name);
     if (client === undefined) return undefined;
-    return `${server} applied at ${index} what client ${client} was told not to be done`;
+    return `${server} applied at ${index} a command for which client ${client} got not done`;
   }
 }
 

@@ -1,12 +1,12 @@
 /**
- * Every request settles: done, not done or unknown, but never silence. A client whose server stands
- * still waits with it; all others know, once the cluster goes on.
+ * Every request ends as done, not done or unknown once the cluster makes progress. Only a client
+ * whose own server is paused may keep waiting.
  */
 import type { Law } from '../../../sim/law.js';
 
 export const everyRequestSettles: Law = {
   name: 'Every Request Settles',
-  sentence: 'Whoever asks is answered, or told that nobody knows, within a bounded time.',
+  sentence: 'Every request gets a result or the outcome unknown within a bounded time.',
   watch() {
     const sometimes = { 'every request was settled': 0 };
     return {
@@ -18,7 +18,7 @@ export const everyRequestSettles: Law = {
           return undefined;
         }
         const { client, called } = first;
-        return `${operations.length} wait, first client ${client} since ${called} ms`;
+        return `${operations.length} pending, the first from client ${client} since ${called} ms`;
       },
     };
   },

@@ -1,7 +1,7 @@
 /**
- * Exactly once: a command of a session is applied at most once, however often it was sent and is in
- * the log (§8, thesis §6.3). What counts is what state machines are given, not what is said of it;
- * an answer out of the table must be that of the one entry that was applied.
+ * Exactly once: a session command is applied at most once, however often it is sent or appears in
+ * the log (§8, thesis §6.3). The check observes the calls to the state machine, not what servers
+ * report. A cached result must come from the one entry that was applied.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -9,7 +9,7 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const exactlyOnce: Law = {
   name: 'Exactly Once',
-  sentence: 'A command of a session is applied once at most, and a copy of it answered alike.',
+  sentence: 'A session command is applied at most once, and its duplicates get the same result.',
   watch: () => new ExactlyOnceWatch(),
 };
 
@@ -19,9 +19,9 @@ class ExactlyOnceWatch implements Watch {
     'a command was answered from the table': 0,
     'a session had expired': 0,
   };
-  /** The last entry that the state machine of a server was given. */
+  /** The index of the last entry that each server's state machine executed. */
   readonly #given = new Map<ServerId, number>();
-  /** Where a command was applied, by its session and sequence. */
+  /** The index at which each command was applied, by session and sequence. */
   readonly #appliedAt = new Map<string, number>();
 
   executed(server: ServerId, index: number): undefined {

@@ -1,7 +1,7 @@
 /**
- * Honest acknowledgements: with each command a client says from which of its sequences on it still
- * waits, and servers forget the answers before that (thesis §6.3). One that said so of a request
- * that it waits for would never learn what became of it.
+ * With each command, a client sends the lowest sequence that it still waits for, and servers
+ * discard the cached results below it (thesis §6.3). A client that acknowledged a pending request
+ * could never learn its outcome.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -9,13 +9,13 @@ import type { ClientHappening, Law, Watch } from '../../../sim/law.js';
 
 export const honestAcknowledgements: Law = {
   name: 'Honest Acknowledgements',
-  sentence: 'A client does not say that it has the answer to what it still waits for.',
+  sentence: 'A client never acknowledges a result that it is still waiting for.',
   watch: () => new HonestAcknowledgementsWatch(),
 };
 
 class HonestAcknowledgementsWatch implements Watch {
   readonly sometimes = { 'a client acknowledged an answer': 0 };
-  /** By session, the first sequence that its client still waits for, as it has said. */
+  /** The highest `firstUnacknowledged` that each session has sent. */
   readonly #waitsFrom = new Map<number, number>();
 
   applied(_server: ServerId, { entry }: Applied): undefined {
@@ -35,8 +35,8 @@ class HonestAcknowledgementsWatch implements Watch {
       const from = this.#waitsFrom.get(sessionId) ?? 1;
       if (sequence >= from) continue;
       return (
-        `command ${sequence} of session ${sessionId} is settled now, and its client has said ` +
-        `before that it waits from ${from} on`
+        `command ${sequence} of session ${sessionId} settled after its client had ` +
+        `acknowledged all below ${from}`
       );
     }
     return undefined;

@@ -1,4 +1,4 @@
-/** Tests of the law that is held against whole histories: it must break, each way by its name. */
+/** Tests of the two linearizability invariants. */
 import { describe, expect, it } from 'vitest';
 import { runningSum } from '../../../sim/linearizability/runningSum.js';
 import type { Operation } from '../../../sim/run.js';
@@ -6,7 +6,7 @@ import { linearizability } from './linearizability.js';
 
 type One = Operation<number, number>;
 
-/** A command of client 1 that adds `input`, and what it was answered. */
+/** A completed command of client 1 that adds `input` and returns `output`. */
 function add(input: number, output: number, called: number, returned: number): One {
   return { client: 1, kind: 'command', input, output, called, returned, outcome: 'done' };
 }
@@ -15,26 +15,26 @@ function read(output: number, called: number, returned: number): One {
   return { client: 2, kind: 'query', input: undefined, output, called, returned, outcome: 'done' };
 }
 
-/** What the two laws say of a history. */
+/** Returns what each of the two invariants reports for a history. */
 function verdict(history: readonly One[], states = 1_000) {
   return linearizability(runningSum, { states }).map((law) => law.watch().ended!(history));
 }
 
 describe('Linearizability', () => {
-  it('breaks when a read does not see what was answered before it was asked', () => {
+  it('breaks when a read misses a write that completed before it began', () => {
     const [violated, undecided] = verdict([add(5, 5, 0, 10), read(0, 20, 30)]);
     expect(violated).toContain('0');
     expect(undecided).toBeUndefined();
   });
 
-  it('breaks when a command was applied twice, or one that was not done is seen', () => {
+  it('breaks when a command is applied twice, or a rejected one is visible', () => {
     expect(verdict([add(5, 10, 0, 10)])[0]).toBeDefined();
     const refused: One = { ...add(5, 5, 0, 10), outcome: 'notDone' };
     expect(verdict([refused, read(5, 20, 30)])[0]).toBeDefined();
     expect(verdict([refused, read(0, 20, 30)])).toEqual([undefined, undefined]);
   });
 
-  it('holds for operations that overlap, in whichever order, and for unknown ones', () => {
+  it('holds for overlapping operations in any order, and for unknown outcomes', () => {
     const unknown: One = { client: 3, kind: 'command', input: 2, called: 0, outcome: 'unknown' };
     const asked: One = {
       client: 4,
@@ -54,13 +54,13 @@ describe('Linearizability', () => {
     });
   });
 
-  it('breaks by a name of its own when it cannot be decided', () => {
+  it('reports an undecided check as a separate violation', () => {
     const many = [3, 5, 7, 11, 13, 17, 19, 23].map(
       (input): One => ({ client: 3, kind: 'command', input, called: 0, outcome: 'unknown' }),
     );
     const [violated, undecided] = verdict([...many, read(62, 10, 20)], 10);
     expect(violated).toBeUndefined();
-    expect(undecided).toContain('given up');
+    expect(undecided).toContain('gave up');
     expect(linearizability(runningSum).map(({ name }) => name)).toEqual([
       'Linearizability',
       'Linearizability (undecided)',

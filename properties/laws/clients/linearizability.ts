@@ -1,8 +1,7 @@
 /**
- * Linearizability (Herlihy and Wing 1990), of what all clients of a run saw: some one order of
- * their operations, each at a moment between its call and its answer, explains every answer. It is
- * held against the whole history, when a run is over. A check that is given up is a failure of its
- * own: nobody knows then.
+ * Linearizability (Herlihy and Wing 1990): some total order of all client operations, each placed
+ * between its call and its response, explains every result. It is checked on the whole history at
+ * the end of a run. A check that exceeds its limits is reported as a separate violation.
  */
 import type { Law } from '../../../sim/law.js';
 import {
@@ -15,8 +14,8 @@ import type { Verdict } from '../../../sim/linearizability/verdict.js';
 import type { Operation } from '../../../sim/run.js';
 
 /**
- * Two laws, for state machines that do what `model` says: that histories are linearizable, and that
- * it can be decided, within `limits`.
+ * Returns two invariants for a state machine with the specification `model`: every history is
+ * linearizable, and the check finishes within `limits`.
  */
 export function linearizability<S, I, O>(
   model: Model<S, I | undefined, O>,
@@ -36,7 +35,7 @@ type VerdictOf = (history: readonly Operation[]) => Verdict;
 function linearizable(verdictOf: VerdictOf): Law {
   return {
     name: 'Linearizability',
-    sentence: 'One order of all operations explains what each client was answered.',
+    sentence: 'One total order of all operations explains every result that clients received.',
     watch() {
       const sometimes = {
         'a history was linearizable': 0,
@@ -63,13 +62,13 @@ function linearizable(verdictOf: VerdictOf): Law {
 function decided(verdictOf: VerdictOf): Law {
   return {
     name: 'Linearizability (undecided)',
-    sentence: 'It can be decided whether a history is linearizable.',
+    sentence: 'The linearizability check finishes within its limits.',
     watch: () => ({
       sometimes: {},
       ended(history) {
         const verdict = verdictOf(history);
         if (verdict.verdict !== 'undecided') return undefined;
-        return `the check was given up after ${verdict.states} configurations`;
+        return `the check gave up after ${verdict.states} configurations`;
       },
     }),
   };
@@ -80,7 +79,7 @@ function check<S, I, O>(
   model: Model<S, I | undefined, O>,
   limits: Limits,
 ): Verdict {
-  // A query that was not answered shows nothing, and nothing shows it.
+  // A query without a response has no result and no effect, so it can be dropped.
   const telling = history.filter((one) => one.kind === 'command' || isDone(one));
   return checkLinearizable(telling as readonly Operation<I, O>[], model, limits);
 }
@@ -89,7 +88,7 @@ function isDone({ outcome, returned }: Operation): boolean {
   return outcome === 'done' && returned !== undefined;
 }
 
-/** Whether some operation was called while another was under way. */
+/** Whether any two operations overlap in time. */
 function hasOverlap(history: readonly Operation[]): boolean {
   let untilMs = Number.NEGATIVE_INFINITY;
   for (const { called, returned = Number.POSITIVE_INFINITY } of history) {

@@ -1,7 +1,6 @@
 /**
- * Nothing that was acknowledged is lost: every later leader has it. That follows from Leader
- * Completeness as long as only committed entries are acknowledged; this law rests on nothing but
- * what clients were told.
+ * Every later leader has every acknowledged entry. This follows from Leader Completeness if only
+ * committed entries are acknowledged, but this check relies only on the responses to clients.
  */
 import type { Applied, Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -10,7 +9,7 @@ import type { ClientHappening, Law, Watch } from '../../../sim/law.js';
 
 export const nothingAcknowledgedIsLost: Law = {
   name: 'Nothing Acknowledged Is Lost',
-  sentence: 'What a client was told to be done is in the log of every leader of a later term.',
+  sentence: 'An entry reported to a client as done is in the log of every leader of a later term.',
   watch: () => new NothingAcknowledgedIsLostWatch(),
 };
 
@@ -19,7 +18,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
   /** Terms of applied entries, by index. */
   readonly #terms: number[] = [];
   #newestTerm = 0;
-  /** The last entry that anybody was told of; `since`: no term was newer then. */
+  /** The highest acknowledged index, and the highest term in the cluster at that time. */
   #acknowledged = { index: 0, since: 0 };
 
   applied(_server: ServerId, { entry }: Applied): undefined {
@@ -41,11 +40,11 @@ class NothingAcknowledgedIsLostWatch implements Watch {
     this.#newestTerm = Math.max(this.#newestTerm, currentTerm);
     if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
     const { index, since } = this.#acknowledged;
-    // A candidate of an older term may take office late, and need not have it.
+    // A candidate of an older term may win late, and need not have the entry.
     if (index === 0 || currentTerm <= since) return undefined;
     this.sometimes['a leader was elected after an acknowledgement']++;
-    // By Log Matching the last one stands for all before it.
+    // By Log Matching, checking the last entry covers all earlier ones.
     if (index < log.base.index || log.termAt(index) === this.#terms[index]) return undefined;
-    return `${server} leads term ${currentTerm} without entry ${index}, which a client was told of`;
+    return `${server} leads term ${currentTerm} without acknowledged entry ${index}`;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Once per request: a client may send a request again, and does so under the name that it had. Of
- * all names under which one request was sent, one at most is that of a command that was executed
- * (thesis §6.3). Exactly Once speaks of each name, and would not notice a second one.
+ * A client must retry a request under the same id. If a request was sent under several ids, at most
+ * one of them may be executed (thesis §6.3). Exactly Once checks each id separately, and would miss
+ * that.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -9,18 +9,18 @@ import type { ClientHappening, CommandName, Law, Watch } from '../../../sim/law.
 
 export const oncePerRequest: Law = {
   name: 'Once Per Request',
-  sentence: 'What a client asks for once is executed once, under whatever names it was sent.',
+  sentence: 'A request is executed at most once, even if it was sent under several ids.',
   watch: () => new OncePerRequestWatch(),
 };
 
 class OncePerRequestWatch implements Watch {
   readonly sometimes = { 'a request of a session was executed': 0 };
-  /** The last entry that the state machine of a server was given. */
+  /** The index of the last entry that each server's state machine executed. */
   readonly #given = new Map<ServerId, number>();
   readonly #executed = new Set<string>();
-  /** Which request has this name, of those that have several, */
+  /** Maps each id to its request, for requests that have several ids. */
   readonly #requests = new Map<string, number>();
-  /** and under which one it was executed. */
+  /** The id under which each such request was executed. */
   readonly #executedAs = new Map<number, string>();
   #count = 0;
 

@@ -1,4 +1,4 @@
-/** Tests of the laws about the names of requests: each must break on a run that breaks it. */
+/** Tests of the invariants on request ids: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/entry.js';
 import type { ClientHappening, CommandName, Law, Watch } from '../../../sim/law.js';
@@ -33,7 +33,7 @@ function name(sequence: number): CommandName {
 describe('Once Per Request', () => {
   const law: Law = oncePerRequest;
 
-  it('breaks when one request is executed under two names, known before or after', () => {
+  it('breaks when one request is executed under two ids, before or after it settles', () => {
     const before = law.watch();
     executes(before, command(5, 1));
     executes(before, command(6, 2));
@@ -44,7 +44,7 @@ describe('Once Per Request', () => {
     expect(executes(after, command(6, 2))).toContain('command 2 of session 2');
   });
 
-  it('holds where two requests have a name each, and where a copy is not executed', () => {
+  it('holds for two requests with one id each, and if a retry is not executed', () => {
     const watch = law.watch();
     for (const sequence of [1, 2]) {
       expect(executes(watch, command(4 + sequence, sequence))).toBeUndefined();
@@ -58,14 +58,14 @@ describe('Once Per Request', () => {
 });
 
 describe('Honest Acknowledgements', () => {
-  it('breaks when a client has said that it has an answer that it waits for', () => {
+  it('breaks when a client acknowledges a result that it still waits for', () => {
     const watch = honestAcknowledgements.watch();
     applies(watch, command(5, 3, 2));
     expect(watch.client?.(settled(name(2)))).toBeUndefined();
-    expect(watch.client?.(settled(name(1)))).toContain('waits from 2 on');
+    expect(watch.client?.(settled(name(1)))).toContain('acknowledged all below 2');
   });
 
-  it('holds where the answer came before', () => {
+  it('holds if the result arrived before the acknowledgement', () => {
     const watch = honestAcknowledgements.watch();
     expect(watch.client?.(settled(name(1)))).toBeUndefined();
     applies(watch, command(5, 2, 2));

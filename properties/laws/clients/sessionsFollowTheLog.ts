@@ -1,44 +1,43 @@
 /**
- * Sessions are a function of the log (thesis §6.3): what a server does with the command of a
- * session follows from the entries before it, and from nothing else. The law keeps a table of its
- * own, from applied entries alone. How many sessions there is room for, and how long one lives, it
- * does not know: a session may expire at any entry, but then for good, and after all that were
- * applied less recently.
+ * Sessions are a function of the log (thesis §6.3): the outcome of a session command depends only
+ * on the entries before it. The check builds its own session table from the applied entries. It
+ * does not know the table's capacity or the session lifetime, so it lets a session expire at any
+ * entry, but only permanently and in LRU order.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-/** How far beyond the first that is not acknowledged a session's commands may be (documented). */
+/** The documented size of a session's sequence window, from its first unacknowledged command. */
 const requestsInFlightMax = 256;
 
 export const sessionsFollowTheLog: Law = {
   name: 'Sessions Follow the Log',
   sentence:
-    'What becomes of the command of a session follows from the log: new ones are applied, copies ' +
-    'answered, and an expired session stays so.',
+    'The outcome of a session command follows from the log: new commands are applied, ' +
+    'duplicates get the cached result, and an expired session stays expired.',
   watch: () => new SessionsWatch(),
 };
 
 interface Session {
   firstUnacknowledged: number;
-  /** Where commands were applied, by sequence. */
+  /** The index at which each command was applied, by sequence. */
   readonly applied: Map<number, number>;
 }
 
-/** What is to be said of a command: where it was or is applied, or why it is not. */
+/** A command's outcome: the index at which it was applied, or the reason why it was not. */
 type Verdict = number | 'expired' | 'unknown' | 'notDone';
 
 class SessionsWatch implements Watch {
   readonly sometimes = {
     'a session was opened': 0,
   };
-  /** The least recently applied first. */
+  /** The open sessions in LRU order, oldest first. */
   readonly #sessions = new Map<number, Session>();
   #last = 0;
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
-    // Each entry is applied first by somebody who has applied the one before.
+    // The first server to apply an entry has applied the previous one, so entries arrive in order.
     if (entry.index <= this.#last) return undefined;
     this.#last = entry.index;
     const { kind, sessionId, index } = entry;
@@ -61,10 +60,10 @@ class SessionsWatch implements Watch {
     if (session !== undefined && is !== 'expired') this.#touch(sessionId, session, entry);
     if (is === due) return undefined;
     const name = `command ${sequence} of session ${sessionId}, entry ${index},`;
-    return `to ${name} ${server} said ${is}, where the log says ${due}`;
+    return `${name} got ${is} from ${server}, where the log says ${due}`;
   }
 
-  /** Whoever was applied less recently has expired as well. */
+  /** Expires a session, and all sessions that were used less recently. */
   #expire(sessionId: number): void {
     for (const id of this.#sessions.keys()) {
       this.#sessions.delete(id);

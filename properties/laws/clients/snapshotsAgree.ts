@@ -1,7 +1,6 @@
 /**
- * Snapshots agree: state, sessions, configuration and log time are functions of the log, so that
- * snapshots of the same entry are the same on all servers, byte for byte, whether they were taken
- * there or received (§7, thesis §6.3).
+ * State, sessions, configuration and log time are functions of the log. So snapshots at the same
+ * index are byte-identical on all servers, whether taken locally or received (§7, thesis §6.3).
  */
 import type { Law } from '../../../sim/law.js';
 
@@ -18,7 +17,7 @@ export const snapshotsAgree: Law = {
         digests.set(index, known ?? digest);
         if (known !== undefined) sometimes['a snapshot was there twice']++;
         if (known === undefined || known === digest) return undefined;
-        return `the snapshot of entry ${index} on ${server} is not that of others`;
+        return `the snapshot of entry ${index} on ${server} differs from an earlier one`;
       },
     };
   },

@@ -1,4 +1,4 @@
-/** Tests of the laws about disks: each must break on a run that breaks it, or it says nothing. */
+/** Tests of the durability invariants: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
 import { unfounded } from '../../../actors/store/wal/walFolder.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -12,7 +12,7 @@ import { wholeRecovery } from './wholeRecovery.js';
 
 const leadership = {} as Leadership;
 
-/** The answer of `from` to a candidate of term 2. */
+/** A vote from `from` for a candidate of term 2. */
 function vote(from: ServerId) {
   return { type: 'RequestVoteResponse', from, atMs: 0, term: 2, voteGranted: true } as const;
 }
@@ -26,7 +26,7 @@ function standing(): WritingRun {
 }
 
 describe('Durable Votes', () => {
-  it('breaks when a vote is counted that its giver has not saved', () => {
+  it('breaks when a candidate counts a vote that the voter has not saved', () => {
     const run = standing();
     run.writes('b', { term: 2, votedFor: 'a' });
     expect(run.steps('a', { votesGranted: ['a', 'b'] }, vote('b'))).toContain('b has not saved');
@@ -43,7 +43,7 @@ describe('Durable Votes', () => {
     expect(run.steps('a', { leadership }, vote('b'))).toContain('without the votes of a quorum');
   });
 
-  it('breaks when a server saves two votes of one term, also over a restart', () => {
+  it('breaks when a server saves two votes in one term, even across a restart', () => {
     const run = new WritingRun(durableVotes);
     run.writes('b', { term: 2, votedFor: 'a' });
     expect(run.persisted('b')).toBeUndefined();
@@ -52,7 +52,7 @@ describe('Durable Votes', () => {
     expect(run.starts('b', { term: 2, votedFor: 'c' })).toContain('b voted for a and c');
   });
 
-  it('holds for votes that are saved, and for one that a crash took back before it counted', () => {
+  it('holds for saved votes, and for a vote lost in a crash before it was counted', () => {
     const run = standing();
     run.writes('b', { term: 2, votedFor: 'c' });
     expect(run.starts('b', { term: 1 })).toBeUndefined();
@@ -66,14 +66,14 @@ describe('Durable Votes', () => {
     });
   });
 
-  it('asks nothing of a server whose folder somebody has replaced', () => {
+  it('exempts a server whose folder was replaced', () => {
     const run = new WritingRun(durableVotes);
     run.starts('b', { term: 2, votedFor: 'a' });
     run.watch.folderReplaced?.('b');
     expect(run.starts('b', { term: 2, votedFor: 'c' })).toBeUndefined();
   });
 
-  it('goes on with a server whose folder is harmed while it runs', () => {
+  it('keeps tracking a server whose folder is damaged while it runs', () => {
     const run = standing();
     run.writes('b', { term: 2, votedFor: 'a' });
     run.watch.folderReplaced?.('b');
@@ -83,7 +83,7 @@ describe('Durable Votes', () => {
   });
 });
 
-/** Entry 1 is committed by `a`, which leads and has it, and lies on `b`. */
+/** Leader `a` has committed entry 1, which is durable on `a` and `b`. */
 function committed(): WritingRun {
   const run = new WritingRun(durableCommits);
   for (const id of ['a', 'b']) {
@@ -96,7 +96,7 @@ function committed(): WritingRun {
 }
 
 describe('Durable Commits', () => {
-  it('breaks when an entry is committed that a quorum has only written', () => {
+  it('breaks when an entry is committed before a quorum has synced it', () => {
     const run = new WritingRun(durableCommits);
     run.writes('a', { entries: [1] });
     run.persisted('a', 1, { leadership });
@@ -104,7 +104,7 @@ describe('Durable Commits', () => {
     expect(run.steps('a', { commitIndex: 1 })).toContain('entry 1 of term 1 is committed');
   });
 
-  it('breaks when a quorum has another entry there', () => {
+  it('breaks when another server of the quorum has a different entry at that index', () => {
     const run = new WritingRun(durableCommits);
     run.writes('b', { entries: [2] });
     run.persisted('b');
@@ -119,7 +119,7 @@ describe('Durable Commits', () => {
     expect(committed().starts('b')).toContain('entry 1 of term 1');
   });
 
-  it('holds where a snapshot covers it, and where a quorum is left that has it', () => {
+  it('holds if a snapshot covers the entry, or a quorum still has it', () => {
     const run = committed();
     run.writes('c', { base: logBase(3, 1) });
     expect(run.persisted('c')).toBeUndefined();
@@ -130,7 +130,7 @@ describe('Durable Commits', () => {
     });
   });
 
-  it('does not count on a server whose folder is harmed, and goes on with it', () => {
+  it('exempts a server whose folder is damaged, and keeps tracking it', () => {
     const run = committed();
     run.watch.folderReplaced?.('a');
     run.writes('a', { entries: [1] });
@@ -155,7 +155,7 @@ describe('Durable Commits', () => {
   });
 });
 
-/** `a` has saved a vote and two entries, and written a third one. */
+/** Server `a` has synced a vote and two entries, and has written a third entry. */
 function written(): WritingRun {
   const run = new WritingRun(wholeRecovery);
   run.writes('a', { term: 2, votedFor: 'b' });
@@ -166,7 +166,7 @@ function written(): WritingRun {
 }
 
 describe('Whole Recovery', () => {
-  it('breaks when something is missing that was durable', () => {
+  it('breaks when durable state is missing', () => {
     const lost = [
       { term: 1, log: [2, 2] },
       { term: 2, log: [2, 2] },
@@ -180,23 +180,23 @@ describe('Whole Recovery', () => {
     }
   });
 
-  it('breaks when something is there that was never written', () => {
+  it('breaks when a server recovers state that was never written', () => {
     for (const found of [
       { term: 3, votedFor: 'b', log: [2, 2] },
       { term: 2, votedFor: 'b', log: [2, 2, 2, 2] },
       { term: 2, votedFor: 'b', log: [2, 2, 1] },
     ]) {
-      expect(written().starts('a', found), JSON.stringify(found)).toContain('which it never was');
+      expect(written().starts('a', found), JSON.stringify(found)).toContain('never wrote');
     }
   });
 
-  it('breaks when a later write is there without an earlier one', () => {
+  it('breaks when a later write survives without an earlier one', () => {
     const run = written();
     run.writes('a', { term: 3 });
-    expect(run.starts('a', { term: 3, log: [2, 2] })).toContain('which it never was');
+    expect(run.starts('a', { term: 3, log: [2, 2] })).toContain('never wrote');
   });
 
-  it('holds with and without what was not yet durable, and counts both', () => {
+  it('holds whether or not unsynced writes survive, and counts both cases', () => {
     for (const [log, lost, found] of [
       [[2, 2], 1, 0],
       [[2, 2, 2], 0, 1],
@@ -207,7 +207,7 @@ describe('Whole Recovery', () => {
     }
   });
 
-  it('holds where a crash came between two parts of one write, and only in their order', () => {
+  it('holds for a crash in the middle of a write, if a prefix of its parts survives', () => {
     const starts = (found: { term: number; votedFor: string; log: readonly number[] }) => {
       const run = written();
       run.writes('a', { term: 3, votedFor: 'c', entries: [3, 3], from: 2 });
@@ -220,19 +220,21 @@ describe('Whole Recovery', () => {
       [2, 3, 3],
     ])
       expect(starts({ ...is, log }), log.join()).toBeUndefined();
-    expect(starts({ ...is, log: [2, 2, 3] })).toContain('which it never was');
-    expect(starts({ term: 2, votedFor: 'b', log: [2, 3] })).toContain('which it never was');
+    expect(starts({ ...is, log: [2, 2, 3] })).toContain('never wrote');
+    expect(starts({ term: 2, votedFor: 'b', log: [2, 3] })).toContain('never wrote');
   });
 
-  it('holds behind a snapshot, also one that the log does not meet (Figure 13)', () => {
+  it('holds after a snapshot, even one that does not match the log (Figure 13)', () => {
     const is = { term: 2, votedFor: 'b' } as const;
     expect(written().starts('a', { ...is, base: logBase(1, 2), log: [2] })).toBeUndefined();
     expect(written().starts('a', { ...is, base: logBase(9, 2) })).toBeUndefined();
     expect(written().starts('a', { term: 4, base: logBase(9, 4) })).toBeUndefined();
-    expect(written().starts('a', { ...is, base: logBase(9, 2), log: [2] })).toContain('never was');
+    expect(written().starts('a', { ...is, base: logBase(9, 2), log: [2] })).toContain(
+      'never wrote',
+    );
   });
 
-  it('is asked of a copy as well, whenever a segment begins or goes', () => {
+  it('also checks a copy of the folder whenever a segment is created or deleted', () => {
     const copied = (terms: readonly number[], votedFor = 'b') => {
       const entries = entriesAfter(0, terms);
       const found = { ...unfounded, currentTerm: 2, votedFor, entries };
@@ -241,12 +243,12 @@ describe('Whole Recovery', () => {
     expect(copied([2, 2])).toBeUndefined();
     expect(copied([2, 2, 2])).toBeUndefined();
     expect(copied([2])).toContain('a had saved term 2 and the log up to 2');
-    expect(copied([2, 2], 'c')).toContain('which it never was');
+    expect(copied([2, 2], 'c')).toContain('never wrote');
     const { watch } = new WritingRun(wholeRecovery);
     expect(watch.folderCopied!('a', unfounded)).toBeUndefined();
   });
 
-  it('asks nothing of a folder that somebody has replaced, and hears of torn batches', () => {
+  it('exempts a replaced folder, and counts torn batches', () => {
     const run = written();
     run.watch.folderReplaced?.('a');
     expect(run.starts('a')).toBeUndefined();
@@ -255,8 +257,8 @@ describe('Whole Recovery', () => {
   });
 });
 
-describe('the laws of disks', () => {
-  it('each say what they say in a sentence, and begin anew with each run', () => {
+describe('the durability invariants', () => {
+  it('are each stated in a sentence, and start each run with fresh counters', () => {
     for (const law of diskLaws) {
       expect(law.sentence).toMatch(/^[A-Z].*\.$/u);
       const first = law.watch();

@@ -1,6 +1,6 @@
 /**
- * The laws about what lies on disks: what others rely on is durable before they can, and is there
- * again after a restart.
+ * The durability invariants: state is durable before another server relies on it, and survives a
+ * restart.
  */
 import type { Law } from '../../../sim/law.js';
 import { durableCommits } from './durableCommits.js';

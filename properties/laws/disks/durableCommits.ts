@@ -1,7 +1,7 @@
 /**
- * Durable commits: what is committed lies on the disks of a quorum (§5.3: "stored on a majority of
- * the servers"), from the moment when its leader says so. A leader that counted what a server had
- * only in memory would lose it to a power cut.
+ * A committed entry is on the disks of a quorum (§5.3: "stored on a majority of the servers") from
+ * the moment that the leader commits it. If the leader counted copies that are only in memory, a
+ * power failure could lose the entry.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -22,11 +22,11 @@ class DurableCommitsWatch implements Watch {
     'a leader committed before its own disk had it': 0,
   };
   readonly #disks = new DurableDisks();
-  /** Terms of committed entries by index, */
+  /** The terms of the committed entries, by index. */
   readonly #terms: number[] = [];
-  /** and who decided on the last of them. */
+  /** The voter sets under which the latest entry was committed. */
   #voters: readonly (readonly ServerId[])[] = [];
-  /** Servers whose disks lack what somebody has taken away. */
+  /** Servers from whose disks a fault has removed data. */
   readonly #robbed = new Set<ServerId>();
 
   started(server: ServerId, step: Step): string | undefined {
@@ -57,7 +57,7 @@ class DurableCommitsWatch implements Watch {
 
   #committed(server: ServerId, { after }: Step): string | undefined {
     const { commitIndex, log, configuration } = after.context;
-    // A deposed leader may hear late of what others have gone past, under other members.
+    // A deposed leader may commit late, after a newer configuration has gone further.
     if (commitIndex >= this.#terms.length) this.#voters = halvesOf(configuration);
     const isOwnDurable = this.#disks.of(server)!.holds(commitIndex, log.termAt(commitIndex)!);
     if (!isOwnDurable) this.sometimes['a leader committed before its own disk had it']++;
@@ -69,7 +69,7 @@ class DurableCommitsWatch implements Watch {
     return this.#stillHeld(first);
   }
 
-  /** Holds the disks against the committed entries from `first` on. */
+  /** Checks that the committed entries from index `first` on are durable on a quorum. */
   #stillHeld(first: number): string | undefined {
     for (let index = first; index < this.#terms.length; index++) {
       const term = this.#terms[index];

@@ -1,7 +1,7 @@
 /**
- * What each server's disk is known to hold, as seen from outside: each write of a server that was
- * reported durable counts from then on, and nothing else does. A server that starts shows what its
- * disk really holds. Laws about promises rest on this, and not on what servers say of themselves.
+ * A model of each server's disk, built from outside. A write counts only once it has been reported
+ * durable, and a restart reveals the real content. The durability invariants use this model instead
+ * of trusting the servers' own state.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
@@ -10,19 +10,19 @@ import type { ServerId } from '../../../machines/entry.js';
 
 const none: readonly Persist[] = [];
 
-/** Figure 2's persistent state, with the log by the terms of its entries. */
+/** Figure 2's persistent state. The log is represented by the terms of its entries. */
 export class DurableDisk {
   currentTerm = 0;
   votedFor: ServerId | undefined;
-  /** The last entry before the log: a snapshot covers everything up to it. */
+  /** The index just before the log. A snapshot covers everything up to it. */
   baseIndex = 0;
   lastIndex = 0;
   /** Terms by index, from `baseIndex` on. */
   readonly #terms: number[] = [0];
-  /** Writes that were not reported durable so far, in their order. */
+  /** The writes that have not been reported durable yet, in order. */
   pending: Persist[] = [];
 
-  /** Everything as a server that starts has found it. */
+  /** Builds the model from the state that a server has recovered. */
   static recovered({ currentTerm, votedFor, log }: ServerContext): DurableDisk {
     const disk = new DurableDisk();
     disk.#begin(log.base.index, log.base.term);
@@ -35,7 +35,7 @@ export class DurableDisk {
     return disk;
   }
 
-  /** The same once more, without what is pending. */
+  /** Returns a copy without the pending writes. */
   copy(): DurableDisk {
     const copy = new DurableDisk();
     copy.#begin(this.baseIndex, this.#terms[this.baseIndex]!);
@@ -48,19 +48,19 @@ export class DurableDisk {
     return copy;
   }
 
-  /** The term of the entry at `index`; undefined where the log holds none, or no longer. */
+  /** Returns the term at `index`, or undefined if the index is outside the log. */
   termAt(index: number): number | undefined {
     return index < this.baseIndex || index > this.lastIndex ? undefined : this.#terms[index];
   }
 
-  /** Whether it has this entry, or a snapshot that covers it. */
+  /** Whether the disk has this entry, or a snapshot that covers it. */
   holds(index: number, term: number): boolean {
     return index < this.baseIndex || this.termAt(index) === term;
   }
 
   /**
-   * The parts of a write in the order in which they become durable: term and vote, where the log
-   * begins anew, one entry after the other. A crash can come between any two of them.
+   * Splits a write into the parts that become durable one after another: term and vote, the new log
+   * base, then each entry. A crash can occur between any two parts.
    */
   static partsOf(write: Persist): readonly Persist[] {
     const { base, entries } = write;
@@ -69,7 +69,7 @@ export class DurableDisk {
     return [nothingMore, ...begin, ...entries.map((one) => ({ ...nothingMore, entries: [one] }))];
   }
 
-  /** This write, or a part of one, is durable. */
+  /** Records a write, or a part of one, as durable. */
   apply({ currentTerm, votedFor, base, entries }: Persist): void {
     this.currentTerm = currentTerm;
     this.votedFor = votedFor;
@@ -89,26 +89,26 @@ export class DurableDisk {
 
 export class DurableDisks {
   readonly #disks = new Map<ServerId, DurableDisk>();
-  /** Servers of whose disks it is not known what they hold when they start next. */
+  /** Servers whose disk content at the next start is unknown. */
   readonly #harmed = new Set<ServerId>();
 
   of(server: ServerId): DurableDisk | undefined {
     return this.#disks.get(server);
   }
 
-  /** A server starts. Answers what its disk was known to hold before, if anything was. */
+  /** Records a server's start. Returns the model of its disk before the restart, if known. */
   started(server: ServerId, { after }: Step): DurableDisk | undefined {
     const before = this.#harmed.delete(server) ? undefined : this.#disks.get(server);
     this.#disks.set(server, DurableDisk.recovered(after.context));
     return before;
   }
 
-  /** Somebody has harmed this disk. A server that runs goes on writing to it. */
+  /** Marks a disk as damaged. A running server keeps writing to it. */
   forget(server: ServerId): void {
     this.#harmed.add(server);
   }
 
-  /** Notes what a step writes. Answers the writes that it has reported as durable. */
+  /** Records the writes of a step. Returns the writes that the step reports as durable. */
   step(server: ServerId, { event, before, after, effects }: Step): readonly Persist[] {
     if (after.context.writeNumber !== before!.context.writeNumber) {
       const { pending } = this.#known(server, before!.context);

@@ -1,7 +1,7 @@
 /**
- * Durable votes: an election is won by votes that are saved, and each server gives one a term
- * (Figure 2: `votedFor` is "updated on stable storage before responding"). A vote that a crash
- * could take back would let a server vote twice, and so two leaders be elected in one term.
+ * Elections are won with durable votes, and each server votes once per term (Figure 2: `votedFor`
+ * is "updated on stable storage before responding"). If a crash could undo a vote, a server could
+ * vote twice and two leaders could be elected in one term.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -12,17 +12,17 @@ import { DurableDisks } from './durableDisks.js';
 export const durableVotes: Law = {
   name: 'Durable Votes',
   sentence:
-    'A candidate counts votes that their givers have saved, a leader has those of a quorum, and ' +
-    'no server saves two votes of one term.',
+    'A candidate counts only votes that the voters have saved, a leader has a quorum of ' +
+    'them, and no server saves two votes in one term.',
   watch: () => new DurableVotesWatch(),
 };
 
 class DurableVotesWatch implements Watch {
   readonly sometimes = { 'a vote was saved': 0, 'a quorum of saved votes elected a leader': 0 };
   readonly #disks = new DurableDisks();
-  /** By server and term, for whom it has voted. */
+  /** Each server's saved vote, by term. */
   readonly #votes = new Map<ServerId, Map<number, ServerId>>();
-  /** Servers that may not know any more whom they have voted for. */
+  /** Servers that may have lost their saved votes. */
   readonly #robbed = new Set<ServerId>();
 
   started(server: ServerId, step: Step): string | undefined {
@@ -43,7 +43,7 @@ class DurableVotesWatch implements Watch {
     }
     const was = step.before!.context;
     const { votesGranted, currentTerm, configuration, leadership } = step.after.context;
-    // Those of a pre-vote are counted in the term before, and are no votes.
+    // Pre-votes are counted in the previous term and are not saved.
     const isCandidate = was.votedFor === server && was.currentTerm === currentTerm;
     if (!isCandidate) return undefined;
     if (votesGranted !== was.votesGranted && isStanding(step)) {
@@ -75,7 +75,7 @@ class DurableVotesWatch implements Watch {
   }
 }
 
-/** Whether votes were counted, and none were only asked for in advance (thesis §9.6). */
+/** Whether the step counts real votes rather than pre-votes (thesis §9.6). */
 function isStanding({ event }: Step): boolean {
   return event?.type === 'RequestVoteResponse' || event?.type === 'persisted';
 }

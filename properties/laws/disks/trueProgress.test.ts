@@ -5,7 +5,7 @@ import { unknownProgress } from '../../../machines/progress.js';
 import { WritingRun } from '../../support/writingRun.js';
 import { trueProgress } from './trueProgress.js';
 
-/** A leader that takes so much for durable: of its own, and of `b`'s. */
+/** A leader's state, with its own durable index and its progress for `b`. */
 function office(durableIndex: number, of: Partial<Progress>): Partial<{ leadership: Leadership }> {
   const progress = { b: { ...unknownProgress(4, 0), ...of } };
   return { leadership: { durableIndex, noOpWrite: 1, progress } as unknown as Leadership };
@@ -26,10 +26,10 @@ describe('True Progress', () => {
     expect(run.steps('a', office(3, { matchIndex: 3, nextIndex: 4 }))).toContain('not on its disk');
   });
 
-  it('breaks when what matched does not match any more, or is sent again', () => {
+  it('breaks when matchIndex decreases, or nextIndex is not above it', () => {
     for (const [of, words] of [
-      [{ matchIndex: 1, nextIndex: 4 }, 'up to 1 only'],
-      [{ matchIndex: 2, nextIndex: 2 }, 'matches already'],
+      [{ matchIndex: 1, nextIndex: 4 }, 'decreased from 2 to 1'],
+      [{ matchIndex: 2, nextIndex: 2 }, 'not above matchIndex'],
     ] as const) {
       const run = written();
       run.steps('a', office(3, { matchIndex: 2, nextIndex: 4 }));
@@ -43,14 +43,14 @@ describe('True Progress', () => {
     expect(run.steps('a', office(4, {}))).toContain('which its disk does not have');
   });
 
-  it('breaks when it does not count what its disk has told it of', () => {
+  it('breaks when a leader does not count its own durable entries', () => {
     const run = written();
     run.steps('a', office(3, {}));
     run.writes('a', { entries: [1, 1] });
     expect(run.persisted('a', 1, office(4, {}))).toContain('up to 4, and has 5 on disk');
   });
 
-  it('holds for what a follower said before it went on to a later term', () => {
+  it('holds for a response that a follower sent before it moved to a later term', () => {
     const run = written();
     run.writes('b', { term: 2, entries: [2], from: 2 });
     expect(run.persisted('b')).toBeUndefined();
@@ -59,7 +59,7 @@ describe('True Progress', () => {
     expect(run.steps('a', later)).toContain('not on its disk');
   });
 
-  it('holds in a new term, which knows of nothing, and for a disk that somebody has harmed', () => {
+  it('holds when a new term resets the progress, and for a damaged disk', () => {
     const run = written();
     run.steps('a', office(3, { matchIndex: 2, nextIndex: 4 }));
     const next = { ...office(3, { matchIndex: 0, nextIndex: 4 }), currentTerm: 2 };

@@ -1,7 +1,7 @@
 /**
- * True progress: what a leader takes for durable is durable. `matchIndex` is what a follower has on
- * its disk, it never goes back, and what is sent next lies behind it (Figure 2, volatile state on
- * leaders); and of its own entries a leader counts those that its own disk has.
+ * A leader's view of durability is correct. A follower's disk holds everything up to its
+ * `matchIndex`, which never decreases and stays below `nextIndex` (Figure 2, volatile state on
+ * leaders). The leader counts exactly those of its own entries that are on its disk.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
@@ -13,14 +13,15 @@ import { DurableDisks } from './durableDisks.js';
 
 export const trueProgress: Law = {
   name: 'True Progress',
-  sentence: 'What a leader counts as durable is so, stays so, and is not sent again.',
+  sentence:
+    'Entries that a leader counts as durable are durable, stay counted, and are not resent.',
   watch: () => new TrueProgressWatch(),
 };
 
 class TrueProgressWatch implements Watch {
   readonly sometimes = { 'a leader learned what a follower has': 0 };
   readonly #disks = new DurableDisks();
-  /** Servers whose disks lack what somebody has taken away. */
+  /** Servers from whose disks a fault has removed data. */
   readonly #robbed = new Set<ServerId>();
 
   started(server: ServerId, step: Step): undefined {
@@ -71,8 +72,8 @@ class TrueProgressWatch implements Watch {
   #flaw(follower: ServerId, was: Progress | undefined, now: Progress, is: ServerContext) {
     const { matchIndex, nextIndex } = now;
     const known = was?.matchIndex ?? 0;
-    if (nextIndex <= matchIndex) return `entry ${nextIndex} is sent next, and matches already`;
-    if (matchIndex < known) return `what matched up to ${known} does so up to ${matchIndex} only`;
+    if (nextIndex <= matchIndex) return `nextIndex ${nextIndex} is not above matchIndex`;
+    if (matchIndex < known) return `matchIndex decreased from ${known} to ${matchIndex}`;
     if (matchIndex === known) return undefined;
     this.sometimes['a leader learned what a follower has']++;
     if (this.#has(follower, matchIndex, is)) return undefined;
@@ -83,7 +84,7 @@ class TrueProgressWatch implements Watch {
     const term = log.termAt(index);
     if (term === undefined || this.#robbed.has(server)) return true;
     const disk = this.#disks.of(server);
-    // What it said before it went on to a later term may come late, and be replaced since.
+    // A response can arrive after its sender has overwritten the entry in a later term.
     return disk === undefined || disk.currentTerm > currentTerm || disk.holds(index, term);
   }
 }

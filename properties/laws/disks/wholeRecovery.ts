@@ -1,8 +1,6 @@
 /**
- * Whole recovery: a server starts again from what it had written up to some point, in the order of
- * its writes and of what is in each, and that point is no earlier than what its disk had reported
- * as durable. Nothing is left out of the middle, nothing is there that was never written, and no
- * promise is forgotten.
+ * Crash consistency: a server recovers a prefix of its writes, and that prefix includes every write
+ * that was reported durable. There are no gaps, and nothing appears that was never written.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { Recovered } from '../../../actors/store/logStore.js';
@@ -14,11 +12,11 @@ import { DurableDisk, DurableDisks } from './durableDisks.js';
 
 export const wholeRecovery: Law = {
   name: 'Whole Recovery',
-  sentence: 'A server starts again from its first so many writes, and no fewer than were durable.',
+  sentence: 'A server restarts from a prefix of its writes that includes all durable ones.',
   watch: () => new WholeRecoveryWatch(),
 };
 
-/** What a server starts with, as far as its disk decides it. */
+/** The part of a server's starting state that comes from its disk. */
 interface Starting extends Pick<ServerContext, 'currentTerm' | 'votedFor' | 'log'> {
   readonly snapshot: { readonly base: LogBase };
 }
@@ -70,13 +68,13 @@ class WholeRecoveryWatch implements Watch {
   #lost(server: ServerId, known: DurableDisk, is: Starting): string {
     const had = `term ${known.currentTerm} and the log up to ${known.lastIndex}`;
     const starts = `in term ${is.currentTerm} with the log up to ${is.log.lastIndex}`;
-    return `${server} had saved ${had}, and starts again ${starts}, which it never was`;
+    return `${server} had saved ${had}, but restarts ${starts}, which it never wrote`;
   }
 }
 
 /**
- * How many of the pending writes were found whole after all, perhaps with a part of the next: the
- * most that fit; undefined: none do.
+ * Returns how many pending writes survived completely (a part of the next may have survived too).
+ * Returns the largest count that matches the recovered state, or undefined if none does.
  */
 function writesFound(known: DurableDisk, is: Starting): number | undefined {
   const disk = known.copy();
@@ -91,15 +89,15 @@ function writesFound(known: DurableDisk, is: Starting): number | undefined {
   return found;
 }
 
-/** Whether a server that finds this on its disk, beside its snapshot, starts as this one did. */
+/** Whether recovery from `disk` and the server's snapshot yields this starting state. */
 function isFrom(disk: DurableDisk, { currentTerm, votedFor, log, snapshot }: Starting) {
   const { base } = snapshot;
-  // A snapshot can be in place before its term is durable; nothing was promised in that term.
+  // A snapshot can be stored before its term is durable. The server has not voted in that term.
   const isOfLaterTerm = base.term > disk.currentTerm;
   const term = isOfLaterTerm ? base.term : disk.currentTerm;
   if (currentTerm !== term) return false;
   if (votedFor !== (isOfLaterTerm ? undefined : disk.votedFor)) return false;
-  // A log that does not meet the snapshot is discarded whole (Figure 13, 7).
+  // A log that does not match the snapshot is discarded (Figure 13, step 7).
   if (!disk.holds(base.index, base.term)) return log.length === 0 && log.lastIndex === base.index;
   if (log.lastIndex !== Math.max(disk.lastIndex, base.index)) return false;
   for (let index = Math.max(disk.baseIndex, log.base.index); index <= disk.lastIndex; index++) {

@@ -1,17 +1,18 @@
-/**
- * Changes end: as far as a run that ends can show it, a cluster that is left alone leaves its joint
- * configuration, whoever leads by then (§6). One that waits for a newcomer may go on waiting.
- */
+/** Liveness of changes. */
 import type { Law } from '../../../sim/law.js';
 
+/**
+ * Bounded liveness: an undisturbed cluster leaves its joint configuration, even if the leader
+ * changes (§6). A change that waits for a learner to catch up may keep waiting.
+ */
 export const changesEnd: Law = {
   name: 'Changes End',
-  sentence: 'A cluster that is left alone does not stay between two sets of members.',
+  sentence: 'An undisturbed cluster does not stay in a joint configuration.',
   watch() {
     return {
       sometimes: {},
       changesOver: (areOver) =>
-        areOver ? undefined : 'two majorities still have to agree on whatever happens',
+        areOver ? undefined : 'the cluster is still in a joint configuration',
     };
   },
 };

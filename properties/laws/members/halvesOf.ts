@@ -1,6 +1,6 @@
 /**
- * Who votes in each half of a configuration, read anew from its members: laws do not rest on the
- * sets that the servers themselves count by.
+ * Derives the voter sets of a configuration from its members: two if it is joint, otherwise one.
+ * The invariants must not trust the voter sets that the servers compute.
  */
 import type { Configuration, Member } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';

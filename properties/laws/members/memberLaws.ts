@@ -1,4 +1,4 @@
-/** The laws of members that change (§6, thesis §4). */
+/** The invariants of membership changes (§6, thesis §4). */
 import type { Law } from '../../../sim/law.js';
 import { changesEnd } from './changesEnd.js';
 import { oneChangeAtATime } from './oneChangeAtATime.js';

@@ -1,19 +1,20 @@
-/**
- * One change at a time: a leader appends a configuration only when it has committed the one before
- * (§6), and something of its own term (Ongaro's correction to the thesis); and two that follow each
- * other share a half, so that no two majorities decide apart.
- */
+/** One change at a time. */
 import type { Step } from '../../../actors/serverActor.js';
 import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { halvesOf } from './halvesOf.js';
 
+/**
+ * A leader appends a configuration only after it has committed the previous one (§6) and an entry
+ * of its own term (Ongaro's correction to the thesis). Consecutive configurations share a voter
+ * set, so their quorums intersect.
+ */
 export const oneChangeAtATime: Law = {
   name: 'One Change at a Time',
   sentence:
-    'A leader changes the members only when the last change is committed, and an entry of its ' +
-    'term; and one half of the voters stays from each step to the next.',
+    'A leader changes the members only after committing the previous change and an entry ' +
+    'of its own term, and consecutive configurations share a voter set.',
   watch: () => new OneChangeWatch(),
 };
 
@@ -35,10 +36,10 @@ class OneChangeWatch implements Watch {
       const entry = effect.entries.find(({ kind }) => kind === 'configuration');
       if (entry === undefined) continue;
       const where = `${server} changes the members at ${entry.index}`;
-      if (commitIndex < was.index) return `${where}, and ${was.index} is not committed`;
-      if (commitIndex < leadership.noOpIndex) return `${where}, and has committed nothing itself`;
+      if (commitIndex < was.index) return `${where}, but ${was.index} is not committed`;
+      if (commitIndex < leadership.noOpIndex) return `${where} before its no-op commits`;
       const is = decodeConfiguration(entry.index, entry.bytes);
-      if (!shareHalf(was, is)) return `${where}: those before and after need not agree`;
+      if (!shareHalf(was, is)) return `${where} without a shared voter set`;
       this.#count(was, is, leadership.noOpIndex);
     }
     return undefined;

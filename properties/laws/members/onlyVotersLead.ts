@@ -1,15 +1,15 @@
-/**
- * Only voters lead: whoever stands for election has a vote itself, by the latest configuration in
- * its log: no learner (thesis §4.2.1). One that this removes may still be needed, until it is
- * committed (thesis §4.2.2).
- */
+/** Only voters lead. */
 import type { ServerContext } from '../../../machines/context.js';
 import type { Law } from '../../../sim/law.js';
 import { halvesOf } from './halvesOf.js';
 
+/**
+ * A candidate is a voter in the latest configuration of its log, not a learner (thesis §4.2.1). A
+ * removed server may still campaign until its removal is committed (thesis §4.2.2).
+ */
 export const onlyVotersLead: Law = {
   name: 'Only Voters Lead',
-  sentence: 'Whoever stands for election has a vote, or its removal is not committed yet.',
+  sentence: 'A candidate is a voter, or its removal is not committed yet.',
   watch() {
     const sometimes = { 'a server was elected that did not found the cluster': 0 };
     const isVoter = ({ id, configuration: c, commitIndex }: ServerContext) =>
@@ -24,7 +24,7 @@ export const onlyVotersLead: Law = {
         const isElected = leadership !== undefined && was === undefined;
         if (!stands && !isElected) return undefined;
         if (!isVoter(after.context)) {
-          return `${server} stands in term ${currentTerm}, and has no vote itself`;
+          return `${server} campaigns in term ${currentTerm}, but is not a voter`;
         }
         if (isElected && configuration.founding !== '' && !isFounder(server, configuration)) {
           sometimes['a server was elected that did not found the cluster']++;

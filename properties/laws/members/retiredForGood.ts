@@ -1,25 +1,26 @@
-/**
- * Retired for good: an id names one store for ever. Once the removal of a server is committed, no
- * later configuration has it, and every one says so; an answer of an earlier life could otherwise
- * be taken for that of another server.
- */
+/** Removal is permanent. */
 import type { Step } from '../../../actors/serverActor.js';
 import type { Configuration } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
+/**
+ * An id names one store forever. Once a removal is committed, every later configuration excludes
+ * the id and lists it as retired. Otherwise a late response from the old server could be mistaken
+ * for one from the new server.
+ */
 export const retiredForGood: Law = {
   name: 'Retired for Good',
-  sentence: 'A server that was removed never belongs to the cluster again, nor does its id.',
+  sentence: 'The id of a removed server never becomes a member again.',
   watch: () => new RetiredWatch(),
 };
 
 class RetiredWatch implements Watch {
   readonly sometimes = { 'a server was removed for good': 0 };
-  /** Whose removal is committed, and where that was last seen. */
+  /** The retired ids in the latest committed configuration, which is at `#index`. */
   #retired: readonly ServerId[] = [];
   #index = 0;
-  /** The configuration that was looked at last. */
+  /** The configuration that was checked last. */
   #seen: Configuration | undefined;
 
   step(server: ServerId, { after }: Step): string | undefined {

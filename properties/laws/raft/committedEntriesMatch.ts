@@ -1,7 +1,7 @@
 /**
- * Committed entries match: a leader has every entry that is committed, so nobody refuses what
- * follows one of them (Figure 2, AppendEntries 2; Leader Completeness, §5.4). A follower that takes
- * what a snapshot covers for a conflict would send its leader back to the beginning.
+ * A leader has every committed entry, so the consistency check must pass at a committed index
+ * (Figure 2, AppendEntries rule 2; §5.4). A follower that mistook a compacted entry for a conflict
+ * would make its leader resend from the start.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -9,7 +9,7 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const committedEntriesMatch: Law = {
   name: 'Committed Entries Match',
-  sentence: 'No server refuses what follows an entry that it knows to be committed.',
+  sentence: 'No server rejects entries that follow an entry which it knows to be committed.',
   watch: () => new CommittedEntriesMatchWatch(),
 };
 
@@ -29,6 +29,6 @@ class CommittedEntriesMatchWatch implements Watch {
         !effect.message.success,
     );
     if (!isRefused) return undefined;
-    return `${server} refuses what follows entry ${prevLogIndex}, and ${commitIndex} are committed`;
+    return `${server} rejects entries after ${prevLogIndex}, but has committed ${commitIndex}`;
   }
 }

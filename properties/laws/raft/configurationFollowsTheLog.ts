@@ -1,6 +1,6 @@
 /**
- * The configuration is a function of the log (§6: a server "always uses the latest configuration in
- * its log"), or of the snapshot before it: never one that was overwritten, never an older one.
+ * A server "always uses the latest configuration in its log" (§6), or else that of its snapshot. It
+ * never uses an overwritten or older one.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
@@ -17,9 +17,9 @@ export const configurationFollowsTheLog: Law = {
 
 class ConfigurationWatch implements Watch {
   readonly sometimes = { 'a server used the configuration of its snapshot': 0 };
-  /** Where each log holds configurations, in ascending order. */
+  /** The indexes of the configuration entries in each server's log, ascending. */
   readonly #places = new Map<ServerId, number[]>();
-  /** What committed configurations say, by their places. */
+  /** The committed configurations as text, by index. */
   readonly #committed = new Map<number, string>();
 
   started(server: ServerId, { after }: Step): string | undefined {
@@ -44,13 +44,13 @@ class ConfigurationWatch implements Watch {
     }
     const latest = places.at(-1);
     while (places.length > 0 && places[0]! <= is.log.base.index) places.shift();
-    // It may have gone with the entries that a snapshot covers: that one has it then.
+    // The latest configuration may have been compacted; the snapshot then holds it.
     const isCovered = places.at(-1) !== latest || was.snapshot !== is.snapshot;
     if (!isMoved && !isCovered && was.configuration === is.configuration) return undefined;
     return this.#agrees(server, is, places);
   }
 
-  /** What is committed reads the same on every server, whether from a log or from a snapshot. */
+  /** Checks that a committed configuration is the same on all servers, from log or snapshot. */
   #isWhole(server: ServerId, { configuration, commitIndex }: ServerContext): string | undefined {
     const { index } = configuration;
     if (index === 0 || index > commitIndex) return undefined;
@@ -75,7 +75,7 @@ class ConfigurationWatch implements Watch {
   }
 }
 
-/** Notes a write. Answers whether it put a configuration into the log, or took one out. */
+/** Updates `indexes` for a write. Returns whether a configuration was added or removed. */
 function changesPlaces(places: number[], { base, entries }: Persist): boolean {
   const before = places.length;
   if (base !== undefined) places.length = 0;
@@ -88,8 +88,8 @@ function changesPlaces(places: number[], { base, entries }: Persist): boolean {
 }
 
 /**
- * All that a configuration says, in one text. Not as it is encoded: there the present servers leave
- * out what the first release did not know, and nobody would notice if they left out more.
+ * Formats all fields of a configuration. The stored encoding is unsuitable: it omits fields for
+ * compatibility with the first release, so it would hide a field that is wrongly dropped.
  */
 function textOf(configuration: Configuration): string {
   const all = Object.entries(configuration).filter(([name]) => name !== 'voters');

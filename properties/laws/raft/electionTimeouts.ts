@@ -1,7 +1,7 @@
 /**
- * Election timeouts: whoever hears its leader waits anew for it, also where it cannot take what the
- * leader sends; and each wait is drawn by chance, so that servers seldom stand together (§5.2). A
- * follower that did not wait anew would depose a leader that is well.
+ * A follower resets its election timer on every AppendEntries from its leader, even one that it
+ * rejects; otherwise it would depose a healthy leader. Timeouts are randomized, so that split votes
+ * are rare (§5.2).
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -11,7 +11,7 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const electionTimeouts: Law = {
   name: 'Election Timeouts',
-  sentence: 'A follower that hears its leader waits anew, each time for as long as chance says.',
+  sentence: 'A message from the leader resets the election timer, to a randomized timeout.',
   watch: () => new ElectionTimeoutsWatch(),
 };
 
@@ -29,14 +29,14 @@ class ElectionTimeoutsWatch implements Watch {
       if (effect.type !== 'setTimer' || effect.timer !== 'election') continue;
       isAnew = true;
       const { minMs, maxMs } = effect;
-      // Whoever needs no other vote has nobody to wait for.
+      // A server that is a quorum by itself campaigns immediately.
       const isAlone = maxMs === 0 && isQuorum(halves, (id) => id === server);
       if (isDrawn && minMs >= maxMs && !isAlone)
-        return `${server} waits ${minMs} ms, and never another time`;
+        return `${server} uses a fixed election timeout of ${minMs} ms`;
     }
     if (event?.type !== 'AppendEntriesRequest' || event.term !== currentTerm) return undefined;
     if (roleOf(after) !== 'follower') return undefined;
-    if (!isAnew) return `${server} heard ${event.from}, and does not wait anew for it`;
+    if (!isAnew) return `${server} did not reset its timer for leader ${event.from}`;
     this.sometimes['a follower waited anew for its leader']++;
     return undefined;
   }

@@ -1,8 +1,7 @@
 /**
- * Equal state at equal applied index: two servers that have applied the same entries answer alike,
- * and hold the same (§2: replicated state machines compute identical copies of the same state).
- * That entries are the same is State Machine Safety; this is about what state machines and session
- * tables make of them.
+ * Two servers that have applied the same entries return the same results and have the same state
+ * (§2). State Machine Safety compares the entries; this invariant compares what the state machines
+ * and session tables compute from them.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -10,7 +9,7 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const equalState: Law = {
   name: 'Equal State',
-  sentence: 'Two servers that apply the same entry answer it alike, and hold the same then.',
+  sentence: 'Two servers that apply the same entry get the same result and the same state.',
   watch: () => new EqualStateWatch(),
 };
 
@@ -26,9 +25,9 @@ class EqualStateWatch implements Watch {
     'an entry was answered by two servers': 0,
     'the states of two servers were compared': 0,
   };
-  /** By index, what was answered first, and where. */
+  /** The first result for each index, and the server that produced it. */
   readonly #answered: Answered[] = [];
-  /** By index, what the first held that had applied so much. */
+  /** The first state digest seen at each applied index. */
   readonly #held = new Map<number, { readonly server: ServerId; readonly digest: string }>();
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
@@ -41,7 +40,7 @@ class EqualStateWatch implements Watch {
     if (first.server !== server) this.sometimes['an entry was answered by two servers']++;
     if (isSame(first.outcome, outcome)) return undefined;
     const [is, was] = [outcome, first.outcome].map((one) => JSON.stringify(one));
-    return `${server} answered entry ${index} with ${is}, and ${first.server} with ${was}`;
+    return `${server} got result ${is} for entry ${index}, but ${first.server} got ${was}`;
   }
 
   stateSeen(server: ServerId, index: number, digest: string): string | undefined {
@@ -52,11 +51,11 @@ class EqualStateWatch implements Watch {
     }
     if (first.server !== server) this.sometimes['the states of two servers were compared']++;
     if (first.digest === digest) return undefined;
-    return `after entry ${index}, ${server} holds another state than ${first.server}`;
+    return `after entry ${index}, ${server} has a different state than ${first.server}`;
   }
 }
 
-/** Whether two outcomes say the same. Most are small numbers or nothing, and soon compared. */
+/** Whether two outcomes are equal, with a fast path for primitive results. */
 function isSame(one: Outcome, other: Outcome): boolean {
   if (one.type === 'done' && other.type === 'done' && one.value === other.value) {
     return one.index === other.index;

@@ -1,6 +1,6 @@
 /**
- * Faithful messages: what a server takes up is what another one has sent it. It may come late,
- * twice or never, but it says what it said (§5.1, and all of Figure 2 rests on that).
+ * Every message that a server receives was sent to it with the same content. Messages may be
+ * delayed, duplicated or lost, but not altered (§5.1). All of Figure 2 assumes this.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerEvent } from '../../../machines/context.js';
@@ -10,13 +10,13 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const faithfulMessages: Law = {
   name: 'Faithful Messages',
-  sentence: 'A message says at its arrival what it said when it was sent.',
+  sentence: 'A message arrives with the content that it was sent with.',
   watch: () => new FaithfulMessagesWatch(),
 };
 
 class FaithfulMessagesWatch implements Watch {
   readonly sometimes = { 'a message arrived as it was sent': 0 };
-  /** What was sent so far. */
+  /** All messages sent so far, as text. */
   readonly #sent = new Set<string>();
 
   step(server: ServerId, { event, effects }: Step): string | undefined {
@@ -37,7 +37,7 @@ function isMessage(event: ServerEvent): event is Message {
   return 'from' in event;
 }
 
-/** All but what its bytes are: that they are the same, Log Matching and Snapshots Agree know. */
+/** Formats a message without its payload bytes, which Log Matching and Snapshots Agree check. */
 function textOf(message: Message, to: ServerId): string {
   const { from, type, term } = message;
   return `${from} ${to} ${type} ${term} ${restOf(message)}`;

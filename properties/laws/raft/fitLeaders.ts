@@ -1,6 +1,6 @@
 /**
- * Fit leaders: a leader whose disk does not serve keeps others from what they could do without it,
- * and hands over to one that answers (thesis §3.10). It need not succeed; it must try.
+ * A leader whose disk is not working blocks a cluster that could proceed without it. It must try to
+ * transfer leadership to a responsive voter (thesis §3.10). The transfer need not succeed.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
@@ -10,8 +10,8 @@ import type { Law, Watch } from '../../../sim/law.js';
 export const fitLeaders: Law = {
   name: 'Fit Leaders',
   sentence:
-    'A leader that has committed in its term, and whose disk does not serve, hands over at its ' +
-    'next heartbeat, if it can.',
+    'A leader that has committed in its term, and whose disk is not working, starts a ' +
+    'transfer at its next heartbeat if a voter is responsive.',
   watch: () => new FitLeadersWatch(),
 };
 
@@ -25,17 +25,17 @@ class FitLeadersWatch implements Watch {
     if (disk === 'ok' || leadership === undefined || leadership.transfer !== undefined) {
       return undefined;
     }
-    // Before that it does not know what is committed, and cannot say that another one has it.
+    // Before its no-op commits, a leader does not know which entries are committed.
     if (commitIndex < leadership.noOpIndex) return undefined;
     if (!isAnswered(context, event.atMs) || after.context.leadership === undefined)
       return undefined;
     this.sometimes['a leader with a bad disk was about to hand over']++;
     if (after.context.leadership.transfer !== undefined) return undefined;
-    return `${server} leads on, with a disk that is ${disk}`;
+    return `${server} keeps leading with a disk that is ${disk}`;
   }
 }
 
-/** Whether some voter answers that could take over. */
+/** Whether another voter has responded within the minimum election timeout. */
 function isAnswered({ id, configuration, leadership, settings }: ServerContext, atMs: number) {
   return configuration.voters.flat().some((other) => {
     const contactMs = leadership!.progress[other]?.contactMs ?? Number.NEGATIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** Tests of Leader Append-Only where logs are long, and looked at bit by bit. */
+/** Tests of Leader Append-Only on long logs, which are checked incrementally. */
 import { describe, expect, it } from 'vitest';
 import { ToldRun } from '../../support/toldRun.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';
@@ -14,14 +14,14 @@ describe('Leader Append-Only, in a long log', () => {
     expect(broken.find((one) => one !== undefined)).toContain('a lost entries');
   });
 
-  it('breaks at the latest when the leader leaves office', () => {
+  it('breaks at the latest when the leader steps down', () => {
     const run = new ToldRun(leaderAppendOnly);
     run.becomes('a', { role: 'leader', term: 3, log: terms });
     expect(run.becomes('a', { log: overwritten })).toBeUndefined();
     expect(run.becomes('a', { role: 'follower', term: 4 })).toContain('while it led term 3');
   });
 
-  it('holds where whoever deposes a leader overwrites entries with the same step', () => {
+  it('holds when the step that deposes a leader also overwrites entries', () => {
     const run = new ToldRun(leaderAppendOnly);
     run.becomes('a', { role: 'leader', term: 3, log: [1, 3, 3] });
     expect(run.becomes('a', { role: 'follower', term: 4, log: [1, 4] })).toBeUndefined();

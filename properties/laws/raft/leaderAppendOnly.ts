@@ -1,9 +1,9 @@
 /**
  * Leader Append-Only: a leader never overwrites or deletes entries in its log (Figure 3, §5.3).
  *
- * The law keeps the entries that a leader has had in office. To hold all of them against the log at
- * every step would take time with the length of the log; so each step looks at the end, and at the
- * next few of the others in turn, and the whole log is looked at when the leader leaves office.
+ * The check keeps a copy of each leader's entries. Comparing all of them at every step would cost
+ * O(log length), so each step compares the last entry and a few others in rotation. The whole log
+ * is compared when the leader steps down.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
@@ -11,7 +11,7 @@ import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
 
-/** So many entries are looked at with every step that changes the log. */
+/** Number of entries compared at each step that changes the log. */
 const entriesPerStep = 32;
 
 export const leaderAppendOnly: Law = {
@@ -20,7 +20,7 @@ export const leaderAppendOnly: Law = {
   watch: () => new LeaderAppendOnlyWatch(),
 };
 
-/** What a leader has had in its log, by index, and where to look next. */
+/** A copy of a leader's entries by index, and the index to compare next. */
 interface Office {
   readonly entries: (Entry | undefined)[];
   next: number;
@@ -47,7 +47,7 @@ class LeaderAppendOnlyWatch implements Watch {
     }
     if (leads) this.sometimes['a leader appended']++;
     const office = this.#offices.get(server) ?? this.#takesOffice(server, was.log);
-    // Whoever makes it a follower may overwrite entries with the same step, and rightly.
+    // The step that deposes a leader may legitimately overwrite entries.
     if (!leads) this.#offices.delete(server);
     const holds = leads ? holdsOn(office, is.log, entriesPerStep) : holdsOn(office, was.log);
     return holds ? undefined : `${server} lost entries while it led term ${was.currentTerm}`;
@@ -63,7 +63,7 @@ class LeaderAppendOnlyWatch implements Watch {
   }
 }
 
-/** Whether the log holds what it held: its end, and of the rest at most so many entries. */
+/** Whether the log still matches the copy at its end and in up to `checksMax` other entries. */
 function holdsOn(office: Office, log: Log, looksMax = log.length): boolean {
   const { entries } = office;
   const end = entries.length - 1;
@@ -79,7 +79,7 @@ function holdsOn(office: Office, log: Log, looksMax = log.length): boolean {
   return true;
 }
 
-/** Compaction takes entries away by right (§7); all others stay as they were. */
+/** Whether the entry at `index` is unchanged, or was removed by compaction (§7). */
 function holds(log: Log, index: number, entry: Entry | undefined): boolean {
   const is = log.entryAt(index);
   if (is === entry || entry === undefined) return true;

@@ -1,20 +1,20 @@
 /**
  * Leader Completeness: an entry that is committed in a term is in the logs of the leaders of all
- * later terms (Figure 3, §5.4). A candidate of an older term may still take office later, and need
- * not have it.
+ * later terms (Figure 3, §5.4). A candidate of an older term may still win late, and need not have
+ * the entry.
  */
 import { roleOf } from '../../../machines/server.js';
 import type { Law } from '../../../sim/law.js';
 
 interface Committed {
   readonly entryTerm: number;
-  /** The term of the server that first said so. */
+  /** The term of the first server that committed the entry. */
   readonly inTerm: number;
 }
 
 export const leaderCompleteness: Law = {
   name: 'Leader Completeness',
-  sentence: 'What is committed in a term is in the log of every leader of a later term.',
+  sentence: 'An entry committed in a term is in the log of every leader of a later term.',
   watch() {
     const committed: Committed[] = [];
     const sometimes = { 'a leader was elected after a commit': 0 };
@@ -24,11 +24,11 @@ export const leaderCompleteness: Law = {
         const { commitIndex, log, currentTerm } = after.context;
         for (let index = before!.context.commitIndex + 1; index <= commitIndex; index++) {
           const entryTerm = log.termAt(index);
-          // A snapshot brings what somebody else has said to be committed before.
+          // Entries that arrive in a snapshot were already recorded for another server.
           if (entryTerm !== undefined) committed[index] ??= { entryTerm, inTerm: currentTerm };
         }
         if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
-        // By Log Matching the last one stands for all before it.
+        // By Log Matching, checking the last entry covers all earlier ones.
         let index = committed.length - 1;
         while (index > 0 && (committed[index]?.inTerm ?? currentTerm) >= currentTerm) index--;
         if (index <= 0) return undefined;

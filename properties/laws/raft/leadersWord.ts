@@ -1,6 +1,6 @@
 /**
- * The leader's word: a server that its leader tells to take over stands for election at once, and
- * asks nobody whether it could win (thesis §3.10). What one of an older term says moves nobody.
+ * A follower that receives TimeoutNow campaigns immediately, without a pre-vote (thesis §3.10). It
+ * ignores a TimeoutNow from an older term.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
@@ -10,7 +10,7 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const leadersWord: Law = {
   name: 'Leader’s Word',
-  sentence: 'A follower stands for election at once when its leader says so, and for nobody else.',
+  sentence: 'A follower campaigns immediately on TimeoutNow, unless the message is stale.',
   watch: () => new LeadersWordWatch(),
 };
 
@@ -25,7 +25,7 @@ class LeadersWordWatch implements Watch {
       return isCandidate ? `${server} of term ${currentTerm} obeys term ${event.term}` : undefined;
     }
     if (!mayStand(before!.context)) return undefined;
-    if (!isCandidate) return `${server} is told to stand for election, and does not at once`;
+    if (!isCandidate) return `${server} got TimeoutNow, but did not campaign immediately`;
     this.sometimes['a follower stood for election at its leader’s word']++;
     return undefined;
   }

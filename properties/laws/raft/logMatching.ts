@@ -2,8 +2,8 @@
  * Log Matching: two logs with an entry of the same index and term are identical up to that index
  * (Figure 3, §5.3).
  *
- * Watched by induction: an index and a term name one entry, with one content and one term before
- * it, in whichever log it ever stood.
+ * Checked by induction: in every log, an index and a term identify one content and one preceding
+ * term.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
@@ -24,7 +24,7 @@ export const logMatching: Law = {
 
 class LogMatchingWatch implements Watch {
   readonly sometimes = { 'an entry was in two logs': 0, 'a suffix was overwritten': 0 };
-  /** By index, then term: the one entry of that name. */
+  /** The first entry seen for each index and term. */
   readonly #known: Map<number, Known>[] = [];
 
   started(server: ServerId, { after }: Step): string | undefined {
@@ -38,7 +38,7 @@ class LogMatchingWatch implements Watch {
     if (log === was) return undefined;
     for (const effect of effects) {
       if (effect.type === 'restore') {
-        // What stays behind a snapshot has to follow from it.
+        // The entries kept after an installed snapshot must continue it.
         const broken = this.#meetAll(server, log, log.slice(log.firstIndex, 1));
         if (broken !== undefined) return broken;
       }
@@ -74,7 +74,7 @@ class LogMatchingWatch implements Watch {
   }
 }
 
-/** Whether two entries say the same. */
+/** Whether two entries have the same content. Index and term are not compared. */
 export function sameContent(a: Entry, b: Entry): boolean {
   if (a === b) return true;
   if (a.sessionId !== b.sessionId || a.sequence !== b.sequence) return false;

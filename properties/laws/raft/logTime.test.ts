@@ -9,7 +9,7 @@ function logOf(...stamps: readonly number[]): Log {
   return Log.empty(logStart).append(entries);
 }
 
-/** What the law says of a server that holds the one log, and then the other. */
+/** Returns what the invariant reports for a step from log `before` to log `after`. */
 function said(before: Log, after: Log, event: object = { type: 'AppendEntriesRequest' }) {
   const watch = logTime.watch();
   const at = (log: Log) => ({ context: { log } });
@@ -18,17 +18,17 @@ function said(before: Log, after: Log, event: object = { type: 'AppendEntriesReq
 }
 
 describe('log time', () => {
-  it('may stand still, and goes on', () => {
+  it('may stay the same or increase', () => {
     expect(said(logOf(5), logOf(5, 5, 7)).detail).toBeUndefined();
   });
 
-  it('breaks where an entry is stamped before the one before it', () => {
-    expect(said(logOf(5), logOf(5, 4)).detail).toBe('s1 holds entry 2, stamped 1 ms back');
+  it('breaks when an entry is stamped earlier than its predecessor', () => {
+    expect(said(logOf(5), logOf(5, 4)).detail).toBe('entry 2 of s1 is stamped 1 ms too early');
     const long = logOf(...Array.from({ length: 100 }, (_, n) => n));
     expect(said(logOf(0), long).detail).toBeUndefined();
   });
 
-  it('was tried where a leader’s wall clock is behind', () => {
+  it('counts a leader whose wall clock is behind', () => {
     const request = { type: 'ClientRequest', wallMs: 3 };
     expect(said(logOf(5), logOf(5, 5), request).sometimes).toBe(1);
     expect(said(logOf(2), logOf(2, 3), request).sometimes).toBe(0);

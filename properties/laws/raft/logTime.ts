@@ -1,11 +1,11 @@
 /**
- * Log time never goes back: each entry is stamped no earlier than the one before it, whatever the
- * wall clocks of leaders say. State machines know no other time.
+ * Log time never decreases, whatever the leaders' wall clocks say. It is the only clock that state
+ * machines see.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 
-/** So much of the end of a log is looked at when it has changed. */
+/** Number of entries at the end of the log that are checked after each change. */
 const lookedAt = 32;
 
 export const logTime: Law = {
@@ -26,7 +26,7 @@ export const logTime: Law = {
         for (let index = from; index <= log.lastIndex; index++) {
           const { stampMs: next } = log.entryAt(index)!;
           if (next < stampMs)
-            return `${server} holds entry ${index}, stamped ${stampMs - next} ms back`;
+            return `entry ${index} of ${server} is stamped ${stampMs - next} ms too early`;
           stampMs = next;
         }
         return undefined;

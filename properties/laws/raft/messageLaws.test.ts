@@ -1,4 +1,4 @@
-/** Tests of the laws about what servers say and hear: each must break on a run that breaks it. */
+/** Tests of the invariants on messages: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
 import type { DiskCondition, ServerContext } from '../../../machines/context.js';
 import type { Effect, SetTimer, StoreChunk } from '../../../machines/effects.js';
@@ -33,7 +33,7 @@ function sends(to: string, message: Message): Effect {
 }
 
 describe('Faithful Messages', () => {
-  it('breaks when a message arrives that says something else than was sent', () => {
+  it('breaks when a message arrives with altered content', () => {
     for (const change of [
       { term: 2 },
       { leaderCommit: 7, round: 2 },
@@ -48,7 +48,7 @@ describe('Faithful Messages', () => {
     }
   });
 
-  it('breaks when a vote that is asked for by a leader arrives as any other', () => {
+  it('breaks when a vote request loses its transfer flag', () => {
     const run = new WritingRun(faithfulMessages);
     const rest = { from: 'a', atMs: 0, term: 2, lastLogIndex: 3, lastLogTerm: 1 };
     const vote = { type: 'RequestVoteRequest', ...rest, isTransfer: true } as const;
@@ -56,7 +56,7 @@ describe('Faithful Messages', () => {
     expect(run.steps('b', {}, { ...vote, isTransfer: false })).toContain('RequestVoteRequest');
   });
 
-  it('holds where it comes late, and twice', () => {
+  it('holds for late and duplicated messages', () => {
     const run = new WritingRun(faithfulMessages);
     run.steps('a', {}, undefined, [sends('b', append)]);
     for (const atMs of [90, 91]) expect(run.steps('b', {}, { ...append, atMs })).toBeUndefined();
@@ -67,19 +67,19 @@ describe('Faithful Messages', () => {
 describe('Election Timeouts', () => {
   const timer: SetTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
-  it('breaks when a follower that hears its leader does not wait anew for it', () => {
+  it('breaks when a message from the leader does not reset the timer', () => {
     const run = new WritingRun(electionTimeouts);
-    expect(run.steps('b', {}, append)).toContain('does not wait anew');
-    expect(run.steps('b', {}, append, [{ ...timer, timer: 'heartbeat' }])).toContain('wait anew');
+    expect(run.steps('b', {}, append)).toContain('did not reset');
+    expect(run.steps('b', {}, append, [{ ...timer, timer: 'heartbeat' }])).toContain('not reset');
     expect(run.steps('b', {}, append, [timer])).toBeUndefined();
   });
 
-  it('breaks when a server always waits equally long', () => {
+  it('breaks when the timeout is not randomized', () => {
     const run = new WritingRun(electionTimeouts);
-    expect(run.steps('b', {}, undefined, [{ ...timer, maxMs: 200 }])).toContain('never another');
+    expect(run.steps('b', {}, undefined, [{ ...timer, maxMs: 200 }])).toContain('fixed election');
   });
 
-  it('says nothing of the messages of older terms', () => {
+  it('ignores messages of older terms', () => {
     const run = new WritingRun(electionTimeouts);
     expect(run.steps('b', { currentTerm: 2 }, append)).toBeUndefined();
   });
@@ -88,18 +88,18 @@ describe('Election Timeouts', () => {
 describe('Leader’s Word', () => {
   const now = { type: 'TimeoutNowRequest', from: 'a', atMs: 0, term: 1 } as const;
 
-  it('breaks when who is told to stand for election does not do it at once', () => {
+  it('breaks when a follower does not campaign immediately on TimeoutNow', () => {
     const run = new WritingRun(leadersWord);
-    expect(run.becomes('b', 'preCandidate').steps('b', {}, now)).toContain('not at once');
+    expect(run.becomes('b', 'preCandidate').steps('b', {}, now)).toContain('immediately');
   });
 
-  it('breaks when a server stands at the word of an older term', () => {
+  it('breaks when a server obeys a TimeoutNow of an older term', () => {
     const run = new WritingRun(leadersWord);
     run.starts('b', { term: 2 });
     expect(run.becomes('b', 'candidate').steps('b', { currentTerm: 3 }, now)).toContain('obeys');
   });
 
-  it('holds for who stands at once, and for who may not', () => {
+  it('holds for a follower that campaigns immediately, and for one that cannot campaign', () => {
     const run = new WritingRun(leadersWord);
     expect(run.becomes('b', 'candidate').steps('b', { currentTerm: 2 }, now)).toBeUndefined();
     run.steps('c', { disk: 'full' });
@@ -122,13 +122,13 @@ describe('Committed Entries Match', () => {
     configurationIndex: 0,
   };
 
-  it('breaks when a server refuses what follows a committed entry', () => {
+  it('breaks when a server rejects entries after a committed entry', () => {
     const run = new WritingRun(committedEntriesMatch);
     run.steps('b', { commitIndex: 3 });
-    expect(run.steps('b', {}, append, [sends('a', refusal)])).toContain('refuses what follows');
+    expect(run.steps('b', {}, append, [sends('a', refusal)])).toContain('rejects entries after');
   });
 
-  it('holds where it accepts that, and where it refuses what it does not know', () => {
+  it('holds if it accepts them, or rejects entries after an uncommitted entry', () => {
     const run = new WritingRun(committedEntriesMatch);
     run.steps('b', { commitIndex: 2 });
     expect(run.steps('b', {}, append, [sends('a', refusal)])).toBeUndefined();
@@ -144,15 +144,15 @@ describe('Pieces In Order', () => {
     return { type: 'storeChunk', base: logBase(index, 1), offset, bytes, isLast: false };
   }
 
-  it('breaks when a piece does not begin where the one before it ends', () => {
+  it('breaks when a chunk does not start where the previous one ends', () => {
     for (const wrong of [piece(5, 20), piece(5, 5), piece(6, 10)]) {
       const run = new WritingRun(piecesInOrder);
       expect(run.steps('b', {}, undefined, [piece(5, 0)])).toBeUndefined();
-      expect(run.steps('b', {}, undefined, [wrong])).toContain('behind byte 10');
+      expect(run.steps('b', {}, undefined, [wrong])).toContain('after byte 10');
     }
   });
 
-  it('breaks when an older snapshot takes the place of a newer one', () => {
+  it('breaks when an older snapshot replaces a newer one', () => {
     const run = new WritingRun(piecesInOrder);
     const request = { from: 'a', term: 1, offset: 0, bytes: new Uint8Array(10), isLast: false };
     const under = chunkTaken({ ...request, base: logBase(5, 1) });
@@ -160,10 +160,10 @@ describe('Pieces In Order', () => {
     const base = logBase(4, 1);
     const type = 'InstallSnapshotRequest';
     const older = { type, ...request, base, atMs: 0, sentMs: 0 } as const;
-    expect(run.steps('b', {}, older, [piece(4, 0)])).toContain('leaves snapshot 5 for 4');
+    expect(run.steps('b', {}, older, [piece(4, 0)])).toContain('abandons snapshot 5 for 4');
   });
 
-  it('holds where one piece follows another, and where all begins anew', () => {
+  it('holds for consecutive chunks, and for a transfer that restarts', () => {
     const run = new WritingRun(piecesInOrder);
     for (const next of [piece(5, 0), piece(5, 10), piece(5, 0), piece(6, 0), piece(6, 10)]) {
       expect(run.steps('b', {}, undefined, [next])).toBeUndefined();
@@ -175,7 +175,7 @@ describe('Pieces In Order', () => {
 describe('Fit Leaders', () => {
   const heartbeat = { type: 'timer.heartbeat', atMs: 1_000 } as const;
 
-  /** A leader that `b` has answered at this time, with entries up to 4 committed. */
+  /** A leader with commit index 4 that last got a response from `b` at `contactMs`. */
   function leads(
     disk: DiskCondition,
     contactMs: number,
@@ -186,13 +186,13 @@ describe('Fit Leaders', () => {
     return { disk, commitIndex: 4, leadership };
   }
 
-  it('breaks when a leader with a bad disk goes on, though another server answers', () => {
+  it('breaks when a leader with a bad disk keeps leading although a voter responds', () => {
     const run = new WritingRun(fitLeaders);
     run.steps('a', leads('full', 950));
     expect(run.steps('a', {}, heartbeat)).toContain('a disk that is full');
   });
 
-  it('holds where nobody answers, where the disk serves, and before anything is committed', () => {
+  it('holds if no voter responds, the disk works, or the no-op is not committed', () => {
     for (const given of [leads('full', 0), leads('ok', 950), leads('full', 950, 5)]) {
       const run = new WritingRun(fitLeaders);
       run.steps('a', given);
@@ -200,7 +200,7 @@ describe('Fit Leaders', () => {
     }
   });
 
-  it('holds where it hands over', () => {
+  it('holds if the leader starts a transfer', () => {
     const run = new WritingRun(fitLeaders);
     const { leadership } = leads('stalled', 950);
     run.steps('a', leads('stalled', 950));

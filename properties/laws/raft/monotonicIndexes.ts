@@ -1,7 +1,6 @@
 /**
- * Monotonic indexes: `commitIndex` and `lastApplied` only increase (Figure 2). Both are volatile: a
- * server that starts again begins with what the snapshot in its folder covers, and that is never
- * less than it has put in place there.
+ * `commitIndex` and `lastApplied` only increase (Figure 2). Both are volatile: a restarted server
+ * begins at its snapshot, which must be the newest one that it has stored.
  */
 import type { Applied, Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -10,8 +9,8 @@ import type { Law, Watch } from '../../../sim/law.js';
 export const monotonicIndexes: Law = {
   name: 'Monotonic Indexes',
   sentence:
-    'What a server knows to be committed and what it has applied only grow while it runs, the ' +
-    'second behind the first, and it starts from the newest of its snapshots.',
+    'While a server runs, its commit index and applied index only grow and applied never ' +
+    'exceeds committed; it restarts from its newest snapshot.',
   watch: () => new MonotonicIndexesWatch(),
 };
 
@@ -23,7 +22,7 @@ interface Indexes {
 class MonotonicIndexesWatch implements Watch {
   readonly sometimes = { 'a server applied more than its snapshot covered': 0 };
   readonly #indexes = new Map<ServerId, Indexes>();
-  /** The newest snapshot that each folder holds. */
+  /** The index of the newest snapshot in each server's folder. */
   readonly #placed = new Map<ServerId, number>();
 
   snapshotPlaced(server: ServerId, index: number): undefined {

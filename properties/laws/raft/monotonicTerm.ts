@@ -1,6 +1,5 @@
 /**
- * Monotonic term: a server's term only grows, also over restarts, as far as others have relied on
- * it (§5.1).
+ * A server's term only grows (§5.1). A restart may lose a term only if the server did not lead it.
  */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law } from '../../../sim/law.js';
@@ -8,7 +7,8 @@ import type { Law } from '../../../sim/law.js';
 export const monotonicTerm: Law = {
   name: 'Monotonic Term',
   sentence:
-    'The term of a server never goes back while it runs, nor behind a term that it has led.',
+    'The term of a server never decreases while it runs, nor falls below a term that it ' +
+    'has led.',
   watch() {
     const elected = new Map<ServerId, number>();
     const sometimes = { 'a server restarted': 0 };
@@ -22,7 +22,7 @@ export const monotonicTerm: Law = {
         }
         sometimes['a server restarted']++;
         if (after.context.currentTerm >= term) return undefined;
-        return `${server} led term ${term} and starts again in term ${after.context.currentTerm}`;
+        return `${server} led term ${term}, but restarts in term ${after.context.currentTerm}`;
       },
       folderReplaced(server, isAnotherStore) {
         if (isAnotherStore) elected.delete(server);

@@ -1,7 +1,6 @@
 /**
- * Pieces in order: what a follower puts aside of a snapshot is the snapshot from its beginning on,
- * each piece where the one before it ends (§7, Figure 13, 2 to 4); and of two snapshots of one
- * leader the newer one goes on, whichever comes later.
+ * A follower stores the chunks of a snapshot contiguously from offset 0 (§7, Figure 13, steps 2 to
+ * 4). Of two snapshots from one leader it keeps the newer, in whatever order they arrive.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { StoreChunk } from '../../../machines/effects.js';
@@ -10,13 +9,13 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const piecesInOrder: Law = {
   name: 'Pieces In Order',
-  sentence: 'A snapshot is put aside piece after piece, and does not give way to an older one.',
+  sentence: 'Snapshot chunks are stored in order, and an older snapshot never replaces a newer.',
   watch: () => new PiecesInOrderWatch(),
 };
 
 class PiecesInOrderWatch implements Watch {
   readonly sometimes = { 'a piece of a snapshot followed another': 0 };
-  /** What each server has put aside: of which snapshot, and how far. */
+  /** The index of the snapshot that each server is receiving, and the end offset so far. */
   readonly #aside = new Map<ServerId, { readonly index: number; readonly end: number }>();
 
   started(server: ServerId): undefined {
@@ -29,7 +28,7 @@ class PiecesInOrderWatch implements Watch {
       const under = before!.context.installation;
       const isOfOneLeader = event?.type === 'InstallSnapshotRequest' && event.term === under?.term;
       if (isOfOneLeader && effect.base.index < under!.base.index) {
-        return `${server} leaves snapshot ${under!.base.index} for ${effect.base.index}`;
+        return `${server} abandons snapshot ${under!.base.index} for ${effect.base.index}`;
       }
       const flaw = this.#flaw(server, effect);
       if (flaw !== undefined) return flaw;
@@ -43,6 +42,6 @@ class PiecesInOrderWatch implements Watch {
     if (offset === 0) return undefined;
     this.sometimes['a piece of a snapshot followed another']++;
     if (before?.index === index && before.end === offset) return undefined;
-    return `${server} puts byte ${offset} of snapshot ${index} behind byte ${before?.end ?? 0}`;
+    return `${server} puts byte ${offset} of snapshot ${index} after byte ${before?.end ?? 0}`;
   }
 }

@@ -1,4 +1,6 @@
-/** The laws of Raft: the five of Figure 3, and those that every server needs beside them. */
+/**
+ * The protocol invariants: the five of Figure 3, and further ones that every server must satisfy.
+ */
 import type { Law } from '../../../sim/law.js';
 import { unreachableLines } from '../../search/unreachable.js';
 import { committedEntriesMatch } from './committedEntriesMatch.js';

@@ -1,4 +1,4 @@
-/** Tests of the law that a read is confirmed by what was heard since: it breaks where it is not. */
+/** Tests of the Confirmed Reads invariant. */
 import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../machines/leadership.js';
 import { defaultSettings } from '../../../machines/settings.js';
@@ -9,7 +9,7 @@ import { readsAreConfirmed } from './readsAreConfirmed.js';
 const leadership = { progress: {} } as unknown as Leadership;
 const answer = { type: 'confirmReads', batch: 1, readIndex: 4 } as const;
 
-/** Three servers, of which a leads in term 2. */
+/** Three servers. Server `a` leads in term 2. */
 class Reading extends WritingRun {
   constructor(leaseReads = false) {
     super(readsAreConfirmed);
@@ -23,13 +23,13 @@ class Reading extends WritingRun {
     return this;
   }
 
-  /** A follower takes up what a has sent at `sentMs`. */
+  /** A follower receives the message that `a` sent at `sentMs`. */
   hears(id: string, sentMs: number): this {
     this.steps(id, {}, { ...appendEntries({ from: 'a', term: 2 }), sentMs });
     return this;
   }
 
-  /** Its answer arrives, and the read is answered with it. */
+  /** The follower's response arrives, and `a` confirms the read. */
   confirms(from: string, sentMs: number, atMs = sentMs): string | undefined {
     const event = { ...appended({ from, term: 2, match: 4 }), sentMs, atMs };
     return this.steps('a', {}, event, [answer]);
@@ -37,17 +37,17 @@ class Reading extends WritingRun {
 }
 
 describe('Confirmed Reads', () => {
-  it('holds where a majority has answered what was sent since', () => {
+  it('holds if a majority has acknowledged a message sent after the read', () => {
     expect(new Reading().asks(100.5).hears('b', 100).confirms('b', 100)).toBeUndefined();
   });
 
-  it('breaks where that was sent before, or is only said to be answered', () => {
-    const since = /no majority has answered what it sent since/u;
+  it('breaks if the message was sent earlier, or was never received', () => {
+    const since = /no majority has acknowledged a later message/u;
     expect(new Reading().asks(100).hears('b', 99).confirms('b', 99)).toMatch(since);
     expect(new Reading().asks(100).hears('b', 99).confirms('b', 100)).toMatch(since);
   });
 
-  it('breaks where the answer is about what was sent in an older term', () => {
+  it('breaks if the response is to a message of an older term', () => {
     const run = new Reading().asks(100);
     run.steps('b', {}, { ...appendEntries({ from: 'a', term: 1 }), sentMs: 150 });
     const refusal = conflicted({
@@ -61,7 +61,7 @@ describe('Confirmed Reads', () => {
     expect(broken).toMatch(/no majority/u);
   });
 
-  it('breaks where less is seen than was committed anywhere, or another was elected', () => {
+  it('breaks if the read index is stale, or a newer leader was elected', () => {
     const behind = new Reading();
     behind.steps('c', { commitIndex: 5 });
     expect(behind.asks(100).hears('b', 100).confirms('b', 100)).toMatch(/5 was committed/u);
@@ -70,7 +70,7 @@ describe('Confirmed Reads', () => {
     expect(deposed.asks(100).hears('b', 100).confirms('b', 100)).toMatch(/elected in term 3/u);
   });
 
-  it('holds by a lease, for as long as that lasts', () => {
+  it('holds under a lease until it expires or TimeoutNow is sent', () => {
     const leased = () => new Reading(true).hears('b', 100);
     const asked = (run: Reading, atMs: number) => {
       run.steps('a', {}, { ...appended({ from: 'b', term: 2, match: 4 }), sentMs: 100 });
@@ -82,6 +82,6 @@ describe('Confirmed Reads', () => {
     told.steps('a', {}, undefined, [
       { type: 'send', to: 'c', message: timeoutNow({ from: 'a', term: 2 }), awaits: 0 },
     ]);
-    expect(asked(told, 150)).toMatch(/told another server to stand/u);
+    expect(asked(told, 150)).toMatch(/after it sent TimeoutNow/u);
   });
 });

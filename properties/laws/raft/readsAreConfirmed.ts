@@ -1,9 +1,9 @@
 /**
- * Confirmed reads: before a leader answers a read, a majority has answered something that it sent
- * after the read was asked, so nobody else can have been elected before (§8, thesis §6.4); or a
- * lease holds, which counts from when a message was sent, and ends where somebody was told to stand
- * for election at once (thesis §6.4.1). The read then sees all that was committed when it was
- * asked. This is held against what servers say to each other, and not against rounds.
+ * A leader serves a read only after a majority has acknowledged a message sent after the read
+ * arrived, which rules out a newer leader (§8, thesis §6.4). Alternatively it holds a lease, which
+ * counts from the sending of a message and ends with a TimeoutNow (thesis §6.4.1). The read index
+ * must cover everything that was committed when the read arrived. The check uses the messages
+ * themselves, not the leader's round numbers.
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerContext, ServerEvent } from '../../../machines/context.js';
@@ -13,11 +13,12 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const readsAreConfirmed: Law = {
   name: 'Confirmed Reads',
-  sentence: 'A leader answers a read when a majority has answered what it sent since, or by lease.',
+  sentence:
+    'A leader serves a read under a lease, or after a majority acknowledges a later message.',
   watch: () => new ConfirmedReadsWatch(),
 };
 
-/** What was heard of a leader in its term, by its own clock, ms. */
+/** A message from a leader: its term, and its send time on the leader's clock, in ms. */
 interface Heard {
   readonly term: number;
   readonly sentMs: number;
@@ -26,15 +27,15 @@ interface Heard {
 /** A read that waits to be confirmed. */
 interface Asked {
   readonly atMs: number;
-  /** What was committed anywhere by then, and in which term somebody was elected last. */
+  /** The cluster's commit index and latest leader term when the read arrived. */
   readonly committed: number;
   readonly electedTerm: number;
 }
 
-/** What a leader has heard and said in one term. */
+/** What one leader has sent and received in one term. */
 class Office {
   readonly term: number;
-  /** By follower, when the latest message was sent that it has answered. */
+  /** For each follower, the send time of the latest message that it has acknowledged. */
   readonly answered = new Map<ServerId, number>();
   readonly reads = new Map<number, Asked>();
   hasToldToStand = false;
@@ -45,7 +46,7 @@ class Office {
   }
 }
 
-const ended = 'and has told another server to stand for election at once';
+const ended = 'by a lease after it sent TimeoutNow';
 
 class ConfirmedReadsWatch implements Watch {
   readonly sometimes = {
@@ -53,10 +54,10 @@ class ConfirmedReadsWatch implements Watch {
     'a read came when a transfer had been given up, where leases hold': 0,
   };
   readonly #offices = new Map<ServerId, Office>();
-  /** The latest message of each leader that a follower has taken up. */
+  /** The latest message that each follower has received from each leader. */
   readonly #heard = new Map<string, Heard>();
   #committed = 0;
-  /** The latest term in which anybody was elected. */
+  /** The latest term that had a leader. */
   #electedTerm = 0;
 
   started(server: ServerId): undefined {
@@ -101,7 +102,7 @@ class ConfirmedReadsWatch implements Watch {
         if (event.term !== currentTerm || leadership === undefined || heard?.term !== event.term)
           return;
         const { answered } = this.#officeOf(server, currentTerm);
-        // An answer cannot vouch for more than was heard.
+        // A response cannot acknowledge more than the follower has received.
         const sentMs = Math.min(event.sentMs, heard.sentMs);
         answered.set(event.from, Math.max(answered.get(event.from) ?? 0, sentMs));
         return;
@@ -130,7 +131,7 @@ class ConfirmedReadsWatch implements Watch {
         office.hasToldToStand = true;
       if (effect.type !== 'confirmReads') continue;
       const flaw = this.#flawOf(office, effect, event?.atMs ?? 0, context);
-      if (flaw !== undefined) return `${server} answers a read, ${flaw}`;
+      if (flaw !== undefined) return `${server} serves a read ${flaw}`;
     }
     return undefined;
   }
@@ -142,29 +143,29 @@ class ConfirmedReadsWatch implements Watch {
     context: ServerContext,
   ): string | undefined {
     const asked = office.reads.get(batch);
-    if (asked === undefined) return 'which nobody has asked in this term';
+    if (asked === undefined) return 'that was not requested in this term';
     office.reads.delete(batch);
     const { progress } = context.leadership!;
     if (Object.values(progress).some(({ installing }) => installing !== undefined)) {
       this.sometimes['a read was confirmed while a snapshot was sent']++;
     }
     if (asked.electedTerm > office.term) {
-      return `when another server had been elected in term ${asked.electedTerm} before`;
+      return `although another server was elected in term ${asked.electedTerm} before`;
     }
     if (readIndex < asked.committed) {
       return `from entry ${readIndex}, when ${asked.committed} was committed before`;
     }
     if (isAnswered(office, context, Math.floor(asked.atMs))) return undefined;
     const { leaseReads, electionTimeoutMinMs, clockDriftPercentMax } = context.settings;
-    if (!leaseReads) return 'and no majority has answered what it sent since';
+    if (!leaseReads) return 'although no majority has acknowledged a later message';
     if (office.hasToldToStand) return ended;
     const leaseMs = electionTimeoutMinMs * (1 - clockDriftPercentMax / 100);
     if (isAnswered(office, context, nowMs - leaseMs)) return undefined;
-    return `and no majority has answered what it sent in the last ${leaseMs} ms`;
+    return `although no majority has acknowledged a message sent in the last ${leaseMs} ms`;
   }
 }
 
-/** Whether a majority of each half has answered something that was sent then or later. */
+/** Whether a majority of each voter set has acknowledged a message sent at `sinceMs` or later. */
 function isAnswered({ answered }: Office, { id, configuration }: ServerContext, sinceMs: number) {
   return configuration.voters.every((half) => {
     const answering = half.filter((one) => one === id || (answered.get(one) ?? -1) >= sinceMs);

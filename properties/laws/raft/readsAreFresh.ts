@@ -1,13 +1,12 @@
 /**
- * Linearizable reads: whatever was acknowledged to anyone before a read was asked, the read sees
- * (§8). It sees what was committed as well, though nobody may know of it: a leader answers when it
- * has applied that.
+ * Linearizable reads: a read sees every write that was acknowledged before it began (§8). It also
+ * sees every entry that was committed by then, because the leader applies those before responding.
  */
 import type { Law } from '../../../sim/law.js';
 
 export const readsAreFresh: Law = {
   name: 'Fresh Reads',
-  sentence: 'A read sees everything that was acknowledged before it was asked, to whomever.',
+  sentence: 'A read sees everything that was acknowledged to any client before it began.',
   watch() {
     const sometimes = { 'a read was answered': 0 };
     return {
@@ -19,7 +18,7 @@ export const readsAreFresh: Law = {
         const late = isAcknowledged
           ? `${acknowledgedIndex} was acknowledged before`
           : `${committedIndex} was committed before`;
-        return `${server} answered from entry ${appliedIndex}, when ${late}`;
+        return `${server} served a read from entry ${appliedIndex}, when ${late}`;
       },
     };
   },

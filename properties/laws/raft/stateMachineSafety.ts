@@ -1,8 +1,8 @@
 /**
- * State Machine Safety: where one server has applied an entry, no other ever applies a different
- * one (Figure 3, §5.4.3). Checked where an entry is said to be committed, and again where it is
- * applied; each server applies every index once, in order, but for those that a snapshot has
- * brought it; and the same entry is answered alike, so that the states are the same, too.
+ * State Machine Safety: if a server has applied an entry at an index, no server ever applies a
+ * different one there (Figure 3, §5.4.3). Entries are compared when they are committed, and again
+ * when they are applied. Each server applies every index once and in order, except those that a
+ * snapshot covers.
  */
 import type { Applied, Step } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';

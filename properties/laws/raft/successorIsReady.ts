@@ -1,6 +1,6 @@
 /**
- * A leader hands over to nobody who would lose the election: whom it tells to stand at once has its
- * whole log (thesis §3.10).
+ * A leader sends TimeoutNow only to a server that has its whole log, and can therefore win the
+ * election (thesis §3.10).
  */
 import type { Step } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
@@ -9,14 +9,14 @@ import type { Law, Watch } from '../../../sim/law.js';
 
 export const successorIsReady: Law = {
   name: 'Successor Is Ready',
-  sentence: 'A server that is told to stand for election at once has the whole log of its leader.',
+  sentence: 'A server that is sent TimeoutNow has the whole log of its leader.',
   watch: () => new SuccessorIsReadyWatch(),
 };
 
 class SuccessorIsReadyWatch implements Watch {
   readonly sometimes = { 'a successor was told': 0 };
   readonly #servers = new Map<ServerId, ServerContext>();
-  /** Those that have come back with another store: what they are told they do not hear. */
+  /** Servers that returned with a different store. They receive no messages from their peers. */
   readonly #strangers = new Set<ServerId>();
 
   started(server: ServerId, { after }: Step): undefined {
@@ -41,7 +41,7 @@ class SuccessorIsReadyWatch implements Watch {
       if (isKnown && successor.log.termAt(lastIndex) !== lastTerm) {
         return `${server} hands over to ${effect.to}, which does not have entry ${lastIndex}`;
       }
-      // What it has, it has said in this term, so that it knows of it.
+      // The successor acknowledged the log in this term, so it must know the term.
       if (successor.currentTerm < currentTerm) {
         return `${server} hands over to ${effect.to}, which does not know term ${currentTerm}`;
       }

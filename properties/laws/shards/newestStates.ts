@@ -1,4 +1,4 @@
-/** The newest state of each group: that of whichever of its servers has applied most. */
+/** Tracks the newest shard status of each group, from its server with the highest applied index. */
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { AppliedInGroup } from '../../../sim/groups/groupsLaw.js';
 import type { ShardView } from './shardView.js';
@@ -11,7 +11,7 @@ export class NewestStates {
     this.#view = view;
   }
 
-  /** Answers whether there is news of this group. */
+  /** Records an applied entry. Returns whether the group's status changed. */
   note({ group, index, machine }: AppliedInGroup): boolean {
     const known = this.#groups.get(group);
     if (known !== undefined && index <= known.index) return false;
@@ -20,7 +20,7 @@ export class NewestStates {
     return status !== known?.status;
   }
 
-  /** By group. */
+  /** The newest status of each group. */
   get all(): readonly (readonly [group: string, status: ShardStatus])[] {
     return [...this.#groups].map(([group, { status }]) => [group, status]);
   }

@@ -1,4 +1,4 @@
-/** Nobody Holds for Ever: what moves arrives, or stays, once nothing is in its way any more. */
+/** Liveness of shard moves: once the faults are over, every move completes or is aborted. */
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { NewestStates } from './newestStates.js';
 import type { ShardView } from './shardView.js';
@@ -6,7 +6,7 @@ import type { ShardView } from './shardView.js';
 export function nobodyHoldsForEver(view: ShardView): GroupsLaw {
   return {
     name: 'Nobody Holds for Ever',
-    sentence: 'Once faults are over, no shard stays on its way.',
+    sentence: 'Once the faults are over, no shard stays in migration.',
     watch() {
       const sometimes = { 'all moves had ended when groups were left alone': 0 };
       const states = new NewestStates(view);
@@ -23,7 +23,7 @@ export function nobodyHoldsForEver(view: ShardView): GroupsLaw {
             return undefined;
           }
           const { first, last, group, to } = move;
-          return `shards ${first} to ${last} stay on their way from ${group} to ${to}`;
+          return `shards ${first} to ${last} are still migrating from ${group} to ${to}`;
         },
       };
     },

@@ -1,6 +1,6 @@
 /**
- * One Owner: the law of shards that move between groups. It goes by the newest state of each group,
- * which is that of whichever of its servers has applied most.
+ * Safety of shard moves: no shard is served twice or lost. The check uses the newest state of each
+ * group, from its server with the highest applied index.
  */
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 import { NewestStates } from './newestStates.js';
@@ -9,7 +9,7 @@ import type { ShardView } from './shardView.js';
 export function oneOwner(view: ShardView): GroupsLaw {
   return {
     name: 'One Owner',
-    sentence: 'A shard is served by one group at most, and is owned by one, or on its way.',
+    sentence: 'A shard is served by at most one group, and is always owned by one or migrating.',
     watch: () => new OneOwner(view),
   };
 }
@@ -23,9 +23,9 @@ class OneOwner implements GroupsWatch {
   };
   readonly #view: ShardView;
   readonly #states: NewestStates;
-  /** By group, the shards for which it answers. */
+  /** The shards that each group serves. */
   readonly #serving = new Map<string, readonly number[]>();
-  /** The groups that each shard has been in. */
+  /** The groups that have served each shard. */
   readonly #been = new Map<number, Set<string>>();
 
   constructor(view: ShardView) {
@@ -55,7 +55,7 @@ class OneOwner implements GroupsWatch {
         owned.some(({ first, last }) => first <= shard && shard <= last),
       );
       if (this.#been.has(shard) && !isOwned) {
-        return `nobody has shard ${shard} since ${name} has let it go`;
+        return `no group has shard ${shard} since ${name} released it`;
       }
     }
     return undefined;

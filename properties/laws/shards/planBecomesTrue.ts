@@ -1,4 +1,4 @@
-/** The Plan Becomes True: shards go where they are to be, once nothing is in their way any more. */
+/** Convergence: once the faults are over, no group keeps shards that its plan assigns elsewhere. */
 
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import { within } from '../../../services/shards/shardRanges.js';
@@ -7,7 +7,7 @@ import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups
 
 export const planBecomesTrue: GroupsLaw = {
   name: 'The Plan Becomes True',
-  sentence: 'Once faults are over, every shard is in the group that the plan has it in.',
+  sentence: 'Once the faults are over, every shard is in the group that the plan assigns it to.',
   watch: () => new PlanBecomesTrue(),
 };
 
@@ -19,7 +19,7 @@ class PlanBecomesTrue implements GroupsWatch {
     'a group that left became empty': 0,
     'what a lost group had was found out': 0,
   };
-  /** By group, what its newest state has, and at which index. */
+  /** The newest status of each group, and its applied index. */
   readonly #groups = new Map<string, { readonly index: number; readonly status: ShardStatus }>();
 
   appliedIn({ group, index, machine }: AppliedInGroup): undefined {
@@ -48,12 +48,13 @@ class PlanBecomesTrue implements GroupsWatch {
   #flaw(): string | undefined {
     for (const [group, { status }] of this.#groups) {
       const { owned, plan } = status;
-      if (plan.seeking !== undefined) return `${group} waits until it is known what others have`;
+      if (plan.seeking !== undefined)
+        return `${group} is still waiting to learn what other groups own`;
       const wrong = plan.ranges.filter((range) => range.group !== group);
       const [stray] = owned.flatMap((own) => within(wrong, own));
       if (stray === undefined || Object.hasOwn(plan.lost ?? {}, group)) continue;
       const { first, last, group: to } = stray;
-      return `shards ${first} to ${last} are in ${group}, and are to be in ${to}`;
+      return `shards ${first} to ${last} are in ${group}, but belong in ${to}`;
     }
     return undefined;
   }

@@ -1,4 +1,4 @@
-/** The Plan Comes True: groups that are left alone end up with what the plan wants them to have. */
+/** Convergence: undisturbed groups end up with exactly the shards that the newest plan assigns. */
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { NewestStates } from './newestStates.js';
@@ -7,7 +7,8 @@ import type { ShardView } from './shardView.js';
 export function planComesTrue(view: ShardView): GroupsLaw {
   return {
     name: 'The Plan Comes True',
-    sentence: 'Once faults are over, each group has the shards that the newest plan gives it.',
+    sentence:
+      'Once the faults are over, each group has the shards that the newest plan assigns it.',
     watch() {
       const sometimes = { 'a plan came true': 0 };
       const states = new NewestStates(view);
@@ -24,7 +25,7 @@ export function planComesTrue(view: ShardView): GroupsLaw {
   };
 }
 
-/** What is not as planned; nothing while there is no plan. */
+/** Describes the first difference from the newest plan. Undefined if there is none, or no plan. */
 function difference(all: readonly (readonly [string, ShardStatus])[]): string | undefined {
   const plans = all.map(([, { plan }]) => plan);
   const plan = plans.reduce((newest, one) => (one.number > newest.number ? one : newest));
@@ -33,7 +34,7 @@ function difference(all: readonly (readonly [string, ShardStatus])[]): string | 
     const wanted = plan.ranges.filter(({ group }) => group === name).map(textOf);
     const found = owned.map(textOf);
     if (wanted.join() === found.join()) continue;
-    return `${name} has shards ${found.join() || 'none'}, and not ${wanted.join() || 'none'}`;
+    return `${name} has shards ${found.join() || 'none'} instead of ${wanted.join() || 'none'}`;
   }
   return undefined;
 }

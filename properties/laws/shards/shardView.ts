@@ -1,12 +1,12 @@
-/** What laws about shards see of a group: what its state machine says. */
+/** The view that the shard invariants have of a group. */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 
-/** How a state machine is asked for that. */
+/** Reads shard ownership from a group's state machine. */
 export interface ShardView {
   readonly shardCount: number;
-  /** The same object as long as nothing has changed. */
+  /** Returns the shard status. The object is the same until the status changes. */
   heldBy(machine: StateMachine<any, any, any, any>): ShardStatus;
-  /** Whether it answers for a shard, instead of sending clients elsewhere. */
+  /** Whether the state machine serves `shard` rather than redirecting clients. */
   serves(machine: StateMachine<any, any, any, any>, shard: number): boolean;
 }

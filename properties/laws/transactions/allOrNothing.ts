@@ -1,26 +1,26 @@
 /**
- * All or Nothing: the law of transactions over several groups. It goes by the newest state of each
- * group, once nothing is under way any more.
+ * Atomicity of cross-group transactions. It is checked on the newest state of each group, once no
+ * transaction is in flight.
  */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 
-/** What the law sees of transactions. */
+/** The view that the atomicity invariant has of transactions. */
 export interface TransactionView {
-  /** What each transaction has done in the shards that this group has, by its name. */
+  /** Returns how many steps each transaction has applied in this group's shards, by name. */
   doneIn(machine: StateMachine<any, any, any, any>): ReadonlyMap<string, number>;
-  /** How many transactions and moves hold shards here. */
+  /** Returns the number of transactions and moves that lock shards in this group. */
   heldIn(machine: StateMachine<any, any, any, any>): number;
-  /** How much each transaction does that was ever begun, by its name. */
+  /** Returns the total number of steps of each transaction that was started, by name. */
   wanted(): ReadonlyMap<string, number>;
-  /** Whether somebody who lives waits for one. */
+  /** Whether a live client is waiting for a transaction. */
   isWaiting(): boolean;
 }
 
 export function allOrNothing(view: TransactionView): GroupsLaw {
   return {
     name: 'All or Nothing',
-    sentence: 'Of a transaction every group does its part, or none does, and it ends.',
+    sentence: 'Every transaction ends, and either all groups apply their part or none does.',
     watch: () => new AllOrNothing(view),
   };
 }
@@ -56,7 +56,7 @@ class AllOrNothing implements GroupsWatch {
     const groupsOf = new Map<string, number>();
     for (const [group, { machine }] of this.#groups) {
       const held = this.#view.heldIn(machine);
-      if (held > 0) return `shards of ${group} are held for a transaction or a move, and stay so`;
+      if (held > 0) return `shards of ${group} stay locked by a transaction or a move`;
       for (const [name, count] of this.#view.doneIn(machine)) {
         done.set(name, (done.get(name) ?? 0) + count);
         groupsOf.set(name, (groupsOf.get(name) ?? 0) + 1);
