@@ -8,7 +8,7 @@ import { SectorDisk } from '../sim/disks/disk.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
 import { allLaws } from './laws/allLaws.js';
-import { required, requiredOfMany } from './laws/required.js';
+import { required, requiredOfLongCampaigns } from './laws/required.js';
 import { calm, commands, during } from './mutants/calmSchedule.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 import { mutantSchedules } from './mutants/mutantSchedules.js';
@@ -81,7 +81,7 @@ describe('a kind of fault', () => {
       campaign({ schedules: faultless, play, runs: triesAll ? 80 : 20, seed }),
     );
     for (const what of sought) expect(sometimes[what], what).toBe(0);
-    expect([...required, ...requiredOfMany]).toEqual(expect.arrayContaining([...sought]));
+    expect([...required, ...requiredOfLongCampaigns]).toEqual(expect.arrayContaining([...sought]));
     const kinds = sampleOf(faultKinds, 8);
     const idle = kinds.filter((kind) => broughtAbout(kind) === undefined);
     expect(idle).toEqual(kinds.filter((kind) => otherwise[kind] !== undefined));

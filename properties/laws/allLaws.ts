@@ -12,7 +12,7 @@ import { diskLaws } from './disks/diskLaws.js';
 import { electionSightings } from './electionSightings.js';
 import { logSightings } from './logSightings.js';
 import { memberLaws } from './members/memberLaws.js';
-import { officeSightings } from './officeSightings.js';
+import { leadershipSightings } from './officeSightings.js';
 import { progress } from './progress.js';
 import { raftLaws } from './raft/raftLaws.js';
 import { successorIsReady } from './raft/successorIsReady.js';
@@ -30,7 +30,7 @@ export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
     ...(model === undefined ? [] : linearizability(model)),
     electionSightings,
     logSightings,
-    officeSightings,
+    leadershipSightings,
   ];
 }
 

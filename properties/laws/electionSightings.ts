@@ -32,10 +32,10 @@ class ElectionSightings implements Watch {
 
   step(server: ServerId, step: Step): undefined {
     const { event, before, after } = step;
-    this.#roles(server, step);
+    this.#countRoleChange(server, step);
     switch (event?.type) {
       case 'RequestVoteRequest':
-        return this.#asked(event, before!.context, after.context);
+        return this.#countVoteRequest(event, before!.context, after.context);
       case 'AppendEntriesRequest':
         if (event.term < after.context.currentTerm) {
           this.sometimes['a leader of an older term was rejected']++;
@@ -46,33 +46,37 @@ class ElectionSightings implements Watch {
     }
   }
 
-  #roles(server: ServerId, { event, before, after }: Step): void {
+  #countRoleChange(server: ServerId, { event, before, after }: Step): void {
     const { sometimes } = this;
     const { currentTerm, leadership } = after.context;
     if (before!.value === after.value) {
-      if (leadership !== undefined) this.#leads(currentTerm);
+      if (leadership !== undefined) this.#recordLeader(currentTerm);
       return;
     }
-    const [was, is] = [roleOf(before!), roleOf(after)];
+    const [previous, current] = [roleOf(before!), roleOf(after)];
     const isSameTerm = currentTerm === before!.context.currentTerm;
-    if (is === 'candidate') this.#stands(server, currentTerm);
-    if (leadership !== undefined) this.#leads(currentTerm);
+    if (current === 'candidate') this.#recordCandidate(server, currentTerm);
+    if (leadership !== undefined) this.#recordLeader(currentTerm);
     const isTimeout = event?.type === 'timer.election';
-    if (was === 'candidate' && isTimeout && this.#isSplit(before!.context.currentTerm)) {
+    if (previous === 'candidate' && isTimeout && this.#isSplit(before!.context.currentTerm)) {
       sometimes['votes were split, and nobody was elected']++;
     }
-    if (was === 'candidate' && is === 'follower' && isSameTerm && !isTimeout) {
+    if (previous === 'candidate' && current === 'follower' && isSameTerm && !isTimeout) {
       sometimes['a candidate stepped back for a leader of its term']++;
     }
-    if (was === 'preCandidate' && is === 'follower' && event?.type === 'AppendEntriesRequest') {
+    if (
+      previous === 'preCandidate' &&
+      current === 'follower' &&
+      event?.type === 'AppendEntriesRequest'
+    ) {
       sometimes['a pre-candidate stepped back for a leader']++;
     }
-    if (was === 'leader' && is === 'follower' && event?.type === 'timer.heartbeat') {
+    if (previous === 'leader' && current === 'follower' && event?.type === 'timer.heartbeat') {
       sometimes['a leader that no quorum answered stepped down']++;
     }
   }
 
-  #stands(server: ServerId, term: number): void {
+  #recordCandidate(server: ServerId, term: number): void {
     const candidates = this.#candidates.get(term);
     if (candidates === undefined) this.#candidates.set(term, new Set([server]));
     else candidates.add(server);
@@ -82,7 +86,7 @@ class ElectionSightings implements Watch {
     return (this.#candidates.get(term)?.size ?? 0) > 1 && this.#newestLeaderTerm < term;
   }
 
-  #leads(term: number): void {
+  #recordLeader(term: number): void {
     if (term >= this.#newestLeaderTerm) {
       this.#newestLeaderTerm = term;
       return;
@@ -91,16 +95,20 @@ class ElectionSightings implements Watch {
     this.#deposedTerm = term;
   }
 
-  #asked(event: EventOf<'RequestVoteRequest'>, was: ServerContext, is: ServerContext): undefined {
+  #countVoteRequest(
+    event: EventOf<'RequestVoteRequest'>,
+    previous: ServerContext,
+    current: ServerContext,
+  ): undefined {
     const { from, term, lastLogIndex, lastLogTerm } = event;
-    if (term !== is.currentTerm) return;
-    const { log } = is;
+    if (term !== current.currentTerm) return;
+    const { log } = current;
     const isOlder =
       lastLogTerm < log.lastTerm || (lastLogTerm === log.lastTerm && lastLogIndex < log.lastIndex);
-    if (isOlder && is.votedFor === undefined) {
+    if (isOlder && current.votedFor === undefined) {
       this.sometimes['a vote was refused for an older log']++;
     }
-    if (was.votedFor === from && was.currentTerm === term) {
+    if (previous.votedFor === from && previous.currentTerm === term) {
       this.sometimes['a vote was asked for again, and given again']++;
     }
   }

@@ -116,8 +116,8 @@ describe('Leader Completeness', () => {
     for (const log of [[], [1], [1, 1], [1, 1, 1]]) {
       const run = new ToldRun(leaderCompleteness);
       run.becomes('a', committed);
-      const broken = run.becomes('b', { role: 'leader', term: 3, log: [...log] });
-      expect(broken, log.join()).toContain('without entry 2 of term 2');
+      const violation = run.becomes('b', { role: 'leader', term: 3, log: [...log] });
+      expect(violation, log.join()).toContain('without entry 2 of term 2');
     }
   });
 
@@ -259,9 +259,9 @@ describe('the Raft invariants', () => {
 
   it('start each run with fresh counters', () => {
     for (const law of raftLaws) {
-      const first = law.watch();
-      expect(Object.values(first.sometimes).every((count) => count === 0)).toBe(true);
-      expect(law.watch().sometimes).not.toBe(first.sometimes);
+      const watch = law.watch();
+      expect(Object.values(watch.sometimes).every((count) => count === 0)).toBe(true);
+      expect(law.watch().sometimes).not.toBe(watch.sometimes);
     }
   });
 });

@@ -31,68 +31,74 @@ class LogSightings implements Watch {
   }
 
   step(server: ServerId, step: Step): undefined {
-    const [was, is] = [step.before!.context, step.after.context];
-    if (is.commitIndex > was.commitIndex) this.#commits(was, is);
+    const [previous, current] = [step.before!.context, step.after.context];
+    if (current.commitIndex > previous.commitIndex) this.#onCommit(previous, current);
     switch (step.event?.type) {
       case 'AppendEntriesResponse':
-        return this.#hears(step.event, was, is);
+        return this.#onAppendResponse(step.event, previous, current);
       case 'AppendEntriesRequest':
-        return this.#receives(step.event, was, is);
+        return this.#onAppendRequest(step.event, previous, current);
       case 'InstallSnapshotRequest':
-        return this.#installs(server, step.event, was, is);
+        return this.#onSnapshotChunk(server, step.event, previous, current);
       case 'snapshotStored':
-        return this.#restores(server, step);
+        return this.#onSnapshotStored(server, step);
       case 'snapshotTaken':
-        return this.#takes(server, step.event);
+        return this.#onSnapshotTaken(server, step.event);
       default:
         return undefined;
     }
   }
 
-  #commits(was: ServerContext, is: ServerContext): void {
-    this.#committed = Math.max(this.#committed, is.commitIndex);
-    if (is.leadership === undefined) return;
-    const firstTerm = is.log.termAt(was.commitIndex + 1);
-    if (firstTerm !== undefined && firstTerm < is.currentTerm) {
+  #onCommit(previous: ServerContext, current: ServerContext): void {
+    this.#committed = Math.max(this.#committed, current.commitIndex);
+    if (current.leadership === undefined) return;
+    const firstTerm = current.log.termAt(previous.commitIndex + 1);
+    if (firstTerm !== undefined && firstTerm < current.currentTerm) {
       this.sometimes['entries of an earlier term were committed by a later leader']++;
     }
   }
 
-  #hears(event: EventOf<'AppendEntriesResponse'>, was: ServerContext, is: ServerContext) {
-    if (event.success || event.conflictTerm === 0 || is.leadership === undefined) return undefined;
-    const next = is.leadership.progress[event.from]?.nextIndex ?? 0;
-    const before = was.leadership?.progress[event.from]?.nextIndex ?? 0;
+  #onAppendResponse(
+    event: EventOf<'AppendEntriesResponse'>,
+    previous: ServerContext,
+    current: ServerContext,
+  ) {
+    if (event.success || event.conflictTerm === 0 || current.leadership === undefined)
+      return undefined;
+    const next = current.leadership.progress[event.from]?.nextIndex ?? 0;
+    const before = previous.leadership?.progress[event.from]?.nextIndex ?? 0;
     if (next < before && next < event.matchIndex)
       this.sometimes['a conflict hint skipped a term']++;
     return undefined;
   }
 
-  #receives(
+  #onAppendRequest(
     { entries, term }: EventOf<'AppendEntriesRequest'>,
-    was: ServerContext,
-    is: ServerContext,
+    previous: ServerContext,
+    current: ServerContext,
   ) {
-    if (entries.length === 0 || was.log !== is.log || term !== is.currentTerm) return undefined;
+    if (entries.length === 0 || previous.log !== current.log || term !== current.currentTerm)
+      return undefined;
     const { index, term: lastTerm } = entries.at(-1)!;
-    if (is.log.termAt(index) === lastTerm && index < is.log.lastIndex) {
+    if (current.log.termAt(index) === lastTerm && index < current.log.lastIndex) {
       this.sometimes['a late duplicate carried what its follower had']++;
     }
     return undefined;
   }
 
-  #installs(
+  #onSnapshotChunk(
     server: ServerId,
     { offset }: EventOf<'InstallSnapshotRequest'>,
-    was: ServerContext,
-    is: ServerContext,
+    previous: ServerContext,
+    current: ServerContext,
   ): undefined {
-    if (offset !== 0 || was.installation === is.installation) return;
+    if (offset !== 0 || previous.installation === current.installation) return;
     this.#installingSince.set(server, this.#committed);
-    if (was.installation !== undefined)
+    if (previous.installation !== undefined)
       this.sometimes['the installation of a snapshot began anew']++;
   }
 
-  #restores(server: ServerId, { effects }: Step): undefined {
+  #onSnapshotStored(server: ServerId, { effects }: Step): undefined {
     const restore = effects.find((effect) => effect.type === 'restore');
     if (restore === undefined) return;
     this.#restoredFrom.set(server, restore.base.index);
@@ -101,9 +107,9 @@ class LogSightings implements Watch {
     }
   }
 
-  #takes(server: ServerId, { snapshot }: EventOf<'snapshotTaken'>): undefined {
-    const from = this.#restoredFrom.get(server) ?? 0;
-    if (from > 0 && snapshot.base.index > from) {
+  #onSnapshotTaken(server: ServerId, { snapshot }: EventOf<'snapshotTaken'>): undefined {
+    const restoredIndex = this.#restoredFrom.get(server) ?? 0;
+    if (restoredIndex > 0 && snapshot.base.index > restoredIndex) {
       this.sometimes['a snapshot was taken of what a snapshot had brought']++;
     }
   }

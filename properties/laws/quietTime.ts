@@ -14,26 +14,26 @@ const syncsMax = 50;
 export const lastingMs = 40_000;
 
 /** The parts of a schedule that determine the cluster's speed. */
-type Pace = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
+type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
 
 /** Returns the `quietMs` of a schedule, or 0 if progress cannot be required. */
-export function quietMsOf(pace: Pace): number {
-  const slowestMs = saveMs(pace);
-  const timeoutMs = pace.settings?.electionTimeoutMinMs ?? 200;
+export function quietMsOf(schedule: SpeedFactors): number {
+  const slowestMs = voteSaveMs(schedule);
+  const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;
   // Servers extend their timeouts when votes are slow to save, but only up to a limit (§5.6).
   if (slowestMs > 2 * timeoutMs) return 0;
   const slowMs = timeoutMs > 4 * slowestMs ? 0 : syncsMax * slowestMs;
-  return quietMs + slowMs + (isOneByOne(pace) ? catchUpMs : 0);
+  return quietMs + slowMs + (isStopAndWait(schedule) ? catchUpMs : 0);
 }
 
 /** Returns the time that the slowest disk may need to save a vote, in ms. */
-function saveMs({ slowDisksMs = [], segmentRecordsMax }: Pace): number {
+function voteSaveMs({ slowDisksMs = [], segmentRecordsMax }: SpeedFactors): number {
   // Creating a segment before the write costs two more fsyncs.
   return (segmentRecordsMax === undefined ? 1 : 3) * Math.max(0, ...slowDisksMs);
 }
 
 /** Whether each entry is sent only after the previous one is on a slow disk. */
-function isOneByOne({ slowDisksMs = [], settings = {} }: Pace): boolean {
+function isStopAndWait({ slowDisksMs = [], settings = {} }: SpeedFactors): boolean {
   const { messagesInFlightMax, entriesPerMessageMax, bytesPerMessageMax } = settings;
   return (
     messagesInFlightMax === 1 &&

@@ -2,19 +2,19 @@
 import { describe, expect, it } from 'vitest';
 import { assertTried, NotTried, search } from '../search/assertLaws.js';
 import { allLaws } from './allLaws.js';
-import { manyRuns, missedIn, required, requiredOfMany } from './required.js';
+import { manyRuns, missedIn, required, requiredOfLongCampaigns } from './required.js';
 
 const counted = allLaws.flatMap((law) => Object.keys(law.watch().sometimes));
 
 describe('the required situations', () => {
   it('are exactly those that the invariants count', () => {
-    expect([...required, ...requiredOfMany].toSorted()).toEqual(counted.toSorted());
+    expect([...required, ...requiredOfLongCampaigns].toSorted()).toEqual(counted.toSorted());
   });
 
   it('are missed if their count is zero', () => {
     const [first, second] = required;
     expect(missedIn({ [first!]: 0, [second!]: 1, 'not required': 0 }, 1)).toEqual([first]);
-    const [rare] = requiredOfMany;
+    const [rare] = requiredOfLongCampaigns;
     expect(missedIn({ [rare!]: 0 }, manyRuns - 1)).toEqual([]);
     expect(missedIn({ [rare!]: 0 }, manyRuns)).toEqual([rare]);
   });

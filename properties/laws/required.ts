@@ -91,7 +91,7 @@ export const required: readonly string[] = [
 ];
 
 /** Situations that occur once in several hundred runs. Required only from `manyRuns` runs on. */
-export const requiredOfMany: readonly string[] = [
+export const requiredOfLongCampaigns: readonly string[] = [
   'recovery cut a torn batch off',
   'a leader with a bad disk was about to hand over',
   'a vote was asked for again, and given again',
@@ -108,6 +108,6 @@ export const manyRuns = 3_000;
 
 /** Returns the situations required for `runs` runs whose count is zero. */
 export function missedIn(sometimes: Readonly<Record<string, number>>, runs = 0): readonly string[] {
-  const all = runs < manyRuns ? required : [...required, ...requiredOfMany];
-  return all.filter((what) => sometimes[what] === 0);
+  const situations = runs < manyRuns ? required : [...required, ...requiredOfLongCampaigns];
+  return situations.filter((situation) => sometimes[situation] === 0);
 }

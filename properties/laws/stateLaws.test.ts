@@ -16,14 +16,14 @@ import { monotonicIndexes } from './raft/monotonicIndexes.js';
 
 describe('Equal State', () => {
   it('breaks when two servers return different results for one entry', () => {
-    for (const other of [
+    for (const otherOutcome of [
       { type: 'done', index: 1, value: 7 },
       { type: 'threw', index: 1, error: 'no' },
       { type: 'expired', reason: 'gone' },
     ] as const) {
       const run = new ToldRun(equalState);
       expect(run.applies('a', entry(1, 1))).toBeUndefined();
-      expect(run.applies('b', entry(1, 1), other)).toContain('b got result');
+      expect(run.applies('b', entry(1, 1), otherOutcome)).toContain('b got result');
     }
   });
 
@@ -45,7 +45,7 @@ describe('Equal State', () => {
 
   it('detects diverging states even if all results are equal', () => {
     /** Counts commands, but twice on the second server. Returns no result. */
-    const counts: MakeStateMachine<number, undefined> = (id) => {
+    const countingMachine: MakeStateMachine<number, undefined> = (id) => {
       let count = 0;
       return {
         apply: () => void (count += id === 's2' ? 2 : 1),
@@ -53,19 +53,19 @@ describe('Equal State', () => {
         restore: () => {},
       };
     };
-    const brokenWith = (commands: number) => {
+    const violationAfter = (commands: number) => {
       const load = Array.from({ length: commands }, (_, n) => ({
         at: 500 + n,
         client: 0,
         command: 1,
       }));
       const schedule = { ...benign(3, 1_000), load };
-      return simulate({ schedule, seed: 1, stateMachine: counts, laws: [equalState] })
+      return simulate({ schedule, seed: 1, stateMachine: countingMachine, laws: [equalState] })
         .violations[0];
     };
-    expect(brokenWith(0)).toBeUndefined();
-    expect(brokenWith(1)).toMatchObject({ law: 'Equal State', at: 1_000 });
-    expect(brokenWith(20)!.at).toBeLessThan(600);
+    expect(violationAfter(0)).toBeUndefined();
+    expect(violationAfter(1)).toMatchObject({ law: 'Equal State', at: 1_000 });
+    expect(violationAfter(20)!.at).toBeLessThan(600);
   });
 });
 
@@ -112,26 +112,28 @@ describe('Monotonic Indexes', () => {
   });
 });
 
-const other = members(['a', 'b', 'x']);
+const otherEntry = members(['a', 'b', 'x']);
 
 describe('Configuration Follows the Log', () => {
-  const changed = { configuration: configuration(1, other) };
+  const changed = { configuration: configuration(1, otherEntry) };
 
   it('breaks when a server does not use the latest configuration in its log', () => {
     const run = new WritingRun(configurationFollowsTheLog);
-    expect(run.writes('a', { entries: [configurationEntry(1, 1, other)] })).toContain('of its log');
+    expect(run.writes('a', { entries: [configurationEntry(1, 1, otherEntry)] })).toContain(
+      'of its log',
+    );
   });
 
   it('breaks when a server keeps using a configuration that was overwritten', () => {
     const run = new WritingRun(configurationFollowsTheLog);
-    run.writes('a', { entries: [configurationEntry(1, 1, other)] });
+    run.writes('a', { entries: [configurationEntry(1, 1, otherEntry)] });
     expect(run.steps('a', changed)).toBeUndefined();
     expect(run.writes('a', { from: 1, entries: [2] })).toContain('not that of its snapshot');
   });
 
   it('breaks when the configuration in use differs from the entry at its index', () => {
     const run = new WritingRun(configurationFollowsTheLog);
-    run.writes('a', { entries: [configurationEntry(1, 1, other)] });
+    run.writes('a', { entries: [configurationEntry(1, 1, otherEntry)] });
     const wrong = { configuration: configuration(1, members(['a'])) };
     expect(run.steps('a', wrong)).toContain('entry 1');
   });
@@ -140,8 +142,8 @@ describe('Configuration Follows the Log', () => {
 /** A log entry with command `sequence` of session 2. */
 function command(index: number, sequence: number, firstUnacknowledged = 1): Entry {
   const bytes = new Uint8Array(0);
-  const what = { ...proposal('command', bytes), sessionId: 2, sequence, firstUnacknowledged };
-  return { ...what, index, term: 1, stampMs: index };
+  const fields = { ...proposal('command', bytes), sessionId: 2, sequence, firstUnacknowledged };
+  return { ...fields, index, term: 1, stampMs: index };
 }
 
 function answered(index: number): Applied['outcome'] {
@@ -151,7 +153,7 @@ function answered(index: number): Applied['outcome'] {
 const expired = { type: 'expired', reason: 'gone' } as const;
 
 /** Returns a run in which session 2 is open. */
-function open(): ToldRun {
+function runWithSession(): ToldRun {
   const run = new ToldRun(sessionsFollowTheLog);
   run.applies('a', entry(2, 1, undefined, 'openSession'));
   return run;
@@ -159,52 +161,56 @@ function open(): ToldRun {
 
 describe('Sessions Follow the Log', () => {
   it('breaks when a duplicate gets a different result than the original command', () => {
-    const run = open();
+    const run = runWithSession();
     expect(run.applies('a', command(3, 1), answered(3))).toBeUndefined();
     expect(run.applies('a', command(4, 1), answered(4))).toContain('where the log says 3');
   });
 
   it('breaks when a fresh command is not applied', () => {
-    expect(open().applies('a', command(3, 1), answered(2))).toContain('where the log says 3');
+    expect(runWithSession().applies('a', command(3, 1), answered(2))).toContain(
+      'where the log says 3',
+    );
     const forgotten = { type: 'unknown', reason: 'not waited for' } as const;
-    expect(open().applies('a', command(3, 1), forgotten)).toContain('got unknown');
+    expect(runWithSession().applies('a', command(3, 1), forgotten)).toContain('got unknown');
   });
 
   it('breaks when a command of an unknown or closed session is applied', () => {
     const run = new ToldRun(sessionsFollowTheLog);
     expect(run.applies('a', command(3, 1), answered(3))).toContain('the log says expired');
-    const closed = open();
+    const closed = runWithSession();
     closed.applies('a', { ...entry(3, 1, undefined, 'closeSession'), sessionId: 2 });
     expect(closed.applies('a', command(4, 1), answered(4))).toContain('the log says expired');
   });
 
   it('breaks when a command revives an expired session', () => {
-    const run = open();
+    const run = runWithSession();
     expect(run.applies('a', command(3, 1), expired)).toBeUndefined();
     expect(run.applies('a', command(4, 1), answered(4))).toContain('the log says expired');
   });
 
   it('breaks when a session expires before a less recently used one', () => {
-    const run = open();
+    const run = runWithSession();
     run.applies('a', entry(3, 1, undefined, 'openSession'));
     expect(run.applies('a', { ...command(4, 1), sessionId: 3 }, expired)).toBeUndefined();
     expect(run.applies('a', command(5, 1), answered(5))).toContain('the log says expired');
   });
 
   it('breaks when an acknowledged command is applied again', () => {
-    const run = open();
+    const run = runWithSession();
     run.applies('a', command(3, 1), answered(3));
     expect(run.applies('a', command(4, 2, 2), answered(4))).toBeUndefined();
     expect(run.applies('a', command(5, 1), answered(5))).toContain('the log says unknown');
   });
 
   it('breaks when a command beyond the sequence window is applied', () => {
-    expect(open().applies('a', command(3, 257), answered(3))).toContain('the log says notDone');
-    expect(open().applies('a', command(3, 256), answered(3))).toBeUndefined();
+    expect(runWithSession().applies('a', command(3, 257), answered(3))).toContain(
+      'the log says notDone',
+    );
+    expect(runWithSession().applies('a', command(3, 256), answered(3))).toBeUndefined();
   });
 
   it('checks each entry once, on the first server that applies it', () => {
-    const run = open();
+    const run = runWithSession();
     expect(run.applies('b', entry(2, 1, undefined, 'openSession'))).toBeUndefined();
     expect(run.watch.sometimes).toEqual({ 'a session was opened': 1 });
   });

@@ -6,7 +6,7 @@ import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 
 /** Short timeouts: several elections fit into the time of one default election. */
-export const hasty: Partial<Settings> = {
+export const fastTimeouts: Partial<Settings> = {
   heartbeatMs: 12,
   commitNoticeMs: 4,
   electionTimeoutMinMs: 40,
@@ -19,36 +19,43 @@ export const hasty: Partial<Settings> = {
 export const snapshotsOnly: Partial<Settings> = { snapshotAfterEntries: 1, trailingEntriesMax: 0 };
 
 /** A duration that outlasts every targeted schedule, in ms. */
-export const longMs = 5_000;
+export const untilEndMs = 5_000;
 
 /** A fault that starts at `at` and lasts for `dur` ms. */
-export function from(at: number, fault: Fault, dur = longMs): FaultWindow {
+export function faultFrom(at: number, fault: Fault, dur = untilEndMs): FaultWindow {
   return { at, dur, fault };
 }
 
 /** Delays messages from `server` to `to` by `extraMs`. */
-export function slow(
+export function slowLink(
   at: number,
   server: number,
   to: number,
-  extraMs = longMs,
-  dur = longMs,
+  extraMs = untilEndMs,
+  dur = untilEndMs,
 ): FaultWindow {
-  return from(at, { kind: 'slowLink', server, to, extraMs }, dur);
+  return faultFrom(at, { kind: 'slowLink', server, to, extraMs }, dur);
 }
 
 /** Drops all messages of this type. */
-export function lost(at: number, type: Extract<Fault, { kind: 'lossOf' }>['type'], dur = longMs) {
-  return from(at, { kind: 'lossOf', type, percent: 100 }, dur);
+export function dropMessages(
+  at: number,
+  type: Extract<Fault, { kind: 'lossOf' }>['type'],
+  dur = untilEndMs,
+) {
+  return faultFrom(at, { kind: 'lossOf', type, percent: 100 }, dur);
 }
 
 /** Gives `server` the shortest election timeout, so that it campaigns before the others. */
-export function first(at: number, server: number, dur: number): FaultWindow {
-  return from(at, { kind: 'impatient', server }, dur);
+export function campaignsFirst(at: number, server: number, dur: number): FaultWindow {
+  return faultFrom(at, { kind: 'impatient', server }, dur);
 }
 
 /** Makes the first server the leader: it restarts with the shortest election timeout. */
-export const firstLeads = [first(0, 0, 200), from(0, { kind: 'kill', server: 0 }, 1)] as const;
+export const firstLeads = [
+  campaignsFirst(0, 0, 200),
+  faultFrom(0, { kind: 'kill', server: 0 }, 1),
+] as const;
 
 /** Cuts a server off from all others. */
 export function isolated(
@@ -56,34 +63,34 @@ export function isolated(
   server: number | 'leader' | 'follower',
   dur: number,
 ): FaultWindow {
-  return from(at, { kind: 'isolate', server }, dur);
+  return faultFrom(at, { kind: 'isolate', server }, dur);
 }
 
 /**
  * Crashes a server. Isolation would not do: a server that was isolated expects an equally long
  * silence from its leader again, and rejects pre-votes meanwhile.
  */
-export function down(at: number, server: number, dur: number): FaultWindow {
-  return from(at, { kind: 'crash', server }, dur);
+export function crashed(at: number, server: number, dur: number): FaultWindow {
+  return faultFrom(at, { kind: 'crash', server }, dur);
 }
 
 /** Transfers leadership `times` times, every `everyMs`. */
-export function handedOver(at: number, times: number, everyMs: number): FaultWindow[] {
+export function repeatedTransfers(at: number, times: number, everyMs: number): FaultWindow[] {
   const transfer: Fault = { kind: 'transfer', server: 'leader' };
-  return Array.from({ length: times }, (_, n) => from(at + n * everyMs, transfer, 1));
+  return Array.from({ length: times }, (_, n) => faultFrom(at + n * everyMs, transfer, 1));
 }
 
 /** A command that adds 1 at each of these times. */
-export function commands(...times: readonly number[]): LoadItem<number>[] {
+export function commandsAt(...times: readonly number[]): LoadItem<number>[] {
   return times.map((at) => ({ at, client: 0, command: 1 }));
 }
 
 /** A three-server schedule. `windows` may be in any order. */
-export function aimed(
+export function threeServerSchedule(
   forMs: number,
   windows: readonly FaultWindow[],
-  rest: Partial<Schedule<number>> = {},
+  overrides: Partial<Schedule<number>> = {},
 ): Schedule<number> {
   const inOrder = windows.toSorted((a, b) => a.at - b.at);
-  return { servers: 3, load: [], deviations: [], ...rest, forMs, windows: inOrder };
+  return { servers: 3, load: [], deviations: [], ...overrides, forMs, windows: inOrder };
 }

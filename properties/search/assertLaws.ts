@@ -109,8 +109,8 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
   const { runs = 300, seed = 1, failuresMax = 3, shrinkRunsMax, countsTransitions } = options;
   const counter = countsTransitions === true ? new TransitionCounter() : undefined;
   const steps = campaign<C>({
-    schedules: drawnFor(options),
-    play: player(options, counter),
+    schedules: schedulesFor(options),
+    play: createPlayer(options, counter),
     runs,
     seed,
     failuresMax,
@@ -118,14 +118,14 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
     ...(counter !== undefined && { transitions: () => counter.result }),
   });
   let result: Campaign<C> | undefined;
-  for (const soFar of steps) {
-    result = soFar;
-    if (soFar.failures.length >= failuresMax) break;
+  for (const partial of steps) {
+    result = partial;
+    if (partial.failures.length >= failuresMax) break;
   }
   const { events, faults, sometimes, missed, transitions } = result!;
-  const tried = { runs: result!.runs, events, faults, sometimes, missed };
+  const totals = { runs: result!.runs, events, faults, sometimes, missed };
   const isCounted = transitions.total > 0;
-  return { ...tried, found: clearest(result!), transitions: isCounted ? transitions : undefined };
+  return { ...totals, found: clearest(result!), transitions: isCounted ? transitions : undefined };
 }
 
 /** An invariant violation. Thrown by {@link assertLaws}, with the schedule that reproduces it. */
@@ -139,10 +139,10 @@ export class LawBroken extends Error {
    * error that prevented writing it.
    */
   constructor(found: Found<any>, diagram: readonly string[] = [], report?: string | Error) {
-    const { law, sentence, at, server: who, detail } = found.violation;
+    const { law, sentence, at, server: serverId, detail } = found.violation;
     const lines = [
       `${law}: ${sentence}`,
-      `Broken at ${at} ms by ${who}: ${detail}`,
+      `Broken at ${at} ms by ${serverId}: ${detail}`,
       ...(diagram.length === 0 ? [] : ['', ...diagram]),
       ...reportLines(report),
       '',
@@ -166,35 +166,36 @@ export function assertLaws<C = number, R = unknown>(options: Search<C, R> = {}):
   const result = search(options);
   if (result.found === undefined) return result;
   const { found } = result;
-  const seen = filmed(options, found);
-  const diagram = spaceTime(seen.servers, seen.trace, { linesMax: diagramLines });
+  const recording = recordFailure(options, found);
+  const diagram = spaceTime(recording.servers, recording.trace, { linesMax: diagramLines });
   const { reportDirectory } = options;
   if (reportDirectory === undefined) throw new LawBroken(found, diagram);
   const name = reportName(found.violation.law, found.case.seed, found.run);
-  const futures = triedFutures(options, found, seen.run.virtualMs);
-  const files = failureReport(seen, { futures, isSum: options.stateMachine === undefined });
+  const futures = runContinuations(options, found, recording.run.virtualMs);
+  const files = failureReport(recording, { futures, isSum: options.stateMachine === undefined });
   throw new LawBroken(found, diagram, writeReport(`${reportDirectory}/${name}`, files));
 }
 
 /** Replays a failing case and records everything that the report shows. */
-function filmed<C, R>(options: Search<C, R>, { case: one }: Found<C>): Film {
+function recordFailure<C, R>(options: Search<C, R>, { case: testCase }: Found<C>): Film {
   const { stateMachine, model, machine, laws = lawsFor(model) } = options;
-  if (stateMachine === undefined) return filmCase(one as never, { laws: options.laws, machine });
-  return film({ ...one, stateMachine, model, machine, laws });
+  if (stateMachine === undefined)
+    return filmCase(testCase as never, { laws: options.laws, machine });
+  return film({ ...testCase, stateMachine, model, machine, laws });
 }
 
 /** Runs alternative continuations of a failing case from many points in time. */
-function triedFutures<C, R>(
+function runContinuations<C, R>(
   options: Search<C, R>,
-  { case: one }: Found<C>,
+  { case: testCase }: Found<C>,
   until: number,
 ): Futures | undefined {
-  const { stateMachine = runningSum as never, machine, model, reportFutures: of } = options;
-  if (of === 0) return undefined;
+  const { stateMachine = runningSum as never, machine, model, reportFutures: count } = options;
+  if (count === 0) return undefined;
   const laws = options.laws ?? (options.stateMachine === undefined ? allLaws : lawsFor(model));
   const steps = futuresOf<C, R>(
-    { ...one, stateMachine, machine, laws },
-    { of: of ?? failureFutures, until },
+    { ...testCase, stateMachine, machine, laws },
+    { of: count ?? failureFutures, until },
   );
   return [...steps].at(-1);
 }
@@ -214,7 +215,7 @@ export function assertTried({ runs, missed }: Pick<SearchResult, 'runs' | 'misse
   if (missed.length > 0) throw new NotTried(runs, missed);
 }
 
-function drawnFor<C, R>(options: Search<C, R>) {
+function schedulesFor<C, R>(options: Search<C, R>) {
   const { stateMachine, command } = options;
   if ((stateMachine === undefined) !== (command === undefined)) {
     throw new TypeError('stateMachine and command go together: pass both or neither');
@@ -222,16 +223,16 @@ function drawnFor<C, R>(options: Search<C, R>) {
   return schedules(options);
 }
 
-function player<C, R>(
+function createPlayer<C, R>(
   options: Search<C, R> & Pick<PlayOptions, 'onEvent'>,
   counter: TransitionCounter | undefined,
 ) {
   const { stateMachine, model, machine, onEvent } = options;
   const laws = options.laws ?? (stateMachine === undefined ? undefined : lawsFor(model));
-  const plain: PlayOptions = { machine, onEvent, ...(laws && { laws }) };
-  const counted = counter === undefined ? plain : countedBy(counter, plain);
-  return (one: Case<C>) =>
+  const playOptions: PlayOptions = { machine, onEvent, ...(laws && { laws }) };
+  const counted = counter === undefined ? playOptions : countedBy(counter, playOptions);
+  return (testCase: Case<C>) =>
     stateMachine === undefined
-      ? play(one as never, counted)
-      : playOn(stateMachine, one, { ...counted, laws: counted.laws! });
+      ? play(testCase as never, counted)
+      : playOn(stateMachine, testCase, { ...counted, laws: counted.laws! });
 }

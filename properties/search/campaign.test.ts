@@ -6,19 +6,19 @@ import { type Campaign, type Case, campaign, clearest, drawn, merged } from './c
 import { play } from './play.js';
 import { schedules } from './schedules.js';
 
-const drawnFrom = schedules({ forMs: 900, windowsMax: 8, loadMax: 20 });
+const smallSchedules = schedules({ forMs: 900, windowsMax: 8, loadMax: 20 });
 
-function played(options: Partial<Parameters<typeof campaign<number>>[0]>): Campaign {
-  const steps = campaign({ schedules: drawnFrom, play, runs: 9, seed: 5, ...options });
+function runCampaign(options: Partial<Parameters<typeof campaign<number>>[0]>): Campaign {
+  const steps = campaign({ schedules: smallSchedules, play, runs: 9, seed: 5, ...options });
   let last: Campaign | undefined;
-  for (const soFar of steps) last = soFar;
+  for (const partial of steps) last = partial;
   return last!;
 }
 
 /** Reports a violation if a client sends an odd number. */
-function playOdd(one: Case): Run {
-  const run = play(one);
-  const odd = one.schedule.load.find(({ command = 0 }) => command % 2 === 1);
+function playOdd(testCase: Case): Run {
+  const run = play(testCase);
+  const odd = testCase.schedule.load.find(({ command = 0 }) => command % 2 === 1);
   const sentence = 'No client sends an odd number.';
   if (odd === undefined) return run;
   const violation = { law: 'Evenness', sentence, detail: 'odd', at: odd.at, server: 's1' };
@@ -27,20 +27,20 @@ function playOdd(one: Case): Run {
 
 describe('a campaign', () => {
   it('is determined by its seed', () => {
-    const once = played({ runs: 6 });
-    expect(played({ runs: 6 })).toEqual(once);
+    const once = runCampaign({ runs: 6 });
+    expect(runCampaign({ runs: 6 })).toEqual(once);
     expect(once).toMatchObject({ ok: true, seed: 5, runs: 6, failures: [], broken: {} });
-    expect(played({ runs: 6, seed: 6 }).digest).not.toBe(once.digest);
+    expect(runCampaign({ runs: 6, seed: 6 }).digest).not.toBe(once.digest);
     expect(once.events).toBeGreaterThan(1_000);
   });
 
   it('gives exactly the same result when split across machines', () => {
     // A small budget, because partly shrunk failures must match too.
     const shrinkRunsMax = 12;
-    for (const one of [play, playOdd]) {
-      const whole = played({ play: one, shrinkRunsMax });
+    for (const player of [play, playOdd]) {
+      const whole = runCampaign({ play: player, shrinkRunsMax });
       const shards = [0, 1, 2].map((index) =>
-        played({ play: one, shrinkRunsMax, shard: { index, of: 3 } }),
+        runCampaign({ play: player, shrinkRunsMax, shard: { index, of: 3 } }),
       );
       expect(shards.map(({ runs }) => runs)).toEqual([3, 3, 3]);
       expect(merged(shards)).toEqual(whole);
@@ -49,13 +49,13 @@ describe('a campaign', () => {
   });
 
   it('generates each run from the seed and the run number alone', () => {
-    expect(drawn(drawnFrom, 5, 3)).toEqual(drawn(drawnFrom, 5, 3));
-    const seeds = Array.from({ length: 200 }, (_, number) => drawn(drawnFrom, 5, number).seed);
+    expect(drawn(smallSchedules, 5, 3)).toEqual(drawn(smallSchedules, 5, 3));
+    const seeds = Array.from({ length: 200 }, (_, number) => drawn(smallSchedules, 5, number).seed);
     expect(new Set(seeds).size).toBe(200);
   });
 
   it('keeps the first failures, each shrunk, and shows the shortest', () => {
-    const { ok, broken, failures } = played({ play: playOdd });
+    const { ok, broken, failures } = runCampaign({ play: playOdd });
     expect(ok).toBe(false);
     expect(broken.Evenness).toBeGreaterThan(3);
     expect(failures.map(({ run }) => run)).toEqual(
@@ -70,20 +70,22 @@ describe('a campaign', () => {
         'Evenness',
       ]);
     }
-    const long = { ...failures[0]!, case: drawn(drawnFrom, 5, 0) };
-    expect(clearest({ ...played({ runs: 1 }), failures: [long, failures[1]!] })).toBe(failures[1]);
-    expect(clearest(played({ runs: 1 }))).toBeUndefined();
+    const long = { ...failures[0]!, case: drawn(smallSchedules, 5, 0) };
+    expect(clearest({ ...runCampaign({ runs: 1 }), failures: [long, failures[1]!] })).toBe(
+      failures[1],
+    );
+    expect(clearest(runCampaign({ runs: 1 }))).toBeUndefined();
   });
 });
 
 describe('a search', () => {
   it('stops after three failures, and reports the one with the shortest schedule', () => {
-    const nobodyAsks: Law = {
+    const alwaysViolated: Law = {
       name: 'Silence',
       sentence: 'No server starts.',
       watch: () => ({ sometimes: {}, started: () => 'a server started' }),
     };
-    const { runs, found } = search({ laws: [nobodyAsks], runs: 9, seed: 3, shrinkRunsMax: 0 });
+    const { runs, found } = search({ laws: [alwaysViolated], runs: 9, seed: 3, shrinkRunsMax: 0 });
     expect(runs).toBe(3);
     const sizes = [0, 1, 2].map((number) => {
       const { windows, load } = drawn(schedules(), 3, number).schedule;

@@ -10,14 +10,14 @@ import type { FaultCount, Run } from '../../sim/run.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { missedIn } from '../laws/required.js';
 import { minimize } from './minimize.js';
-import { type Transitions, together } from './transitionCounter.js';
+import { mergeCoverage, type Transitions } from './transitionCounter.js';
 
 export type { Case } from '../../sim/format/scheduleFormat.js';
 
 export interface CampaignOptions<C> {
   /** The generator of schedules. */
   readonly schedules: fc.Arbitrary<Schedule<C>>;
-  readonly play: (one: Case<C>) => Run;
+  readonly play: (testCase: Case<C>) => Run;
   /** Total number of runs (default 300). */
   readonly runs?: number;
   /** The campaign's seed (default 1). */
@@ -71,18 +71,23 @@ export function* campaign<C>(
 ): Generator<Campaign<C>, Campaign<C>, void> {
   const { runs = 300, seed = 1, shard = { index: 0, of: 1 } } = options;
   const { failuresMax = failuresMaxDefault } = options;
-  let soFar: Campaign<C> = nothing(seed);
+  let cumulative: Campaign<C> = emptyCampaign(seed);
   for (let number = shard.index; number < runs; number += shard.of) {
-    const one = drawn(options.schedules, seed, number);
-    const run = options.play(one);
+    const testCase = drawn(options.schedules, seed, number);
+    const run = options.play(testCase);
     const [violation] = run.violations;
-    const isKept = violation !== undefined && soFar.failures.length < failuresMax;
-    const failures = isKept ? [{ run: number, ...least(options, one, violation) }] : [];
+    const isKept = violation !== undefined && cumulative.failures.length < failuresMax;
+    const failures = isKept
+      ? [{ run: number, ...shrinkFailure(options, testCase, violation) }]
+      : [];
     const transitions = options.transitions?.() ?? noTransitions;
-    soFar = merged([soFar, { ...ofRun<C>(seed, number, run), failures, transitions }], failuresMax);
-    yield soFar;
+    cumulative = merged(
+      [cumulative, { ...campaignOfRun<C>(seed, number, run), failures, transitions }],
+      failuresMax,
+    );
+    yield cumulative;
   }
-  return soFar;
+  return cumulative;
 }
 
 /** Merges the results of the shards of one campaign. */
@@ -90,10 +95,11 @@ export function merged<C>(
   parts: readonly Campaign<C>[],
   failuresMax = failuresMaxDefault,
 ): Campaign<C> {
-  const sum = (of: (part: Campaign<C>) => number) => parts.reduce((all, part) => all + of(part), 0);
-  const digest = parts.map((part) => digestOf(part.digest)).reduce(added, [0, 0]);
+  const sum = (select: (part: Campaign<C>) => number) =>
+    parts.reduce((total, part) => total + select(part), 0);
+  const digest = parts.map((part) => parseDigest(part.digest)).reduce(addDigests, [0, 0]);
   const failures = parts.flatMap((part) => part.failures).toSorted((a, b) => a.run - b.run);
-  const sometimes = summed(parts.map((part) => part.sometimes));
+  const sometimes = sumCounts(parts.map((part) => part.sometimes));
   const faults: Record<string, FaultCount> = {};
   for (const part of parts) {
     for (const [kind, { fired, mattered }] of Object.entries(part.faults)) {
@@ -110,14 +116,14 @@ export function merged<C>(
     events: sum(({ events }) => events),
     digest: digestText(digest),
     failures: failures.slice(0, failuresMax),
-    broken: summed(parts.map(({ broken }) => broken)),
-    faults: sorted(faults),
+    broken: sumCounts(parts.map(({ broken }) => broken)),
+    faults: sortByKey(faults),
     sometimes,
     missed: missedIn(
       sometimes,
       sum(({ runs }) => runs),
     ),
-    transitions: together(
+    transitions: mergeCoverage(
       parts.map(({ transitions }) => transitions).filter(({ total }) => total > 0),
     ),
   };
@@ -136,45 +142,45 @@ export function drawn<C>(
   seed: number,
   number: number,
 ): Case<C> {
-  const ofRun = mixed(seed, number);
+  const runSeed = mixSeed(seed, number);
   // fast-check biases its first values toward small and extreme ones. Allow that in a third of
   // runs.
-  const leaning = number % 3 === 0 ? schedules : fc.noBias(schedules);
-  const [schedule] = fc.sample(leaning, { seed: ofRun, numRuns: 1 });
-  return { schedule: schedule!, seed: ofRun >>> 1 };
+  const arbitrary = number % 3 === 0 ? schedules : fc.noBias(schedules);
+  const [schedule] = fc.sample(arbitrary, { seed: runSeed, numRuns: 1 });
+  return { schedule: schedule!, seed: runSeed >>> 1 };
 }
 
-function mixed(seed: number, number: number): number {
+function mixSeed(seed: number, number: number): number {
   const x = Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(number + 1, 0x27d4eb2f);
   const y = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return y ^ (y >>> 15);
 }
 
 /** Shrinks a case to a smaller one that violates the same invariant. */
-function least<C>(
+function shrinkFailure<C>(
   { play, shrinkRunsMax }: CampaignOptions<C>,
   { schedule, seed }: Case<C>,
   violation: Violation,
 ): Omit<Failure<C>, 'run'> {
-  const verdict = (candidate: Schedule<C>) =>
+  const findViolation = (candidate: Schedule<C>) =>
     play({ schedule: candidate, seed }).violations.find(({ law }) => law === violation.law);
-  const smallest = minimize(schedule, verdict, shrinkRunsMax);
-  return { violation: verdict(smallest) ?? violation, case: { schedule: smallest, seed } };
+  const smallest = minimize(schedule, findViolation, shrinkRunsMax);
+  return { violation: findViolation(smallest) ?? violation, case: { schedule: smallest, seed } };
 }
 
-function nothing<C>(seed: number): Campaign<C> {
+function emptyCampaign<C>(seed: number): Campaign<C> {
   const counts = { broken: {}, faults: {}, sometimes: {} };
   const digest = digestText([0, 0]);
   const lists = { failures: [], missed: [], transitions: noTransitions };
   return { ok: true, seed, runs: 0, virtualMs: 0, events: 0, digest, ...lists, ...counts };
 }
 
-function ofRun<C>(seed: number, number: number, run: Run): Campaign<C> {
+function campaignOfRun<C>(seed: number, number: number, run: Run): Campaign<C> {
   const { ok, virtualMs, events, violations, faults, sometimes } = run;
-  const [high, low] = digestOf(run.digest);
+  const [high, low] = parseDigest(run.digest);
   const broken = Object.fromEntries(violations.slice(0, 1).map(({ law }) => [law, 1]));
   return {
-    ...nothing<C>(seed),
+    ...emptyCampaign<C>(seed),
     ok,
     runs: 1,
     virtualMs,
@@ -187,28 +193,28 @@ function ofRun<C>(seed: number, number: number, run: Run): Campaign<C> {
   };
 }
 
-type Halves = readonly [high: number, low: number];
+type DigestHalves = readonly [high: number, low: number];
 
-function digestOf(text: string): Halves {
+function parseDigest(text: string): DigestHalves {
   return [Number.parseInt(text.slice(0, 8), 16) | 0, Number.parseInt(text.slice(8), 16) | 0];
 }
 
-function digestText(halves: Halves): string {
+function digestText(halves: DigestHalves): string {
   return halves.map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
 }
 
-function added([a, b]: Halves, [c, d]: Halves): Halves {
+function addDigests([a, b]: DigestHalves, [c, d]: DigestHalves): DigestHalves {
   return [(a + c) | 0, (b + d) | 0];
 }
 
-function summed(parts: readonly Readonly<Record<string, number>>[]): Record<string, number> {
+function sumCounts(parts: readonly Readonly<Record<string, number>>[]): Record<string, number> {
   const sums: Record<string, number> = {};
   for (const part of parts) {
-    for (const [what, count] of Object.entries(part)) sums[what] = (sums[what] ?? 0) + count;
+    for (const [name, count] of Object.entries(part)) sums[name] = (sums[name] ?? 0) + count;
   }
-  return sorted(sums);
+  return sortByKey(sums);
 }
 
-function sorted<T>(counts: Readonly<Record<string, T>>): Record<string, T> {
+function sortByKey<T>(counts: Readonly<Record<string, T>>): Record<string, T> {
   return Object.fromEntries(Object.entries(counts).sort(([a], [b]) => (a < b ? -1 : 1)));
 }

@@ -3,35 +3,41 @@
  * reachable transition.
  */
 import { describe, expect, it } from 'vitest';
-import { aimedSchedules, aimedSeeds } from './aimedSchedules.js';
+import { targetedSchedules, targetedSeedCount } from './aimedSchedules.js';
 import { search } from './assertLaws.js';
 import { drawn } from './campaign.js';
-import { type Aimed, aimAt, assertCampaignCovered, rareLines, runsToCover } from './coverage.js';
+import {
+  assertCampaignCovered,
+  playTargeted,
+  rareTransitions,
+  runsToCover,
+  type TargetedResult,
+} from './coverage.js';
 import { countedBy, play } from './play.js';
 import { forMsDefault } from './scenes.js';
 import { schedules } from './schedules.js';
-import { TransitionCounter, together } from './transitionCounter.js';
+import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
 import { assertCovered, unreachable } from './unreachable.js';
 
-const aims = new Map<string, Aimed>();
+const targetedResults = new Map<string, TargetedResult>();
 /** No invariants: other tests check them on such runs. */
-const ordinary = { runs: 200, seed: 4, laws: [], countsTransitions: true, shrinkRunsMax: 0 };
+const randomSearch = { runs: 200, seed: 4, laws: [], countsTransitions: true, shrinkRunsMax: 0 };
 
 describe('a targeted schedule takes its transition', () => {
-  for (const line of Object.keys(aimedSchedules)) {
+  for (const line of Object.keys(targetedSchedules)) {
     it(`for ${line}`, () => {
-      const aimed = aimAt(line);
-      aims.set(line, aimed);
-      expect(aimed.seed).toBeLessThanOrEqual(aimedSeeds);
+      const targeted = playTargeted(line);
+      targetedResults.set(line, targeted);
+      expect(targeted.seed).toBeLessThanOrEqual(targetedSeedCount);
     });
   }
 });
 
 describe('the charts', () => {
   it('are fully covered by targeted and random runs together', () => {
-    const { transitions: taken } = search(ordinary);
-    const aimed = [...aims.values()].map(({ transitions }) => transitions);
-    expect(() => assertCovered(together([...aimed, taken!]))).not.toThrow();
+    const { transitions: taken } = search(randomSearch);
+    const targeted = [...targetedResults.values()].map(({ transitions }) => transitions);
+    expect(() => assertCovered(mergeCoverage([...targeted, taken!]))).not.toThrow();
   });
 });
 
@@ -43,13 +49,13 @@ describe('a search', () => {
       ...[1, 2].map((line) => `storing: chunk line ${line}`),
     ];
     const counter = new TransitionCounter();
-    const counting = countedBy(counter, { laws: [] });
+    const playOptions = countedBy(counter, { laws: [] });
     const untaken = () => lines.filter((line) => counter.result.untaken.includes(line));
-    const from = schedules();
+    const arbitrary = schedules();
     for (let number = 0; number < runsToCover; number++) {
-      const one = drawn(from, 6, number);
+      const testCase = drawn(arbitrary, 6, number);
       // The targeted schedules are the only short ones.
-      if (one.schedule.forMs < forMsDefault) play(one, counting);
+      if (testCase.schedule.forMs < forMsDefault) play(testCase, playOptions);
       if (number % 100 === 99 && untaken().length === 0) break;
     }
     expect(untaken()).toEqual([]);
@@ -58,12 +64,12 @@ describe('a search', () => {
 
 describe('a rare transition', () => {
   it('has a targeted schedule', () => {
-    expect(rareLines.filter((line) => !(line in aimedSchedules))).toEqual([]);
+    expect(rareTransitions.filter((line) => !(line in targetedSchedules))).toEqual([]);
   });
 });
 
 describe('a campaign', () => {
-  const untaken = [...Object.keys(unreachable), ...rareLines];
+  const untaken = [...Object.keys(unreachable), ...rareTransitions];
   const covered = { runs: runsToCover, transitions: { untaken } };
 
   it('of many runs must take every transition except rare and unreachable ones', () => {
@@ -75,8 +81,8 @@ describe('a campaign', () => {
   it('of few runs may miss transitions, but must not take an unreachable one', () => {
     const few = { runs: runsToCover - 1, transitions: { untaken: [...untaken, 'a: b line 1'] } };
     expect(() => assertCampaignCovered(few)).not.toThrow();
-    expect(() => assertCampaignCovered({ ...few, transitions: { untaken: rareLines } })).toThrow(
-      /listed as unreachable/u,
-    );
+    expect(() =>
+      assertCampaignCovered({ ...few, transitions: { untaken: rareTransitions } }),
+    ).toThrow(/listed as unreachable/u);
   });
 });

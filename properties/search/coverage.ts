@@ -4,7 +4,7 @@
  */
 
 import { allLaws } from '../laws/allLaws.js';
-import { aimedSchedules, aimedSeeds } from './aimedSchedules.js';
+import { targetedSchedules, targetedSeedCount } from './aimedSchedules.js';
 import { countedBy, play } from './play.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachable.js';
@@ -13,7 +13,7 @@ import { assertCovered, unreachableLines } from './unreachable.js';
  * Transitions that a random campaign need not take, because at most one run in 200 does. Each has a
  * targeted schedule.
  */
-export const rareLines: readonly string[] = [
+export const rareTransitions: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
   'follower: RequestVoteResponse line 1',
   'follower: InstallSnapshotResponse line 1',
@@ -45,11 +45,11 @@ export function assertCampaignCovered(campaign: {
   readonly transitions: Pick<Transitions, 'untaken'>;
 }): void {
   const { runs, transitions } = campaign;
-  assertCovered(transitions, runs < runsToCover ? transitions.untaken : rareLines);
+  assertCovered(transitions, runs < runsToCover ? transitions.untaken : rareTransitions);
 }
 
 /** The result of playing a targeted schedule. */
-export interface Aimed {
+export interface TargetedResult {
   /** The first seed with which the transition is taken, or undefined if there is none. */
   readonly seed: number | undefined;
   /** The coverage of all runs up to that seed. */
@@ -60,17 +60,17 @@ export interface Aimed {
  * Plays the targeted schedule for a transition with successive seeds, until it is taken.
  * @throws Error if an invariant is violated
  */
-export function aimAt(line: string): Aimed {
-  const schedule = aimedSchedules[line]!;
+export function playTargeted(transition: string): TargetedResult {
+  const schedule = targetedSchedules[transition]!;
   const counter = new TransitionCounter();
-  const counting = countedBy(counter, { laws: [...allLaws, unreachableLines] });
-  for (let seed = 1; seed <= aimedSeeds; seed++) {
-    const [violation] = play({ schedule, seed }, counting).violations;
+  const playOptions = countedBy(counter, { laws: [...allLaws, unreachableLines] });
+  for (let seed = 1; seed <= targetedSeedCount; seed++) {
+    const [violation] = play({ schedule, seed }, playOptions).violations;
     if (violation !== undefined) {
-      throw new Error(`${line}, seed ${seed}: ${violation.law}: ${violation.detail}`);
+      throw new Error(`${transition}, seed ${seed}: ${violation.law}: ${violation.detail}`);
     }
     const transitions = counter.result;
-    if (!transitions.untaken.includes(line)) return { seed, transitions };
+    if (!transitions.untaken.includes(transition)) return { seed, transitions };
   }
   return { seed: undefined, transitions: counter.result };
 }

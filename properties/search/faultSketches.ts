@@ -16,7 +16,7 @@ import {
 /**
  * Generates a time. Half of all times lie just after a multiple of 250 ms, so that faults overlap.
  */
-export function instant(forMs: number): fc.Arbitrary<number> {
+export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   const quarter = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
   return fc.oneof(
     fc.nat(forMs),
@@ -44,11 +44,11 @@ export interface Sketch {
 
 export function sketch(forMs: number): fc.Arbitrary<Sketch> {
   return fc.record({
-    at: instant(forMs),
+    at: arbitraryTime(forMs),
     dur: fc.oneof(fc.integer({ min: 1, max: 60 }), fc.integer({ min: 60, max: 600 })),
     kind: fc.nat(1_000),
-    server: target(),
-    when: fc.option(deed(), { freq: 6 }),
+    server: arbitraryTarget(),
+    when: fc.option(arbitraryTrigger(), { freq: 6 }),
     side: fc.uniqueArray(fc.nat(6), { minLength: 1, maxLength: 3 }),
     percent: fc.integer({ min: 1, max: 60 }),
     ms: fc.integer({ min: 1, max: 300 }),
@@ -58,41 +58,41 @@ export function sketch(forMs: number): fc.Arbitrary<Sketch> {
 /**
  * Generates a fault's target, weighted toward the leader and servers at critical protocol steps.
  */
-export function target(): fc.Arbitrary<Target> {
-  const others = ['upToDate', 'onlyUpToDate', 'follower', 'candidate'] as const;
+export function arbitraryTarget(): fc.Arbitrary<Target> {
+  const otherTargets = ['upToDate', 'onlyUpToDate', 'follower', 'candidate'] as const;
   return fc.oneof(
     { arbitrary: fc.constant('leader' as const), weight: 3 },
-    { arbitrary: deed(), weight: 4 },
-    { arbitrary: fc.constantFrom(...others), weight: 2 },
+    { arbitrary: arbitraryTrigger(), weight: 4 },
+    { arbitrary: fc.constantFrom(...otherTargets), weight: 2 },
     { arbitrary: fc.nat(6), weight: 2 },
   );
 }
 
-function deed(): fc.Arbitrary<Deed> {
-  const all = Object.keys(deeds) as Deed[];
+function arbitraryTrigger(): fc.Arbitrary<Deed> {
+  const triggers = Object.keys(deeds) as Deed[];
   return fc.oneof(
     fc.constantFrom(...(['elected', 'committer', 'voter'] as const)),
-    fc.constantFrom(...all),
+    fc.constantFrom(...triggers),
   );
 }
 
 /** Upper bound for the delay of a replayed message, in ms. */
-const longMs = 2_000;
+const replayDelayMaxMs = 2_000;
 
 export function faultWindow(
   { at, dur, when, ...rest }: Sketch,
   kinds: readonly SketchedKind[],
 ): FaultWindow {
   const fault = faultOf(kinds[rest.kind % kinds.length]!, rest);
-  const waits = when !== null && !isDeed(targetOf(fault));
-  return { at, ...(waits && { when }), dur, fault };
+  const hasTrigger = when !== null && !isDeed(targetOf(fault));
+  return { at, ...(hasTrigger && { when }), dur, fault };
 }
 
 export function faultOf(
   kind: SketchedKind,
-  sketched: Omit<Sketch, 'at' | 'dur' | 'when' | 'kind'>,
+  parameters: Omit<Sketch, 'at' | 'dur' | 'when' | 'kind'>,
 ): Fault {
-  const { server, side, percent, ms } = sketched;
+  const { server, side, percent, ms } = parameters;
   const everyMs = 1 + (ms % 20);
   switch (kind) {
     case 'partition':
@@ -105,7 +105,7 @@ export function faultOf(
     case 'lossOf':
     case 'replay':
     case 'delay':
-      return faultOfSome(kind, percent, ms);
+      return messageFault(kind, percent, ms);
     case 'latency':
       return { kind, meanMs: everyMs };
     case 'throttle':
@@ -132,15 +132,15 @@ export function faultOf(
   }
 }
 
-type OfSome = 'loss' | 'lossOf' | 'duplication' | 'replay' | 'corruption' | 'delay';
+type MessageFaultKind = 'loss' | 'lossOf' | 'duplication' | 'replay' | 'corruption' | 'delay';
 
 /** Builds a fault that hits a random percentage of messages. */
-function faultOfSome(kind: OfSome, percent: number, ms: number): Fault {
+function messageFault(kind: MessageFaultKind, percent: number, ms: number): Fault {
   switch (kind) {
     case 'lossOf':
       return { kind, percent: Math.min(100, 2 * percent), type: messageTypes[ms % 9]! };
     case 'replay':
-      return { kind, percent, maxMs: 1 + ((ms * 7) % longMs) };
+      return { kind, percent, maxMs: 1 + ((ms * 7) % replayDelayMaxMs) };
     case 'delay':
       return { kind, percent, maxMs: ms };
     default:

@@ -13,6 +13,9 @@ export interface FilmCaseOptions extends Omit<PlayOptions, 'onEvent'> {
 }
 
 /** Plays one case like `play`, and records everything that the run page shows. */
-export function filmCase(one: Case, { laws = allLaws, ...options }: FilmCaseOptions = {}): Film {
-  return film({ ...one, stateMachine: runningSum, model: runningSumModel, laws, ...options });
+export function filmCase(
+  testCase: Case,
+  { laws = allLaws, ...options }: FilmCaseOptions = {},
+): Film {
+  return film({ ...testCase, stateMachine: runningSum, model: runningSumModel, laws, ...options });
 }

@@ -11,7 +11,7 @@ import type { Violation } from '../../sim/law.js';
 import type { Schedule } from '../../sim/schedule.js';
 
 /** Plays a schedule, and returns the violation or undefined. */
-export type Verdict<C> = (schedule: Schedule<C>) => Violation | undefined;
+export type FindViolation<C> = (schedule: Schedule<C>) => Violation | undefined;
 
 /**
  * Returns a smaller schedule that still fails. Unless `playsMax` runs are used up first, no single
@@ -19,39 +19,39 @@ export type Verdict<C> = (schedule: Schedule<C>) => Violation | undefined;
  */
 export function minimize<C>(
   failing: Schedule<C>,
-  verdict: Verdict<C>,
+  findViolation: FindViolation<C>,
   playsMax = 1_000,
 ): Schedule<C> {
   let best = failing;
   let plays = 0;
-  const tries = (candidate: Schedule<C>): boolean => {
+  const tryCandidate = (candidate: Schedule<C>): boolean => {
     if (plays >= playsMax) return false;
     plays++;
-    const violation = verdict(candidate);
+    const violation = findViolation(candidate);
     if (violation === undefined) return false;
-    best = until(candidate, violation.at);
+    best = truncateAt(candidate, violation.at);
     return true;
   };
   const windows = () => best.windows;
-  const triesWindows = (fewer: readonly FaultWindow[]) => tries({ ...best, windows: fewer });
-  tries(failing);
+  const tryWindows = (fewer: readonly FaultWindow[]) => tryCandidate({ ...best, windows: fewer });
+  tryCandidate(failing);
   for (let size = Number.POSITIVE_INFINITY; sizeOf(best) < size && plays < playsMax; ) {
     size = sizeOf(best);
-    takeAway(windows, triesWindows);
-    takeAway(
+    removeElements(windows, tryWindows);
+    removeElements(
       () => best.load,
-      (load) => tries({ ...best, load }),
+      (load) => tryCandidate({ ...best, load }),
     );
-    takeAway(
+    removeElements(
       () => cutOffsOf(best),
-      (cutOffs) => tries({ ...best, cutOffs } as Schedule<C>),
+      (cutOffs) => tryCandidate({ ...best, cutOffs } as Schedule<C>),
     );
-    plainer(best).forEach((candidate) => tries({ ...best, ...candidate }));
+    simplifications(best).forEach((candidate) => tryCandidate({ ...best, ...candidate }));
   }
-  atOnce(windows, triesWindows);
-  shorten(windows, triesWindows);
+  removeTriggers(windows, tryWindows);
+  shortenFaults(windows, tryWindows);
   // A fault that was needed next to long faults may be redundant next to short ones.
-  takeAway(windows, triesWindows);
+  removeElements(windows, tryWindows);
   return best;
 }
 
@@ -61,7 +61,7 @@ function cutOffsOf(schedule: Schedule<any> & Pick<Partial<GroupsSchedule>, 'cutO
 }
 
 /** Drops everything after the time of the violation. */
-function until<C>(schedule: Schedule<C>, at: number): Schedule<C> {
+function truncateAt<C>(schedule: Schedule<C>, at: number): Schedule<C> {
   return {
     ...schedule,
     forMs: Math.min(schedule.forMs, Math.ceil(at) + 1),
@@ -72,7 +72,10 @@ function until<C>(schedule: Schedule<C>, at: number): Schedule<C> {
 }
 
 /** Tries removing each half, each quarter, and so on down to single elements. */
-function takeAway<T>(list: () => readonly T[], tries: (rest: readonly T[]) => boolean): void {
+function removeElements<T>(
+  list: () => readonly T[],
+  tryCandidate: (rest: readonly T[]) => boolean,
+): void {
   for (
     let size = Math.ceil(list().length / 2);
     size >= 1;
@@ -80,32 +83,36 @@ function takeAway<T>(list: () => readonly T[], tries: (rest: readonly T[]) => bo
   ) {
     for (let from = 0; from < list().length; ) {
       const rest = [...list().slice(0, from), ...list().slice(from + size)];
-      if (!tries(rest)) from += size;
+      if (!tryCandidate(rest)) from += size;
     }
   }
 }
 
 /** Returns simplifications, each of which resets one option, or all settings, to the default. */
-function plainer<C>({ slowDisksMs, settings = {}, ...rest }: Schedule<C>): Partial<Schedule<C>>[] {
+function simplifications<C>({
+  slowDisksMs,
+  settings = {},
+  ...rest
+}: Schedule<C>): Partial<Schedule<C>>[] {
   const candidates: Partial<Schedule<C>>[] = [{ settings: {} }];
   if (Object.keys(rest.clients ?? {}).length > 0) candidates.push({ clients: {} });
   if (rest.turns !== undefined) candidates.push({ turns: undefined });
   if (rest.segmentRecordsMax !== undefined) candidates.push({ segmentRecordsMax: undefined });
-  if (rest.segmentBytes !== usual.segmentBytes) candidates.push(pick('segmentBytes'));
-  if (rest.sessionsMax !== usual.sessionsMax) candidates.push(pick('sessionsMax'));
+  if (rest.segmentBytes !== defaults.segmentBytes) candidates.push(defaultFor('segmentBytes'));
+  if (rest.sessionsMax !== defaults.sessionsMax) candidates.push(defaultFor('sessionsMax'));
   if (slowDisksMs !== undefined && slowDisksMs.length > 0) candidates.push({ slowDisksMs: [] });
-  for (const left of Object.keys(settings)) {
-    const rest = Object.entries(settings).filter(([name]) => name !== left);
+  for (const removedName of Object.keys(settings)) {
+    const rest = Object.entries(settings).filter(([name]) => name !== removedName);
     candidates.push({ settings: Object.fromEntries(rest) });
   }
   return candidates.filter(isPlayable);
 }
 
 /** The values that apply if a schedule omits them. */
-const usual = { segmentBytes: 256 * 1_024, sessionsMax: 4_096 } as const;
+const defaults = { segmentBytes: 256 * 1_024, sessionsMax: 4_096 } as const;
 
-function pick(name: keyof typeof usual): Partial<typeof usual> {
-  return { [name]: usual[name] };
+function defaultFor(name: keyof typeof defaults): Partial<typeof defaults> {
+  return { [name]: defaults[name] };
 }
 
 /** Settings depend on each other, so removing one can make the rest invalid. */
@@ -114,26 +121,27 @@ function isPlayable<C>({ settings }: Partial<Schedule<C>>): boolean {
 }
 
 /** Tries starting each fault at its fixed time instead of on a trigger. */
-function atOnce(
+function removeTriggers(
   windows: () => readonly FaultWindow[],
-  tries: (windows: readonly FaultWindow[]) => boolean,
+  tryCandidate: (windows: readonly FaultWindow[]) => boolean,
 ): void {
-  for (let at = 0; at < windows().length; at++) {
-    const { when, ...plain } = windows()[at]!;
-    if (when !== undefined) tries(windows().map((window, n) => (n === at ? plain : window)));
+  for (let index = 0; index < windows().length; index++) {
+    const { when, ...untriggered } = windows()[index]!;
+    if (when !== undefined)
+      tryCandidate(windows().map((window, n) => (n === index ? untriggered : window)));
   }
 }
 
 /** Halves the duration of each fault for as long as the schedule still fails. */
-function shorten(
+function shortenFaults(
   windows: () => readonly FaultWindow[],
-  tries: (windows: readonly FaultWindow[]) => boolean,
+  tryCandidate: (windows: readonly FaultWindow[]) => boolean,
 ): void {
-  for (let at = 0; at < windows().length; at++) {
+  for (let index = 0; index < windows().length; index++) {
     for (let isShorter = true; isShorter; ) {
-      const { dur } = windows()[at] ?? { dur: 0 };
-      const half = windows().map((w, n) => (n === at ? { ...w, dur: Math.floor(dur / 2) } : w));
-      isShorter = dur > 1 && tries(half);
+      const { dur } = windows()[index] ?? { dur: 0 };
+      const half = windows().map((w, n) => (n === index ? { ...w, dur: Math.floor(dur / 2) } : w));
+      isShorter = dur > 1 && tryCandidate(half);
     }
   }
 }

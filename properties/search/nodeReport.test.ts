@@ -18,7 +18,7 @@ const noLeader: Law = {
   }),
 };
 
-function brokenWith(options: Search): LawBroken {
+function catchViolation(options: Search): LawBroken {
   try {
     assertLaws({ laws: [noLeader], runs: 5, seed: 1, shrinkRunsMax: 0, ...options });
   } catch (error) {
@@ -30,7 +30,7 @@ function brokenWith(options: Search): LawBroken {
 
 describe('the report of a violation', () => {
   it('is a folder with schedule, trace, history, page and picture', () => {
-    const { report, message, found } = brokenWith({
+    const { report, message, found } = catchViolation({
       reportDirectory: folder,
       reportFutures: 1,
     });
@@ -46,7 +46,7 @@ describe('the report of a violation', () => {
   });
 
   it('is written only on request', () => {
-    const { report, message } = brokenWith({});
+    const { report, message } = catchViolation({});
     expect(report).toBeUndefined();
     expect(message).not.toContain('page.html');
   });
@@ -54,7 +54,7 @@ describe('the report of a violation', () => {
   it('does not hide the violation if it cannot be written', () => {
     const file = path.join(folder, 'file');
     writeFileSync(file, '');
-    const { report, message } = brokenWith({ reportDirectory: file, reportFutures: 0 });
+    const { report, message } = catchViolation({ reportDirectory: file, reportFutures: 0 });
     expect(report).toBeUndefined();
     expect(message).toContain('No Leader!: No server leads.');
     expect(message).toContain('Could not write the report: ');

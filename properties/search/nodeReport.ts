@@ -11,11 +11,11 @@ const platform = (globalThis as { process?: typeof process }).process;
  * it would hide the failure that is being reported.
  */
 export function writeReport(folder: string, files: ReadonlyMap<string, string>): string | Error {
-  const disk = platform?.getBuiltinModule?.('node:fs');
-  if (disk === undefined) return new Error('no file system on this platform; omit reportDirectory');
+  const fs = platform?.getBuiltinModule?.('node:fs');
+  if (fs === undefined) return new Error('no file system on this platform; omit reportDirectory');
   try {
-    disk.mkdirSync(folder, { recursive: true });
-    for (const [name, text] of files) disk.writeFileSync(`${folder}/${name}`, text);
+    fs.mkdirSync(folder, { recursive: true });
+    for (const [name, text] of files) fs.writeFileSync(`${folder}/${name}`, text);
   } catch (error) {
     return error as Error;
   }

@@ -13,24 +13,27 @@ import type { Law } from '../../sim/law.js';
 import type { TransitionCounter } from './transitionCounter.js';
 
 /** Returns an observer that counts the subcharts' transitions. It is never violated. */
-export function partCharts(counter: TransitionCounter): Law {
+export function subchartCoverage(counter: TransitionCounter): Law {
   counter.expect(changeMachine);
   counter.expect(progressMachine);
   counter.expect(installationMachine);
   const step = (_server: string, { event, before, after }: Step): undefined => {
-    const [was, is] = [before!.context, after.context];
-    if (was.installation !== is.installation) {
-      counter.take(`${was.installation?.state ?? 'idle'}: ${installationLine(event?.type, is)}`);
+    const [previous, current] = [before!.context, after.context];
+    if (previous.installation !== current.installation) {
+      counter.take(
+        `${previous.installation?.state ?? 'idle'}: ${installationTransition(event?.type, current)}`,
+      );
     }
-    if (was.leadership === undefined || is.leadership === undefined) return;
-    if (was.configuration !== is.configuration) {
-      counter.take(changeLine(event?.type, was.configuration, is.configuration));
+    if (previous.leadership === undefined || current.leadership === undefined) return;
+    if (previous.configuration !== current.configuration) {
+      counter.take(changeTransition(event?.type, previous.configuration, current.configuration));
     }
-    if (was.leadership.progress === is.leadership.progress) return;
-    for (const [id, now] of Object.entries(is.leadership.progress)) {
-      const then = was.leadership.progress[id];
-      if (then === undefined || then === now) continue;
-      for (const line of progressLines(then, now)) counter.take(line);
+    if (previous.leadership.progress === current.leadership.progress) return;
+    for (const [id, newProgress] of Object.entries(current.leadership.progress)) {
+      const oldProgress = previous.leadership.progress[id];
+      if (oldProgress === undefined || oldProgress === newProgress) continue;
+      for (const transition of progressTransitions(oldProgress, newProgress))
+        counter.take(transition);
     }
   };
   return {
@@ -41,40 +44,50 @@ export function partCharts(counter: TransitionCounter): Law {
 }
 
 /** Returns the transition that leads from one configuration of a leader to the next. */
-function changeLine(event: string | undefined, was: Configuration, is: Configuration): string {
-  const state = changeState(was);
+function changeTransition(
+  event: string | undefined,
+  previous: Configuration,
+  current: Configuration,
+): string {
+  const state = changeState(previous);
   if (event !== 'ChangeMembers') return `${state}: committed line 1`;
-  const lines = { settled: 1, joint: 2, learning: 3 } as const;
-  return `${state}: ChangeMembers line ${state === 'settled' ? lines[changeState(is)] : 1}`;
+  const positions = { settled: 1, joint: 2, learning: 3 } as const;
+  return `${state}: ChangeMembers line ${state === 'settled' ? positions[changeState(current)] : 1}`;
 }
 
-function installationLine(event: string | undefined, { installation }: ServerContext): string {
+function installationTransition(
+  event: string | undefined,
+  { installation }: ServerContext,
+): string {
   if (event !== 'InstallSnapshotRequest') return `${event} line 1`;
   return installation?.state === 'completing' ? 'chunk line 1' : 'chunk line 2';
 }
 
 /** Returns the transitions between two states. One step can take several: receive, then send. */
-function progressLines(was: Progress, is: Progress): string[] {
-  const lines: string[] = [];
-  const { installing } = is;
-  if (installing !== undefined && installing !== was.installing) {
-    const isSame = installing.base === was.installing?.base;
-    lines.push(isSame ? 'snapshotting: chunkSent line 1' : 'progress: compacted line 1');
+function progressTransitions(previous: Progress, current: Progress): string[] {
+  const transitions: string[] = [];
+  const { installing } = current;
+  if (installing !== undefined && installing !== previous.installing) {
+    const isSame = installing.base === previous.installing?.base;
+    transitions.push(isSame ? 'snapshotting: chunkSent line 1' : 'progress: compacted line 1');
   }
-  switch (was.state) {
+  switch (previous.state) {
     case 'probing':
-      if (is.state === 'replicating') lines.push('probing: accepted line 1');
-      else if (is.nextIndex < was.nextIndex) lines.push('probing: refused line 1');
-      if (is.state === 'probing' && is.isProbed) lines.push('probing: sent line 1');
+      if (current.state === 'replicating') transitions.push('probing: accepted line 1');
+      else if (current.nextIndex < previous.nextIndex) transitions.push('probing: refused line 1');
+      if (current.state === 'probing' && current.isProbed) transitions.push('probing: sent line 1');
       break;
     case 'replicating':
-      if (is.state === 'probing') lines.push('replicating: refused line 1');
-      else if (is.matchIndex > was.matchIndex) lines.push('replicating: accepted line 1');
-      if (is.inFlight.length > was.inFlight.length) lines.push('replicating: sent line 1');
+      if (current.state === 'probing') transitions.push('replicating: refused line 1');
+      else if (current.matchIndex > previous.matchIndex)
+        transitions.push('replicating: accepted line 1');
+      if (current.inFlight.length > previous.inFlight.length)
+        transitions.push('replicating: sent line 1');
       break;
     case 'snapshotting':
-      if (is.state === 'replicating') lines.push('snapshotting: accepted line 1');
-      else if (is.matchIndex > was.matchIndex) lines.push('snapshotting: accepted line 2');
+      if (current.state === 'replicating') transitions.push('snapshotting: accepted line 1');
+      else if (current.matchIndex > previous.matchIndex)
+        transitions.push('snapshotting: accepted line 2');
   }
-  return lines;
+  return transitions;
 }

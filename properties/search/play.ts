@@ -9,7 +9,7 @@ import { Simulation, simulate } from '../../sim/simulation.js';
 import type { TraceEvent } from '../../sim/trace.js';
 import { allLaws } from '../laws/allLaws.js';
 import type { Case } from './campaign.js';
-import { partCharts } from './partCharts.js';
+import { subchartCoverage } from './partCharts.js';
 import type { TransitionCounter } from './transitionCounter.js';
 
 /** A small state machine in which every result depends on all earlier commands. */
@@ -30,8 +30,8 @@ export interface PlayOptions {
 }
 
 /** Plays one case to its end, or to the first violation. */
-export function play(one: Case, { laws = allLaws, ...machines }: PlayOptions = {}): Run {
-  return playOn(runningSum, one, { laws, ...machines });
+export function play(testCase: Case, { laws = allLaws, ...machines }: PlayOptions = {}): Run {
+  return playOn(runningSum, testCase, { laws, ...machines });
 }
 
 /** Like `play`, with a custom state machine. */
@@ -43,7 +43,7 @@ export function playOn<C, R>(
   return simulate({ schedule, seed, stateMachine, ...options });
 }
 
-export interface Played {
+export interface TracedRun {
   readonly run: Run;
   readonly trace: readonly TraceEvent[];
   readonly servers: readonly string[];
@@ -53,14 +53,22 @@ export interface Played {
 export function playForTrace(
   { schedule, seed }: Case,
   options: PlayOptions & { readonly until?: number | undefined; readonly guards?: boolean } = {},
-): Played {
+): TracedRun {
   const { until, guards, laws = allLaws, machine } = options;
   const trace: TraceEvent[] = [];
   const onEvent = (event: TraceEvent) => trace.push(event);
-  const whole = { schedule, seed, stateMachine: runningSum, laws, machine, onEvent, guards };
+  const simulationOptions = {
+    schedule,
+    seed,
+    stateMachine: runningSum,
+    laws,
+    machine,
+    onEvent,
+    guards,
+  };
   const servers = Array.from({ length: schedule.servers }, (_, number) => `s${number + 1}`);
-  if (until === undefined) return { run: simulate(whole), trace, servers };
-  const simulation = new Simulation(whole);
+  if (until === undefined) return { run: simulate(simulationOptions), trace, servers };
+  const simulation = new Simulation(simulationOptions);
   simulation.runUntil(until);
   return { run: simulation.result(), trace, servers };
 }
@@ -73,6 +81,6 @@ export function countedBy(
   return {
     machine: counter.counted(machine),
     clientMachine: counter.counted(clientMachine),
-    laws: [...laws, partCharts(counter)],
+    laws: [...laws, subchartCoverage(counter)],
   };
 }

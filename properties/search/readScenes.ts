@@ -1,13 +1,20 @@
 /** Templates for reads. */
 import * as fc from 'fast-check';
 import type { Fault, Target } from '../../sim/faults/fault.js';
-import { type Asking, commandsOf, during, readsOf, type Scene, some } from './sceneParts.js';
+import {
+  arrayOf,
+  commandsOf,
+  during,
+  type FaultTemplate,
+  type RequestGenerators,
+  readsOf,
+} from './sceneParts.js';
 
 /** Leases that expire before the next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
 
 /** Faults for a leader that is serving reads. Pauses are most likely, since they leave it stale. */
-const disturbances = [
+const leaderFaultKinds = [
   ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
 ];
 
@@ -15,39 +22,42 @@ const disturbances = [
  * A returning follower receives a snapshot in chunks while clients read. Meanwhile the leader is
  * paused or cut off, or transfers leadership.
  */
-export function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: Asking<C>) {
+export function snapshotWithReads<C>(
+  at: fc.Arbitrary<number>,
+  { command, query }: RequestGenerators<C>,
+) {
   return fc
     .record({
       at,
-      away: fc.constantFrom(...(['isolate', 'crash', 'deafen'] as const)),
-      who: fc.constantFrom<Target>(0, 1, 2, 'upToDate', 'follower'),
-      awayMs: fc.integer({ min: 60, max: 400 }),
-      commands: some(command, 3, 12),
-      queries: some(query, 20, 50),
+      outageKind: fc.constantFrom(...(['isolate', 'crash', 'deafen'] as const)),
+      follower: fc.constantFrom<Target>(0, 1, 2, 'upToDate', 'follower'),
+      outageMs: fc.integer({ min: 60, max: 400 }),
+      commands: arrayOf(command, 3, 12),
+      queries: arrayOf(query, 20, 50),
       readingMs: fc.integer({ min: 300, max: 900 }),
-      trouble: fc.constantFrom(...disturbances),
-      troubleAfterMs: fc.integer({ min: 0, max: 500 }),
-      troubleMs: fc.integer({ min: 20, max: 500 }),
-      lateMs: fc.constantFrom(0, 5, 20),
+      leaderFault: fc.constantFrom(...leaderFaultKinds),
+      leaderFaultAfterMs: fc.integer({ min: 0, max: 500 }),
+      leaderFaultMs: fc.integer({ min: 20, max: 500 }),
+      diskDelayMs: fc.constantFrom(0, 5, 20),
       meanMs: fc.constantFrom(1, 8, 25),
       chunkBytesMax: fc.constantFrom(20, 50, 200),
       leases: fc.constantFrom({}, { leaseReads: true }, shortLeases),
     })
-    .map(({ at, who, awayMs, commands, queries, lateMs, ...rest }): Scene<C> => {
-      const backMs = at + awayMs;
-      const { chunkBytesMax, leases, meanMs, trouble, troubleAfterMs, troubleMs } = rest;
+    .map(({ at, follower, outageMs, commands, queries, diskDelayMs, ...rest }): FaultTemplate<C> => {
+      const returnMs = at + outageMs;
+      const { chunkBytesMax, leases, meanMs, leaderFault, leaderFaultAfterMs, leaderFaultMs } = rest;
       return {
         servers: 3,
         settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0, chunkBytesMax, ...leases },
         windows: [
-          during(at, awayMs, { kind: rest.away, server: who }),
-          during(backMs, 600, { kind: 'slowDisk', server: who, extraMs: lateMs }),
-          during(backMs, 600, { kind: 'latency', meanMs }),
-          during(backMs + troubleAfterMs, troubleMs, { kind: trouble, server: 'leader' }),
+          during(at, outageMs, { kind: rest.outageKind, server: follower }),
+          during(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
+          during(returnMs, 600, { kind: 'latency', meanMs }),
+          during(returnMs + leaderFaultAfterMs, leaderFaultMs, { kind: leaderFault, server: 'leader' }),
         ],
         load: [
-          ...commandsOf(at + 5, Math.max(1, Math.floor(awayMs / commands.length)), commands),
-          ...readsOf<C>(backMs, rest.readingMs / queries.length, queries),
+          ...commandsOf(at + 5, Math.max(1, Math.floor(outageMs / commands.length)), commands),
+          ...readsOf<C>(returnMs, rest.readingMs / queries.length, queries),
         ],
       };
     });
@@ -57,30 +67,33 @@ export function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query 
  * A leader that serves lease reads starts a transfer, which fails because TimeoutNow arrives late
  * or never. Clients keep reading, also after the transfer is aborted.
  */
-export function vainTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Asking<C>) {
+export function abortedTransfer<C>(
+  at: fc.Arbitrary<number>,
+  { command, query }: RequestGenerators<C>,
+) {
   return fc
     .record({
       at,
-      unheard: unheardSuccessor(),
+      blockingFault: timeoutNowBlocker(),
       beforeMs: fc.nat(40),
-      moreMs: fc.integer({ min: 20, max: 400 }),
+      extraMs: fc.integer({ min: 20, max: 400 }),
       electionTimeoutMaxMs: fc.constantFrom(210, 210, 300, 400),
-      commands: some(command, 0, 16),
-      queries: some(query, 10, 50),
+      commands: arrayOf(command, 0, 16),
+      queries: arrayOf(query, 10, 50),
       laterMs: fc.integer({ min: 200, max: 900 }),
-      later: fc.constantFrom(...(['isolate', 'mute', 'deafen', 'transfer'] as const)),
+      laterFault: fc.constantFrom(...(['isolate', 'mute', 'deafen', 'transfer'] as const)),
     })
-    .map(({ at, unheard, beforeMs, moreMs, commands, queries, ...rest }): Scene<C> => {
+    .map(({ at, blockingFault, beforeMs, extraMs, commands, queries, ...rest }): FaultTemplate<C> => {
       // The leader aborts the transfer after `electionTimeoutMaxMs`.
-      const { electionTimeoutMaxMs, laterMs, later } = rest;
-      const unheardMs = beforeMs + electionTimeoutMaxMs + moreMs;
+      const { electionTimeoutMaxMs, laterMs, laterFault } = rest;
+      const blockedMs = beforeMs + electionTimeoutMaxMs + extraMs;
       return {
         servers: 3,
         settings: { leaseReads: true, electionTimeoutMaxMs },
         windows: [
-          during(at - beforeMs, unheardMs, unheard),
+          during(at - beforeMs, blockedMs, blockingFault),
           during(at, 1, { kind: 'transfer', server: 'leader' }),
-          during(at + laterMs, 400, { kind: later, server: 'leader' }),
+          during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
         ],
         load: [
           // These commands leave the successor behind at the moment when it is chosen.
@@ -93,7 +106,7 @@ export function vainTransfer<C>(at: fc.Arbitrary<number>, { command, query }: As
 }
 
 /** Generates a fault that keeps TimeoutNow from reaching the successor. */
-function unheardSuccessor(): fc.Arbitrary<Fault> {
+function timeoutNowBlocker(): fc.Arbitrary<Fault> {
   const lost: Fault = { kind: 'lossOf', type: 'TimeoutNowRequest', percent: 100 };
   return fc.oneof(
     fc.constant(lost),

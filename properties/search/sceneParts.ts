@@ -4,10 +4,10 @@ import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 
 /** A partial schedule whose faults, load and settings are designed to work together. */
-export type Scene<C> = Partial<Schedule<C>> & Pick<Schedule<C>, 'windows' | 'load'>;
+export type FaultTemplate<C> = Partial<Schedule<C>> & Pick<Schedule<C>, 'windows' | 'load'>;
 
 /** Generators of the clients' commands and queries. */
-export interface Asking<C> {
+export interface RequestGenerators<C> {
   readonly command: fc.Arbitrary<C>;
   readonly query: fc.Arbitrary<unknown>;
 }
@@ -19,26 +19,30 @@ export function during(at: number, dur: number, fault: Fault): FaultWindow {
 
 /** Two clients take turns sending these commands. */
 export function commandsOf<C>(
-  from: number,
+  startMs: number,
   everyMs: number,
   commands: readonly C[],
 ): LoadItem<C>[] {
-  return commands.map((command, n) => ({ at: from + n * everyMs, client: n % 2, command }));
+  return commands.map((command, n) => ({ at: startMs + n * everyMs, client: n % 2, command }));
 }
 
 /** Five clients take turns sending these queries, so that some still use a deposed leader. */
 export function readsOf<C>(
-  from: number,
+  startMs: number,
   everyMs: number,
   queries: readonly unknown[],
 ): LoadItem<C>[] {
   return queries.map((query, n) => {
-    const item = { at: from + n * everyMs, client: n % 5 };
+    const item = { at: startMs + n * everyMs, client: n % 5 };
     return query === undefined ? item : { ...item, query };
   });
 }
 
 /** Generates an array of `minLength` to `maxLength` elements. */
-export function some<T>(what: fc.Arbitrary<T>, least: number, most: number): fc.Arbitrary<T[]> {
-  return fc.array(what, { minLength: least, maxLength: most, size: 'max' });
+export function arrayOf<T>(
+  element: fc.Arbitrary<T>,
+  minLength: number,
+  maxLength: number,
+): fc.Arbitrary<T[]> {
+  return fc.array(element, { minLength, maxLength, size: 'max' });
 }

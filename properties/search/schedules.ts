@@ -11,12 +11,12 @@ import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faults as faultRules, survivable } from '../../sim/faults/faults.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 import { lastingMs, quietMsOf } from '../laws/quietTime.js';
-import { hasty } from './aimedWindows.js';
+import { fastTimeouts } from './aimedWindows.js';
 import { faultOf, faultWindow, type Sketch, type SketchedKind, sketch } from './faultSketches.js';
-import { loadItem, stop } from './loadItem.js';
+import { clientRequest, clientStop } from './loadItem.js';
 import { isSketched, withMemberChanges } from './memberChanges.js';
-import { forMsDefault, sceneOf, staged } from './scenes.js';
-import { type Story, storyOf } from './story.js';
+import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './scenes.js';
+import { arbitraryChain, type FaultChain } from './story.js';
 import { swarmSettings } from './swarmSettings.js';
 
 export interface ScheduleOptions<C = number> {
@@ -50,7 +50,7 @@ export function always<C>(schedule: Schedule<C>): Schedules<C> {
 export const faultKinds: readonly FaultKind[] = survivable;
 
 /** Kinds that destroy durable state. Most runs have none, so that a quorum survives to the end. */
-const destroying: ReadonlySet<FaultKind> = new Set(
+const destructiveKinds: ReadonlySet<FaultKind> = new Set(
   faultKinds.filter((kind) => faultRules[kind].ruins !== undefined),
 );
 
@@ -67,38 +67,41 @@ const lastingKinds = [
 
 /** Generates a permanent fault. */
 function lastingFault(): fc.Arbitrary<Fault> {
-  const sketched = fc.record({
+  const parameters = fc.record({
     kind: fc.constantFrom(...lastingKinds),
     server: fc.constantFrom(...(['leader', 0, 1, 2] as const)),
     percent: fc.constantFrom(10, 50),
     ms: fc.constantFrom(20, 300),
   });
-  return sketched.map(({ kind, ...rest }) => faultOf(kind, { ...rest, side: [0] }));
+  return parameters.map(({ kind, ...rest }) => faultOf(kind, { ...rest, side: [0] }));
 }
 
 /** The faults in the Raft paper's figures: partitions, crashes and pauses. */
-const classic: readonly FaultKind[] = [
+const classicKinds: readonly FaultKind[] = [
   ...(['isolate', 'crash', 'partition', 'deafen', 'mute', 'pause'] as const),
 ];
 
 /** Picks a run's fault kinds. Usually only a few, because many at once keep a run shallow. */
-function kindsAmong(all: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
+function arbitraryKinds(all: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
   const faults = all.filter(isSketched);
   if (faults.length === 0) return fc.constant([]);
-  const harmless = faults.filter((kind) => !destroying.has(kind));
-  const plain = faults.filter((kind) => classic.includes(kind));
-  const some = (kinds: readonly SketchedKind[], minLength: number, maxLength: number) =>
+  const nonDestructive = faults.filter((kind) => !destructiveKinds.has(kind));
+  const allowedClassic = faults.filter((kind) => classicKinds.includes(kind));
+  const subsetOf = (kinds: readonly SketchedKind[], minLength: number, maxLength: number) =>
     fc.subarray([...kinds], { minLength, maxLength: Math.min(maxLength, kinds.length) });
-  const mild = harmless.length === 0 ? faults : harmless;
-  const few = plain.length === 0 ? some(mild, 1, 3) : some(plain, 1, 2);
+  const preferredKinds = nonDestructive.length === 0 ? faults : nonDestructive;
+  const fewKinds =
+    allowedClassic.length === 0 ? subsetOf(preferredKinds, 1, 3) : subsetOf(allowedClassic, 1, 2);
   return fc.oneof(
-    { arbitrary: few, weight: 2 },
+    { arbitrary: fewKinds, weight: 2 },
     {
-      arbitrary: fc.tuple(few, some(mild, 0, 3)).map(([one, other]) => [...one, ...other]),
+      arbitrary: fc
+        .tuple(fewKinds, subsetOf(preferredKinds, 0, 3))
+        .map(([base, extra]) => [...base, ...extra]),
       weight: 3,
     },
-    { arbitrary: some(mild, 1, mild.length), weight: 1 },
-    { arbitrary: some(faults, 1, 5), weight: 2 },
+    { arbitrary: subsetOf(preferredKinds, 1, preferredKinds.length), weight: 1 },
+    { arbitrary: subsetOf(faults, 1, 5), weight: 2 },
   );
 }
 
@@ -106,7 +109,7 @@ function kindsAmong(all: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKi
 interface Draft<C> {
   readonly kinds: readonly SketchedKind[];
   readonly windows: readonly Sketch[];
-  readonly stories: readonly Story<C>[];
+  readonly chains: readonly FaultChain<C>[];
   readonly load: readonly LoadItem<C>[];
   readonly lasting: Fault | null;
   readonly isHarsh: boolean;
@@ -114,51 +117,68 @@ interface Draft<C> {
 
 /** Returns a generator of schedules. Throws a TypeError for an unknown fault kind. */
 export function schedules<C = number>(options: ScheduleOptions<C> = {}): Schedules<C> {
-  const { faults = faultKinds, forMs = forMsDefault, servers: sized } = options;
+  const { faults = faultKinds, forMs = forMsDefault, servers: requestedServers } = options;
   assertKinds(faults);
-  const scene = fc.oneof(
+  const template = fc.oneof(
     { arbitrary: fc.constant(undefined), weight: 3 },
-    { arbitrary: sceneOf(options), weight: 1 },
+    { arbitrary: arbitraryTemplate(options), weight: 1 },
   );
-  const plain = fc
-    .tuple(medley(options), scene)
-    .map(([plain, scene]) => (scene === undefined ? plain : staged(scene, plain, options)));
-  return withMemberChanges(plain, { faults, isSized: sized !== undefined, forMs });
+  const baseSchedules = fc
+    .tuple(randomSchedule(options), template)
+    .map(([base, template]) =>
+      template === undefined ? base : scheduleFromTemplate(template, base, options),
+    );
+  return withMemberChanges(baseSchedules, {
+    faults,
+    hasFixedSize: requestedServers !== undefined,
+    forMs,
+  });
 }
 
 /** Generates a schedule of random faults, without a template. */
-function medley<C>(options: ScheduleOptions<C>): Schedules<C> {
+function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
   const { servers = sizes, faults = faultKinds, forMs = forMsDefault } = options;
   return fc
     .record({
       servers: fc.constantFrom(...[servers].flat()),
-      kinds: fc.noShrink(kindsAmong(faults)),
-      plot: plotOf(options, forMs),
+      kinds: fc.noShrink(arbitraryKinds(faults)),
+      content: faultsAndLoad(options, forMs),
       settings: swarmSettings(),
       lasting: fc.option(lastingFault(), { freq: 2 }),
       isHarsh: fc.nat(11).map((drawn) => drawn === 0),
       slowDisksMs: fc.array(fc.constantFrom(0, 0, 5, 30), { maxLength: 5 }),
       segmentBytes: fc.constantFrom(256 * 1_024, 2_048, 8_192),
       sessionsMax: fc.constantFrom(4_096, 4_096, 4_096, 1, 2),
-      clients: fc.option(fc.constantFrom(...fewOrShort), { freq: 2 }),
-      stops: fc.array(stop(forMs), { maxLength: Math.min(2, options.loadMax ?? 2), size: 'max' }),
+      clients: fc.option(fc.constantFrom(...clientVariants), { freq: 2 }),
+      stops: fc.array(clientStop(forMs), {
+        maxLength: Math.min(2, options.loadMax ?? 2),
+        size: 'max',
+      }),
       // Generated last: an earlier position would change the schedule that each seed produces.
       fewRecords: fc.nat(11).map((drawn) => fewRecords[11 - drawn] ?? {}),
       areAllSlow: fc.nat(11).map((drawn) => drawn === 11),
     })
-    .map(({ kinds, plot, lasting, isHarsh, clients, stops, ...drawn }) => {
+    .map(({ kinds, content, lasting, isHarsh, clients, stops, ...drawn }) => {
       const { fewRecords, areAllSlow, ...others } = drawn;
       const rest = { ...others, ...fewRecords, ...(areAllSlow && slowDisks(others.servers)) };
-      const isOwed = lasting !== null && rest.servers >= 3 && faults.includes(lasting.kind);
-      const draft: Draft<C> = { kinds, ...plot, lasting: isOwed ? lasting : null, isHarsh };
-      const tuned = isHarsh ? { ...rest.settings, ...hasty, ...harsh } : rest.settings;
+      const isLastingAllowed =
+        lasting !== null && rest.servers >= 3 && faults.includes(lasting.kind);
+      const draft: Draft<C> = {
+        kinds,
+        ...content,
+        lasting: isLastingAllowed ? lasting : null,
+        isHarsh,
+      };
+      const tuned = isHarsh
+        ? { ...rest.settings, ...fastTimeouts, ...harshSettings }
+        : rest.settings;
       return {
         ...rest,
         settings: tuned,
         forMs,
         quietMs: quietMsOf({ ...rest, settings: tuned }),
         windows: windowsOf(draft, forMs, faults).sort((a, b) => a.at - b.at),
-        load: [...plot.load, ...plot.stories.flatMap((one) => one.load), ...stops].sort(
+        load: [...content.load, ...content.chains.flatMap((chain) => chain.load), ...stops].sort(
           (a, b) => a.at - b.at,
         ),
         deviations: [],
@@ -173,42 +193,45 @@ function slowDisks(servers: number): Pick<Schedule, 'slowDisksMs'> {
 }
 
 function assertKinds(kinds: readonly string[]): void {
-  const known = Object.keys(faultRules);
-  const unknown = kinds.find((kind) => !known.includes(kind));
+  const knownKinds = Object.keys(faultRules);
+  const unknown = kinds.find((kind) => !knownKinds.includes(kind));
   if (unknown === undefined) return;
-  throw new TypeError(`unknown fault kind "${unknown}"; the kinds are ${known.join(', ')}`);
+  throw new TypeError(`unknown fault kind "${unknown}"; the kinds are ${knownKinds.join(', ')}`);
 }
 
 /** Generates either many independent faults, or one or two fault chains and few other faults. */
-function plotOf<C>(options: ScheduleOptions<C>, forMs: number) {
+function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
   const { windowsMax = 24, loadMax = 60, query = fc.constant(undefined) } = options;
   const command = options.command ?? (fc.nat(1_000) as fc.Arbitrary<unknown> as fc.Arbitrary<C>);
-  const story = storyOf(forMs, command, query);
-  const drawn = (windows: number, stories: fc.Arbitrary<Story<C>[]>, load: number) =>
+  const chain = arbitraryChain(forMs, command, query);
+  const recordOf = (windows: number, chains: fc.Arbitrary<FaultChain<C>[]>, load: number) =>
     fc.record({
       windows: fc.array(sketch(forMs), { maxLength: windows, size: 'max' }),
-      stories,
-      load: fc.array(loadItem(forMs, command, query), { maxLength: load, size: 'max' }),
+      chains,
+      load: fc.array(clientRequest(forMs, command, query), { maxLength: load, size: 'max' }),
     });
-  const some = fc.array(story, { minLength: 1, maxLength: 2 });
+  const oneOrTwoChains = fc.array(chain, { minLength: 1, maxLength: 2 });
   return fc.oneof(
-    { arbitrary: drawn(windowsMax, noStories<C>(), loadMax), weight: 2 },
-    { arbitrary: drawn(Math.ceil(windowsMax / 8), some, Math.ceil(loadMax / 6)), weight: 3 },
+    { arbitrary: recordOf(windowsMax, noChains<C>(), loadMax), weight: 2 },
+    {
+      arbitrary: recordOf(Math.ceil(windowsMax / 8), oneOrTwoChains, Math.ceil(loadMax / 6)),
+      weight: 3,
+    },
   );
 }
 
-function noStories<C>(): fc.Arbitrary<Story<C>[]> {
+function noChains<C>(): fc.Arbitrary<FaultChain<C>[]> {
   return fc.constant([]);
 }
 
 function windowsOf<C>(
-  { windows, stories, kinds, lasting, isHarsh }: Draft<C>,
+  { windows, chains, kinds, lasting, isHarsh }: Draft<C>,
   forMs: number,
   faults: readonly FaultKind[],
 ): FaultWindow[] {
-  const drawn = [...windows, ...stories.flatMap(({ acts }) => acts)];
+  const sketches = [...windows, ...chains.flatMap(({ links: acts }) => acts)];
   return [
-    ...(kinds.length === 0 ? [] : drawn.map((one) => faultWindow(one, kinds))),
+    ...(kinds.length === 0 ? [] : sketches.map((sketch) => faultWindow(sketch, kinds))),
     ...(isHarsh ? harshWindows(forMs).filter(({ fault }) => faults.includes(fault.kind)) : []),
     ...(lasting === null ? [] : [{ at: forMs, dur: lastingMs, fault: lasting }]),
   ];
@@ -229,14 +252,14 @@ function harshWindows(forMs: number): FaultWindow[] {
 }
 
 /** In a harsh run, followers catch up only through snapshots, sent in tiny chunks. */
-const harsh: Partial<Settings> = {
+const harshSettings: Partial<Settings> = {
   snapshotAfterEntries: 1,
   trailingEntriesMax: 0,
   chunkBytesMax: 50,
 };
 
 /** Client variants: a small request window, a short retry timeout, or a short session lifetime. */
-const fewOrShort: readonly Partial<ClientSettings>[] = [
+const clientVariants: readonly Partial<ClientSettings>[] = [
   { requestsInFlightMax: 1 },
   { unansweredMax: 2 },
   { patienceMs: 60 },

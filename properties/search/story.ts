@@ -8,14 +8,14 @@ import type { Target } from '../../sim/faults/fault.js';
 import type { LoadItem } from '../../sim/schedule.js';
 import type { Sketch } from './faultSketches.js';
 
-export interface Story<C> {
-  readonly acts: readonly Sketch[];
+export interface FaultChain<C> {
+  readonly links: readonly Sketch[];
   /** The client requests during the chain. */
   readonly load: readonly LoadItem<C>[];
 }
 
 /** One fault of a chain and its load, before its start time is known. */
-interface Act<C> {
+interface ChainLink<C> {
   readonly sketch: Omit<Sketch, 'at' | 'dur' | 'when'>;
   readonly dur: number;
   /** Whether `gapMs` counts from the beginning or the end of the previous link. */
@@ -31,24 +31,34 @@ interface Act<C> {
 }
 
 /** Preferred targets: the leader, its successor, and the servers that they depend on. */
-const leads: readonly Target[] = ['leader', 'elected', 'voter', 'committer', 'quorum', 'upToDate'];
+const keyTargets: readonly Target[] = [
+  'leader',
+  'elected',
+  'voter',
+  'committer',
+  'quorum',
+  'upToDate',
+];
 
-export function storyOf<C>(
+export function arbitraryChain<C>(
   forMs: number,
   command: fc.Arbitrary<C>,
   query: fc.Arbitrary<unknown>,
-): fc.Arbitrary<Story<C>> {
+): fc.Arbitrary<FaultChain<C>> {
   return fc
     .record({
       at: fc.integer({ min: 100, max: Math.max(101, Math.floor(forMs / 2)) }),
-      acts: fc.array(act(command, query), { minLength: 2, maxLength: 4, size: 'max' }),
+      acts: fc.array(arbitraryLink(command, query), { minLength: 2, maxLength: 4, size: 'max' }),
     })
-    .map(({ at, acts }) => told(at, acts));
+    .map(({ at, acts }) => placeInTime(at, acts));
 }
 
-function act<C>(command: fc.Arbitrary<C>, query: fc.Arbitrary<unknown>): fc.Arbitrary<Act<C>> {
+function arbitraryLink<C>(
+  command: fc.Arbitrary<C>,
+  query: fc.Arbitrary<unknown>,
+): fc.Arbitrary<ChainLink<C>> {
   const server = fc.oneof(
-    { arbitrary: fc.constantFrom<Target>('leader', 'leader', ...leads), weight: 5 },
+    { arbitrary: fc.constantFrom<Target>('leader', 'leader', ...keyTargets), weight: 5 },
     { arbitrary: fc.nat(6) as fc.Arbitrary<Target>, weight: 1 },
   );
   return fc.record({
@@ -69,21 +79,21 @@ function act<C>(command: fc.Arbitrary<C>, query: fc.Arbitrary<unknown>): fc.Arbi
   });
 }
 
-function told<C>(beginMs: number, acts: readonly Act<C>[]): Story<C> {
+function placeInTime<C>(beginMs: number, links: readonly ChainLink<C>[]): FaultChain<C> {
   const sketches: Sketch[] = [];
   const load: LoadItem<C>[] = [];
   let [at, end] = [beginMs, beginMs];
-  for (const { sketch, dur, follows, gapMs, commands, client, everyMs, reads } of acts) {
+  for (const { sketch, dur, follows, gapMs, commands, client, everyMs, reads } of links) {
     at = Math.max(beginMs, (follows === 'end' ? end : at) + gapMs);
     end = at + dur;
     sketches.push({ ...sketch, at, dur, when: null });
     for (const [n, command] of commands.entries()) {
       load.push({ at: at + 5 + n * everyMs, client, command });
     }
-    for (const [n, asked] of reads.entries()) {
+    for (const [n, query] of reads.entries()) {
       const item = { at: at + Math.floor((dur * (n + 1)) / (reads.length + 1)), client: n };
-      load.push(asked === undefined ? item : { ...item, query: asked });
+      load.push(query === undefined ? item : { ...item, query });
     }
   }
-  return { acts: sketches, load };
+  return { links: sketches, load };
 }

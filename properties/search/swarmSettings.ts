@@ -1,7 +1,7 @@
 /** Random server settings. */
 import * as fc from 'fast-check';
 import type { Settings } from '../../machines/settings.js';
-import { hasty } from './aimedWindows.js';
+import { fastTimeouts } from './aimedWindows.js';
 
 /**
  * Generates settings for swarm testing. Few runs get the production values: most have one entry per
@@ -19,10 +19,10 @@ export function swarmSettings(): fc.Arbitrary<Partial<Settings>> {
       bytesPerMessageMax: fc.constantFrom(256 * 1_024, 1),
       uncommittedBytesMax: fc.constantFrom(64 * 1_024 * 1_024, 64 * 1_024 * 1_024, 8),
       leaseReads: fc.boolean(),
-      isHasty: fc.boolean(),
+      hasFastTimeouts: fc.boolean(),
     })
-    .map(({ isHasty, electionTimeoutMaxMs, ...rest }) => ({
+    .map(({ hasFastTimeouts, electionTimeoutMaxMs, ...rest }) => ({
       ...rest,
-      ...(isHasty ? hasty : { electionTimeoutMaxMs }),
+      ...(hasFastTimeouts ? fastTimeouts : { electionTimeoutMaxMs }),
     }));
 }

@@ -5,8 +5,8 @@ import { progressMachine, unknownProgress } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
 import { WritingRun } from '../support/writingRun.js';
 import { play, search } from './assertLaws.js';
-import { partCharts } from './partCharts.js';
-import { TransitionCounter, together } from './transitionCounter.js';
+import { subchartCoverage } from './partCharts.js';
+import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
 import { assertCovered, NotCovered, unreachable } from './unreachable.js';
 
 const door = setup({
@@ -65,7 +65,7 @@ describe('a transition counter', () => {
   it('merges campaigns: a transition is taken if any of them took it', () => {
     const one = { taken: 1, total: 3, untaken: ['b', 'c'] };
     const other = { taken: 2, total: 3, untaken: ['b'] };
-    expect(together([one, other])).toEqual({ taken: 2, total: 3, untaken: ['b'] });
+    expect(mergeCoverage([one, other])).toEqual({ taken: 2, total: 3, untaken: ['b'] });
   });
 });
 
@@ -91,7 +91,7 @@ describe('coverage', () => {
   it('lists only existing transitions as unreachable', () => {
     const counter = new TransitionCounter();
     counter.expect(server);
-    partCharts(counter);
+    subchartCoverage(counter);
     for (const line of all) expect(counter.result.untaken).toContain(line);
   });
 });
@@ -124,7 +124,7 @@ describe('an instrumented server', () => {
 describe('the subcharts of a server', () => {
   it('are counted by comparing the context before and after a step', () => {
     const counter = new TransitionCounter();
-    const run = new WritingRun(partCharts(counter));
+    const run = new WritingRun(subchartCoverage(counter));
     const probing = unknownProgress(2, 0);
     const leading = (progress: object) => ({ leadership: { progress } as never });
     run.steps('a', leading({ b: probing }));

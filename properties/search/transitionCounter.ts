@@ -8,7 +8,7 @@ import type { LineListener } from '../../machines/ruleTable.js';
 import { onLinesTaken } from '../../machines/xstateInternals.js';
 
 type StateNode = AnyStateMachine['root'];
-type Lines = ReadonlyMap<AnyTransitionDefinition, string>;
+type TransitionNames = ReadonlyMap<AnyTransitionDefinition, string>;
 
 /** Transition coverage. */
 export interface Transitions {
@@ -20,52 +20,54 @@ export interface Transitions {
 
 export class TransitionCounter {
   /** Whether each known transition was taken, by name. */
-  readonly #lines = new Map<string, boolean>();
+  readonly #isTakenByName = new Map<string, boolean>();
 
   get result(): Transitions {
-    const untaken = [...this.#lines].filter(([, isTaken]) => !isTaken).map(([name]) => name);
-    const total = this.#lines.size;
+    const untaken = [...this.#isTakenByName]
+      .filter(([, isTaken]) => !isTaken)
+      .map(([name]) => name);
+    const total = this.#isTakenByName.size;
     return { taken: total - untaken.length, total, untaken };
   }
 
   /** Returns a copy of `machine` that reports each transition to this counter. */
   counted<M extends AnyStateMachine>(machine: M): M {
     this.expect(machine);
-    const lines = linesOf(machine.root);
-    const took = (taken: readonly AnyTransitionDefinition[]) => {
-      for (const line of taken) this.take(lines.get(line)!);
+    const names = transitionNames(machine.root);
+    const record = (taken: readonly AnyTransitionDefinition[]) => {
+      for (const transition of taken) this.take(names.get(transition)!);
     };
     const systems = new WeakSet<object>();
-    const counting: Partial<AnyStateMachine> & LineListener = {
-      lineTaken: (line) => took([line as AnyTransitionDefinition]),
+    const overrides: Partial<AnyStateMachine> & LineListener = {
+      lineTaken: (transition) => record([transition as AnyTransitionDefinition]),
       // Eventless transitions are reported only by XState's inspection events.
       getInitialSnapshot(this: AnyStateMachine, scope: AnyActorScope, input) {
         if (!systems.has(scope.system)) {
           systems.add(scope.system);
-          onLinesTaken(scope, took);
+          onLinesTaken(scope, record);
         }
         return machine.getInitialSnapshot.call(this, scope, input);
       },
       provide: (implementations) => this.counted(machine.provide(implementations as never)),
     };
-    return Object.assign(Object.create(machine), counting);
+    return Object.assign(Object.create(machine), overrides);
   }
 
   /** Adds the transitions of `machine` to the total. The caller reports them with `take`. */
   expect(machine: AnyStateMachine): void {
-    for (const name of linesOf(machine.root).values()) {
-      if (!this.#lines.has(name)) this.#lines.set(name, false);
+    for (const name of transitionNames(machine.root).values()) {
+      if (!this.#isTakenByName.has(name)) this.#isTakenByName.set(name, false);
     }
   }
 
   /** Marks a transition as taken. Ignores unknown names. */
   take(name: string): void {
-    if (this.#lines.has(name)) this.#lines.set(name, true);
+    if (this.#isTakenByName.has(name)) this.#isTakenByName.set(name, true);
   }
 }
 
 /** Merges the coverage of several campaigns: a transition is taken if any of them took it. */
-export function together(parts: readonly Transitions[]): Transitions {
+export function mergeCoverage(parts: readonly Transitions[]): Transitions {
   const [first, ...others] = parts;
   const isUntaken = (name: string) => others.every(({ untaken }) => untaken.includes(name));
   const untaken = first?.untaken.filter(isUntaken) ?? [];
@@ -74,14 +76,16 @@ export function together(parts: readonly Transitions[]): Transitions {
 }
 
 /** Names the transitions of a state and its descendants. */
-function linesOf(state: StateNode): Lines {
-  const lines = new Map<AnyTransitionDefinition, string>();
+function transitionNames(state: StateNode): TransitionNames {
+  const names = new Map<AnyTransitionDefinition, string>();
   const always = ['always', state.always ?? []] as const;
   for (const [event, candidates] of [...state.transitions, always]) {
-    candidates.forEach((line, i) => lines.set(line, `${state.key}: ${event} line ${i + 1}`));
+    candidates.forEach((transition, i) =>
+      names.set(transition, `${state.key}: ${event} line ${i + 1}`),
+    );
   }
   for (const child of Object.values(state.states) as StateNode[]) {
-    for (const [line, name] of linesOf(child)) lines.set(line, name);
+    for (const [transition, name] of transitionNames(child)) names.set(transition, name);
   }
-  return lines;
+  return names;
 }

@@ -4,10 +4,13 @@ import { WritingRun } from '../support/writingRun.js';
 import { unreachableLines } from './unreachable.js';
 
 const transfer = { to: 'b', sinceMs: 0, isTold: false };
-const leading = (more: object = {}) => ({ leadership: { transfer: undefined, ...more } as never });
-const stand = (term: number) => ({ type: 'TimeoutNowRequest', from: 'b', atMs: 0, term }) as const;
-const ask = { type: 'ClientRequest', proposals: [], wallMs: 0, atMs: 0 } as const;
-const piece = { type: 'pieceArrived', from: 'b', atMs: 0 } as const;
+const leading = (overrides: object = {}) => ({
+  leadership: { transfer: undefined, ...overrides } as never,
+});
+const timeoutNow = (term: number) =>
+  ({ type: 'TimeoutNowRequest', from: 'b', atMs: 0, term }) as const;
+const proposal = { type: 'ClientRequest', proposals: [], wallMs: 0, atMs: 0 } as const;
+const fragment = { type: 'pieceArrived', from: 'b', atMs: 0 } as const;
 const stored = { type: 'snapshotStored', snapshot: undefined as never, atMs: 0 } as const;
 
 function started(): WritingRun {
@@ -19,23 +22,23 @@ function started(): WritingRun {
 describe('Unreachable Lines', () => {
   it('is violated by a TimeoutNow for a term that the server has not seen', () => {
     const run = started();
-    expect(run.steps('a', {}, stand(3))).toBeUndefined();
-    expect(run.steps('a', {}, stand(2))).toBeUndefined();
+    expect(run.steps('a', {}, timeoutNow(3))).toBeUndefined();
+    expect(run.steps('a', {}, timeoutNow(2))).toBeUndefined();
     expect(run.watch.sometimes).toEqual({ 'a server was told to stand in a term that it knew': 2 });
-    expect(run.steps('a', {}, stand(4))).toMatch(/term 4, but is in term 3/u);
+    expect(run.steps('a', {}, timeoutNow(4))).toMatch(/term 4, but is in term 3/u);
   });
 
   it('allows that for a server whose folder was replaced', () => {
     const run = started();
     run.watch.folderReplaced!('a');
-    expect(run.steps('a', {}, stand(4))).toBeUndefined();
+    expect(run.steps('a', {}, timeoutNow(4))).toBeUndefined();
   });
 
   it('is violated by a proposal during a leadership transfer', () => {
     const run = started();
     run.steps('a', leading());
-    expect(run.steps('a', leading({ transfer }), ask)).toBeUndefined();
-    expect(run.steps('a', {}, ask)).toMatch(/transfer to b/u);
+    expect(run.steps('a', leading({ transfer }), proposal)).toBeUndefined();
+    expect(run.steps('a', {}, proposal)).toMatch(/transfer to b/u);
   });
 
   it('is violated when a leader stores a received snapshot', () => {
@@ -46,6 +49,6 @@ describe('Unreachable Lines', () => {
   });
 
   it('is violated by a message fragment', () => {
-    expect(started().steps('a', {}, piece)).toMatch(/a fragment of a message from b/u);
+    expect(started().steps('a', {}, fragment)).toMatch(/a fragment of a message from b/u);
   });
 });

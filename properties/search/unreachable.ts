@@ -8,15 +8,15 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
 import type { Transitions } from './transitionCounter.js';
 
-const toldInItsTerm =
+const successorKnowsTerm =
   'A leader sends TimeoutNow only to a server that has its whole log, no-op included. ' +
   'That server has responded in this term, and saved the term before responding.';
 
 export const unreachable: Readonly<Record<string, string>> = {
-  'follower: TimeoutNowRequest line 1': toldInItsTerm,
-  'preCandidate: TimeoutNowRequest line 1': toldInItsTerm,
-  'candidate: TimeoutNowRequest line 1': toldInItsTerm,
-  'leader: TimeoutNowRequest line 1': toldInItsTerm,
+  'follower: TimeoutNowRequest line 1': successorKnowsTerm,
+  'preCandidate: TimeoutNowRequest line 1': successorKnowsTerm,
+  'candidate: TimeoutNowRequest line 1': successorKnowsTerm,
+  'leader: TimeoutNowRequest line 1': successorKnowsTerm,
   'transferring: ClientRequest line 1':
     'The actor accepts no proposals during a leadership transfer, and appends the ' +
     'accepted ones before the transfer begins.',
@@ -40,10 +40,10 @@ export const unreachableLines: Law = {
 class UnreachableLinesWatch implements Watch {
   readonly sometimes = { 'a server was told to stand in a term that it knew': 0 };
   /** Servers that may have lost saved state. */
-  readonly #forgetful = new Set<ServerId>();
+  readonly #damagedServers = new Set<ServerId>();
 
   folderReplaced(server: ServerId): void {
-    this.#forgetful.add(server);
+    this.#damagedServers.add(server);
   }
 
   step(server: ServerId, { event, before }: Step): string | undefined {
@@ -54,7 +54,7 @@ class UnreachableLinesWatch implements Watch {
           this.sometimes['a server was told to stand in a term that it knew']++;
           return undefined;
         }
-        if (this.#forgetful.has(server)) return undefined;
+        if (this.#damagedServers.has(server)) return undefined;
         return `${server} got TimeoutNow for term ${event.term}, but is in term ${currentTerm}`;
       case 'ClientRequest':
         if (leadership?.transfer === undefined) return undefined;
@@ -80,9 +80,10 @@ export class NotCovered extends Error {
   readonly impossible: readonly string[];
   constructor(untaken: readonly string[], impossible: readonly string[]) {
     const lines = [
-      ...untaken.map((line) => `- never taken: ${line}`),
+      ...untaken.map((transition) => `- never taken: ${transition}`),
       ...impossible.map(
-        (line) => `- taken, but listed as unreachable: ${line}: ${unreachable[line]}`,
+        (transition) =>
+          `- taken, but listed as unreachable: ${transition}: ${unreachable[transition]}`,
       ),
     ];
     super(`The charts were not covered:\n${lines.join('\n')}`);
@@ -100,7 +101,9 @@ export function assertCovered(
   { untaken }: Pick<Transitions, 'untaken'>,
   rare: readonly string[] = [],
 ): void {
-  const missed = untaken.filter((line) => !(line in unreachable) && !rare.includes(line));
-  const impossible = Object.keys(unreachable).filter((line) => !untaken.includes(line));
+  const missed = untaken.filter(
+    (transition) => !(transition in unreachable) && !rare.includes(transition),
+  );
+  const impossible = Object.keys(unreachable).filter((transition) => !untaken.includes(transition));
   if (missed.length > 0 || impossible.length > 0) throw new NotCovered(missed, impossible);
 }

@@ -20,16 +20,23 @@ function copyAt(index: number): Entry {
 }
 
 /** Reports that a server applied the command to its state machine. */
-function executes(watch: Watch, one: Entry): string | undefined {
+function executes(watch: Watch, logEntry: Entry): string | undefined {
   const bytes = new Uint8Array(0);
-  const outcome = { type: 'answered', answer: { index: one.index, threw: false, bytes } } as const;
-  const broken = watch.executed?.('a', one.index, one.term);
-  return broken ?? watch.applied?.('a', { entry: one, outcome });
+  const outcome = {
+    type: 'answered',
+    answer: { index: logEntry.index, threw: false, bytes },
+  } as const;
+  const violation = watch.executed?.('a', logEntry.index, logEntry.term);
+  return violation ?? watch.applied?.('a', { entry: logEntry, outcome });
 }
 
 /** Reports that a server returned a result without running its state machine. */
-function answers(watch: Watch, one: Entry, outcome: Applied['outcome']): string | undefined {
-  return watch.applied?.('a', { entry: one, outcome });
+function returnsCached(
+  watch: Watch,
+  logEntry: Entry,
+  outcome: Applied['outcome'],
+): string | undefined {
+  return watch.applied?.('a', { entry: logEntry, outcome });
 }
 
 const done = { type: 'settled', client: 7, outcome: 'done', index: 5 } as const;
@@ -47,9 +54,11 @@ describe('Exactly Once', () => {
     const watch = exactlyOnce.watch();
     executes(watch, copyAt(5));
     const answer = (index: number) => ({ index, threw: false, bytes: new Uint8Array(0) });
-    const ofIt = { type: 'answered', answer: answer(5) } as const;
-    expect(answers(watch, copyAt(8), ofIt)).toBeUndefined();
-    expect(answers(watch, copyAt(9), { ...ofIt, answer: answer(6) })).toContain('as of 6');
+    const cachedOutcome = { type: 'answered', answer: answer(5) } as const;
+    expect(returnsCached(watch, copyAt(8), cachedOutcome)).toBeUndefined();
+    expect(returnsCached(watch, copyAt(9), { ...cachedOutcome, answer: answer(6) })).toContain(
+      'as of 6',
+    );
     expect(watch.sometimes['a command was answered from the table']).toBe(2);
   });
 
@@ -117,7 +126,7 @@ describe('Snapshots Agree', () => {
 });
 
 describe('Successor Is Ready', () => {
-  const told = {
+  const timeoutNowEffect = {
     type: 'send',
     to: 'b',
     message: { type: 'TimeoutNowRequest', from: 'a', atMs: 0, term: 2 },
@@ -128,11 +137,11 @@ describe('Successor Is Ready', () => {
     const run = new ToldRun(successorIsReady);
     run.becomes('b', { log: [1, 1] });
     const leading = { role: 'leader', term: 2, log: [1, 1, 2] } as const;
-    expect(run.becomes('a', leading, [told])).toContain('does not have entry 3');
+    expect(run.becomes('a', leading, [timeoutNowEffect])).toContain('does not have entry 3');
     run.becomes('b', { log: [1, 1, 2] });
-    expect(run.becomes('a', leading, [told])).toContain('does not know term 2');
+    expect(run.becomes('a', leading, [timeoutNowEffect])).toContain('does not know term 2');
     run.becomes('b', { term: 2 });
-    expect(run.becomes('a', leading, [told])).toBeUndefined();
+    expect(run.becomes('a', leading, [timeoutNowEffect])).toBeUndefined();
   });
 });
 
@@ -159,11 +168,12 @@ describe('Progress', () => {
         } as const,
       })),
     });
-    const playing = (servers: readonly number[]) => play({ schedule: crashes(servers), seed: 1 });
-    const wentOn = (servers: readonly number[]) =>
-      playing(servers).sometimes['the cluster was left alone, and went on'];
-    expect([wentOn([]), wentOn([0]), wentOn([0, 1])]).toEqual([1, 1, 0]);
-    expect(playing([0, 1]).violations).toEqual([]);
+    const playWithCrashes = (servers: readonly number[]) =>
+      play({ schedule: crashes(servers), seed: 1 });
+    const progressCount = (servers: readonly number[]) =>
+      playWithCrashes(servers).sometimes['the cluster was left alone, and went on'];
+    expect([progressCount([]), progressCount([0]), progressCount([0, 1])]).toEqual([1, 1, 0]);
+    expect(playWithCrashes([0, 1]).violations).toEqual([]);
   });
 });
 
@@ -195,9 +205,9 @@ describe('the client invariants', () => {
   it('are each stated in a sentence, and start each run with fresh counters', () => {
     for (const law of [...clientLaws, progress, successorIsReady]) {
       expect(law.sentence).toMatch(/^[A-Z].*\.$/u);
-      const first = law.watch();
-      expect(Object.values(first.sometimes).every((count) => count === 0)).toBe(true);
-      expect(law.watch().sometimes).not.toBe(first.sometimes);
+      const watch = law.watch();
+      expect(Object.values(watch.sometimes).every((count) => count === 0)).toBe(true);
+      expect(law.watch().sometimes).not.toBe(watch.sometimes);
     }
   });
 });

@@ -24,44 +24,51 @@ class DefiniteOutcomesWatch implements Watch {
   readonly #applied = new Map<string, number>();
   /** The commands that were reported as not done, with the client that received the report. */
   readonly #notDone = new Map<string, number>();
-  readonly #given = new Map<ServerId, string>();
+  readonly #lastExecuted = new Map<ServerId, string>();
 
   executed(server: ServerId, index: number, term: number): string | undefined {
-    const name = nameOf({ index, term });
-    this.#given.set(server, name);
-    return this.#note(server, name, index);
+    const name = commandKey({ index, term });
+    this.#lastExecuted.set(server, name);
+    return this.#recordExecution(server, name, index);
   }
 
   applied(server: ServerId, { entry }: Applied): string | undefined {
     const { index, term, sessionId, sequence } = entry;
-    const isGiven = sessionId !== 0 && this.#given.get(server) === nameOf({ index, term });
-    return isGiven ? this.#note(server, nameOf({ sessionId, sequence }), index) : undefined;
+    const wasExecuted =
+      sessionId !== 0 && this.#lastExecuted.get(server) === commandKey({ index, term });
+    return wasExecuted
+      ? this.#recordExecution(server, commandKey({ sessionId, sequence }), index)
+      : undefined;
   }
 
-  client(happening: ClientHappening): string | undefined {
-    if (happening.type === 'moved') {
+  client(event: ClientHappening): string | undefined {
+    if (event.type === 'moved') {
       this.sometimes['a client moved']++;
       return undefined;
     }
-    const { client, outcome, names, index } = happening;
+    const { client, outcome, names, index } = event;
     if (outcome === 'unknown') this.sometimes['a request was unknown']++;
     else if (outcome === 'done') {
       this.sometimes['a command was done']++;
-      const places = names.map((name) => this.#applied.get(nameOf(name)));
-      if (places.some((at) => at !== undefined && at === (index ?? at))) return undefined;
+      const indexes = names.map((name) => this.#applied.get(commandKey(name)));
+      if (
+        indexes.some((appliedAt) => appliedAt !== undefined && appliedAt === (index ?? appliedAt))
+      )
+        return undefined;
       return `client ${client} got done for entry ${index}, where its command was not applied`;
     } else {
       this.sometimes['a command was not done']++;
       for (const name of names) {
-        const at = this.#applied.get(nameOf(name));
-        if (at !== undefined) return `client ${client} got not done for a command applied at ${at}`;
-        this.#notDone.set(nameOf(name), client);
+        const appliedAt = this.#applied.get(commandKey(name));
+        if (appliedAt !== undefined)
+          return `client ${client} got not done for a command applied at ${appliedAt}`;
+        this.#notDone.set(commandKey(name), client);
       }
     }
     return undefined;
   }
 
-  #note(server: ServerId, name: string, index: number): string | undefined {
+  #recordExecution(server: ServerId, name: string, index: number): string | undefined {
     this.#applied.set(name, index);
     const client = this.#notDone.get(name);
     if (client === undefined) return undefined;
@@ -69,7 +76,7 @@ class DefiniteOutcomesWatch implements Watch {
   }
 }
 
-function nameOf(name: CommandName): string {
+function commandKey(name: CommandName): string {
   return 'sessionId' in name
     ? `session ${name.sessionId} ${name.sequence}`
     : `${name.index} ${name.term}`;

@@ -20,29 +20,31 @@ class ExactlyOnceWatch implements Watch {
     'a session had expired': 0,
   };
   /** The index of the last entry that each server's state machine executed. */
-  readonly #given = new Map<ServerId, number>();
+  readonly #lastExecuted = new Map<ServerId, number>();
   /** The index at which each command was applied, by session and sequence. */
   readonly #appliedAt = new Map<string, number>();
 
   executed(server: ServerId, index: number): undefined {
-    this.#given.set(server, index);
+    this.#lastExecuted.set(server, index);
   }
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
     const { kind, index, sessionId, sequence } = entry;
     if (kind !== 'command' || sessionId === 0) return undefined;
     const name = `command ${sequence} of session ${sessionId}`;
-    if (this.#given.get(server) === index) {
+    if (this.#lastExecuted.get(server) === index) {
       this.sometimes['a command of a session was applied']++;
-      const first = this.#appliedAt.get(name) ?? index;
-      this.#appliedAt.set(name, first);
-      return first === index ? undefined : `${server} applied ${name} at ${first} and ${index}`;
+      const firstIndex = this.#appliedAt.get(name) ?? index;
+      this.#appliedAt.set(name, firstIndex);
+      return firstIndex === index
+        ? undefined
+        : `${server} applied ${name} at ${firstIndex} and ${index}`;
     }
     if (outcome.type === 'expired') this.sometimes['a session had expired']++;
     if (outcome.type !== 'answered') return undefined;
     this.sometimes['a command was answered from the table']++;
-    const first = this.#appliedAt.get(name);
-    if (first === outcome.answer.index) return undefined;
-    return `${server} answered ${name} as of ${outcome.answer.index}; it was applied at ${first}`;
+    const firstIndex = this.#appliedAt.get(name);
+    if (firstIndex === outcome.answer.index) return undefined;
+    return `${server} answered ${name} as of ${outcome.answer.index}; it was applied at ${firstIndex}`;
   }
 }

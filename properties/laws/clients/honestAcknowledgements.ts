@@ -16,27 +16,27 @@ export const honestAcknowledgements: Law = {
 class HonestAcknowledgementsWatch implements Watch {
   readonly sometimes = { 'a client acknowledged an answer': 0 };
   /** The highest `firstUnacknowledged` that each session has sent. */
-  readonly #waitsFrom = new Map<number, number>();
+  readonly #firstUnacknowledged = new Map<number, number>();
 
   applied(_server: ServerId, { entry }: Applied): undefined {
     const { kind, sessionId, firstUnacknowledged } = entry;
     if (kind !== 'command' || sessionId === 0) return;
-    const before = this.#waitsFrom.get(sessionId) ?? 1;
+    const before = this.#firstUnacknowledged.get(sessionId) ?? 1;
     if (firstUnacknowledged <= before) return;
     this.sometimes['a client acknowledged an answer']++;
-    this.#waitsFrom.set(sessionId, firstUnacknowledged);
+    this.#firstUnacknowledged.set(sessionId, firstUnacknowledged);
   }
 
-  client(happening: ClientHappening): string | undefined {
-    if (happening.type !== 'settled') return undefined;
-    for (const name of happening.names) {
+  client(event: ClientHappening): string | undefined {
+    if (event.type !== 'settled') return undefined;
+    for (const name of event.names) {
       if (!('sessionId' in name)) continue;
       const { sessionId, sequence } = name;
-      const from = this.#waitsFrom.get(sessionId) ?? 1;
-      if (sequence >= from) continue;
+      const firstPending = this.#firstUnacknowledged.get(sessionId) ?? 1;
+      if (sequence >= firstPending) continue;
       return (
         `command ${sequence} of session ${sessionId} settled after its client had ` +
-        `acknowledged all below ${from}`
+        `acknowledged all below ${firstPending}`
       );
     }
     return undefined;

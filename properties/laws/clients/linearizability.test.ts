@@ -4,19 +4,19 @@ import { runningSum } from '../../../sim/linearizability/runningSum.js';
 import type { Operation } from '../../../sim/run.js';
 import { linearizability } from './linearizability.js';
 
-type One = Operation<number, number>;
+type SumOperation = Operation<number, number>;
 
 /** A completed command of client 1 that adds `input` and returns `output`. */
-function add(input: number, output: number, called: number, returned: number): One {
+function add(input: number, output: number, called: number, returned: number): SumOperation {
   return { client: 1, kind: 'command', input, output, called, returned, outcome: 'done' };
 }
 
-function read(output: number, called: number, returned: number): One {
+function read(output: number, called: number, returned: number): SumOperation {
   return { client: 2, kind: 'query', input: undefined, output, called, returned, outcome: 'done' };
 }
 
 /** Returns what each of the two invariants reports for a history. */
-function verdict(history: readonly One[], states = 1_000) {
+function verdict(history: readonly SumOperation[], states = 1_000) {
   return linearizability(runningSum, { states }).map((law) => law.watch().ended!(history));
 }
 
@@ -29,21 +29,27 @@ describe('Linearizability', () => {
 
   it('breaks when a command is applied twice, or a rejected one is visible', () => {
     expect(verdict([add(5, 10, 0, 10)])[0]).toBeDefined();
-    const refused: One = { ...add(5, 5, 0, 10), outcome: 'notDone' };
+    const refused: SumOperation = { ...add(5, 5, 0, 10), outcome: 'notDone' };
     expect(verdict([refused, read(5, 20, 30)])[0]).toBeDefined();
     expect(verdict([refused, read(0, 20, 30)])).toEqual([undefined, undefined]);
   });
 
   it('holds for overlapping operations in any order, and for unknown outcomes', () => {
-    const unknown: One = { client: 3, kind: 'command', input: 2, called: 0, outcome: 'unknown' };
-    const asked: One = {
+    const unknown: SumOperation = {
+      client: 3,
+      kind: 'command',
+      input: 2,
+      called: 0,
+      outcome: 'unknown',
+    };
+    const unansweredQuery: SumOperation = {
       client: 4,
       kind: 'query',
       input: undefined,
       called: 0,
       outcome: 'unknown',
     };
-    const history = [add(5, 5, 0, 10), asked, unknown, read(0, 5, 20), read(7, 30, 40)];
+    const history = [add(5, 5, 0, 10), unansweredQuery, unknown, read(0, 5, 20), read(7, 30, 40)];
     const [law] = linearizability(runningSum);
     const watch = law!.watch();
     expect(watch.ended?.(history)).toBeUndefined();
@@ -56,7 +62,13 @@ describe('Linearizability', () => {
 
   it('reports an undecided check as a separate violation', () => {
     const many = [3, 5, 7, 11, 13, 17, 19, 23].map(
-      (input): One => ({ client: 3, kind: 'command', input, called: 0, outcome: 'unknown' }),
+      (input): SumOperation => ({
+        client: 3,
+        kind: 'command',
+        input,
+        called: 0,
+        outcome: 'unknown',
+      }),
     );
     const [violated, undecided] = verdict([...many, read(62, 10, 20)], 10);
     expect(violated).toBeUndefined();

@@ -23,11 +23,11 @@ export function linearizability<S, I, O>(
 ): readonly Law[] {
   const verdicts = new WeakMap<readonly Operation[], Verdict>();
   const verdictOf = (history: readonly Operation[]): Verdict => {
-    const known = verdicts.get(history) ?? check(history, model, limits);
-    verdicts.set(history, known);
-    return known;
+    const verdict = verdicts.get(history) ?? check(history, model, limits);
+    verdicts.set(history, verdict);
+    return verdict;
   };
-  return [linearizable(verdictOf), decided(verdictOf)];
+  return [linearizable(verdictOf), decidable(verdictOf)];
 }
 
 type VerdictOf = (history: readonly Operation[]) => Verdict;
@@ -50,8 +50,8 @@ function linearizable(verdictOf: VerdictOf): Law {
           if (verdict.verdict === 'undecided') return undefined;
           sometimes['a history was linearizable']++;
           if (hasOverlap(history)) sometimes['operations overlapped']++;
-          const shown = verdict.order.length > history.filter(isDone).length;
-          if (shown) sometimes['an answer showed an operation of unknown outcome']++;
+          const includesUnknown = verdict.order.length > history.filter(isDone).length;
+          if (includesUnknown) sometimes['an answer showed an operation of unknown outcome']++;
           return undefined;
         },
       };
@@ -59,7 +59,7 @@ function linearizable(verdictOf: VerdictOf): Law {
   };
 }
 
-function decided(verdictOf: VerdictOf): Law {
+function decidable(verdictOf: VerdictOf): Law {
   return {
     name: 'Linearizability (undecided)',
     sentence: 'The linearizability check finishes within its limits.',
@@ -80,8 +80,8 @@ function check<S, I, O>(
   limits: Limits,
 ): Verdict {
   // A query without a response has no result and no effect, so it can be dropped.
-  const telling = history.filter((one) => one.kind === 'command' || isDone(one));
-  return checkLinearizable(telling as readonly Operation<I, O>[], model, limits);
+  const relevant = history.filter((operation) => operation.kind === 'command' || isDone(operation));
+  return checkLinearizable(relevant as readonly Operation<I, O>[], model, limits);
 }
 
 function isDone({ outcome, returned }: Operation): boolean {

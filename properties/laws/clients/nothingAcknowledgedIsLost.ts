@@ -29,9 +29,9 @@ class NothingAcknowledgedIsLostWatch implements Watch {
     this.#terms[index] ??= term;
   }
 
-  client(happening: ClientHappening): undefined {
-    if (happening.type !== 'settled' || happening.outcome !== 'done') return;
-    const { index = 0 } = happening;
+  client(event: ClientHappening): undefined {
+    if (event.type !== 'settled' || event.outcome !== 'done') return;
+    const { index = 0 } = event;
     if (index > this.#acknowledged.index) this.#acknowledged = { index, since: this.#newestTerm };
   }
 

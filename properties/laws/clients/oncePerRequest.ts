@@ -16,50 +16,52 @@ export const oncePerRequest: Law = {
 class OncePerRequestWatch implements Watch {
   readonly sometimes = { 'a request of a session was executed': 0 };
   /** The index of the last entry that each server's state machine executed. */
-  readonly #given = new Map<ServerId, number>();
+  readonly #lastExecuted = new Map<ServerId, number>();
   readonly #executed = new Set<string>();
   /** Maps each id to its request, for requests that have several ids. */
   readonly #requests = new Map<string, number>();
   /** The id under which each such request was executed. */
   readonly #executedAs = new Map<number, string>();
-  #count = 0;
+  #requestCount = 0;
 
   executed(server: ServerId, index: number): undefined {
-    this.#given.set(server, index);
+    this.#lastExecuted.set(server, index);
   }
 
   applied(server: ServerId, { entry }: Applied): string | undefined {
     const { index, sessionId } = entry;
-    if (sessionId === 0 || this.#given.get(server) !== index) return undefined;
-    const name = text(entry);
+    if (sessionId === 0 || this.#lastExecuted.get(server) !== index) return undefined;
+    const name = describeCommand(entry);
     if (this.#executed.has(name)) return undefined;
     this.#executed.add(name);
     this.sometimes['a request of a session was executed']++;
-    return this.#executedUnder(name);
+    return this.#recordExecution(name);
   }
 
-  client(happening: ClientHappening): string | undefined {
-    if (happening.type !== 'settled' || happening.names.length < 2) return undefined;
-    const request = this.#count++;
-    for (const given of happening.names) {
-      const name = text(given);
+  client(event: ClientHappening): string | undefined {
+    if (event.type !== 'settled' || event.names.length < 2) return undefined;
+    const request = this.#requestCount++;
+    for (const commandName of event.names) {
+      const name = describeCommand(commandName);
       this.#requests.set(name, request);
-      const broken = this.#executed.has(name) ? this.#executedUnder(name) : undefined;
-      if (broken !== undefined) return broken;
+      const violation = this.#executed.has(name) ? this.#recordExecution(name) : undefined;
+      if (violation !== undefined) return violation;
     }
     return undefined;
   }
 
-  #executedUnder(name: string): string | undefined {
+  #recordExecution(name: string): string | undefined {
     const request = this.#requests.get(name);
     if (request === undefined) return undefined;
-    const other = this.#executedAs.get(request) ?? name;
-    this.#executedAs.set(request, other);
-    return other === name ? undefined : `one request was executed as ${other} and as ${name}`;
+    const earlierName = this.#executedAs.get(request) ?? name;
+    this.#executedAs.set(request, earlierName);
+    return earlierName === name
+      ? undefined
+      : `one request was executed as ${earlierName} and as ${name}`;
   }
 }
 
-function text(name: CommandName): string {
+function describeCommand(name: CommandName): string {
   return 'sessionId' in name
     ? `command ${name.sequence} of session ${name.sessionId}`
     : `entry ${name.index} of term ${name.term}`;

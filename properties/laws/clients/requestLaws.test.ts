@@ -6,15 +6,15 @@ import { entry } from '../../support/script.js';
 import { honestAcknowledgements } from './honestAcknowledgements.js';
 import { oncePerRequest } from './oncePerRequest.js';
 
-function executes(watch: Watch, one: Entry): string | undefined {
-  watch.executed?.('a', one.index, one.term);
-  return applies(watch, one);
+function executes(watch: Watch, logEntry: Entry): string | undefined {
+  watch.executed?.('a', logEntry.index, logEntry.term);
+  return applies(watch, logEntry);
 }
 
-function applies(watch: Watch, one: Entry): string | undefined {
+function applies(watch: Watch, logEntry: Entry): string | undefined {
   return watch.applied?.('a', {
-    entry: one,
-    outcome: { type: 'done', index: one.index, value: 0 },
+    entry: logEntry,
+    outcome: { type: 'done', index: logEntry.index, value: 0 },
   });
 }
 

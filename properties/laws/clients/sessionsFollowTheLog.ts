@@ -26,7 +26,7 @@ interface Session {
 }
 
 /** A command's outcome: the index at which it was applied, or the reason why it was not. */
-type Verdict = number | 'expired' | 'unknown' | 'notDone';
+type CommandOutcome = number | 'expired' | 'unknown' | 'notDone';
 
 class SessionsWatch implements Watch {
   readonly sometimes = {
@@ -34,12 +34,12 @@ class SessionsWatch implements Watch {
   };
   /** The open sessions in LRU order, oldest first. */
   readonly #sessions = new Map<number, Session>();
-  #last = 0;
+  #lastIndex = 0;
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
     // The first server to apply an entry has applied the previous one, so entries arrive in order.
-    if (entry.index <= this.#last) return undefined;
-    this.#last = entry.index;
+    if (entry.index <= this.#lastIndex) return undefined;
+    this.#lastIndex = entry.index;
     const { kind, sessionId, index } = entry;
     if (kind === 'openSession') {
       this.sometimes['a session was opened']++;
@@ -47,20 +47,21 @@ class SessionsWatch implements Watch {
     } else if (kind === 'closeSession') {
       this.#sessions.delete(sessionId);
     } else if (kind === 'command' && sessionId !== 0) {
-      return this.#command(server, entry, verdictOf(outcome));
+      return this.#checkCommand(server, entry, actualOutcome(outcome));
     }
     return undefined;
   }
 
-  #command(server: ServerId, entry: Entry, is: Verdict): string | undefined {
+  #checkCommand(server: ServerId, entry: Entry, actual: CommandOutcome): string | undefined {
     const { sessionId, sequence, index } = entry;
     const session = this.#sessions.get(sessionId);
-    if (is === 'expired' && session !== undefined) this.#expire(sessionId);
-    const due = session === undefined || is === 'expired' ? 'expired' : dueTo(session, entry);
-    if (session !== undefined && is !== 'expired') this.#touch(sessionId, session, entry);
-    if (is === due) return undefined;
+    if (actual === 'expired' && session !== undefined) this.#expire(sessionId);
+    const expected =
+      session === undefined || actual === 'expired' ? 'expired' : expectedOutcome(session, entry);
+    if (session !== undefined && actual !== 'expired') this.#touch(sessionId, session, entry);
+    if (actual === expected) return undefined;
     const name = `command ${sequence} of session ${sessionId}, entry ${index},`;
-    return `${name} got ${is} from ${server}, where the log says ${due}`;
+    return `${name} got ${actual} from ${server}, where the log says ${expected}`;
   }
 
   /** Expires a session, and all sessions that were used less recently. */
@@ -74,13 +75,13 @@ class SessionsWatch implements Watch {
   #touch(id: number, session: Session, entry: Entry): void {
     const { firstUnacknowledged, sequence, index } = entry;
     session.firstUnacknowledged = Math.max(session.firstUnacknowledged, firstUnacknowledged);
-    if (dueTo(session, entry) === index) session.applied.set(sequence, index);
+    if (expectedOutcome(session, entry) === index) session.applied.set(sequence, index);
     this.#sessions.delete(id);
     this.#sessions.set(id, session);
   }
 }
 
-function verdictOf(outcome: Applied['outcome']): Verdict {
+function actualOutcome(outcome: Applied['outcome']): CommandOutcome {
   switch (outcome.type) {
     case 'answered':
       return outcome.answer.index;
@@ -92,9 +93,12 @@ function verdictOf(outcome: Applied['outcome']): Verdict {
   }
 }
 
-function dueTo(session: Session, { firstUnacknowledged, sequence, index }: Entry): Verdict {
-  const first = Math.max(session.firstUnacknowledged, firstUnacknowledged);
-  if (sequence < first) return 'unknown';
-  if (sequence >= first + requestsInFlightMax) return 'notDone';
+function expectedOutcome(
+  session: Session,
+  { firstUnacknowledged, sequence, index }: Entry,
+): CommandOutcome {
+  const windowStart = Math.max(session.firstUnacknowledged, firstUnacknowledged);
+  if (sequence < windowStart) return 'unknown';
+  if (sequence >= windowStart + requestsInFlightMax) return 'notDone';
   return session.applied.get(sequence) ?? index;
 }

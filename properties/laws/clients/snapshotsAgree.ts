@@ -13,10 +13,10 @@ export const snapshotsAgree: Law = {
     return {
       sometimes,
       snapshotPlaced(server, index, digest) {
-        const known = digests.get(index);
-        digests.set(index, known ?? digest);
-        if (known !== undefined) sometimes['a snapshot was there twice']++;
-        if (known === undefined || known === digest) return undefined;
+        const firstDigest = digests.get(index);
+        digests.set(index, firstDigest ?? digest);
+        if (firstDigest !== undefined) sometimes['a snapshot was there twice']++;
+        if (firstDigest === undefined || firstDigest === digest) return undefined;
         return `the snapshot of entry ${index} on ${server} differs from an earlier one`;
       },
     };

@@ -18,7 +18,7 @@ function vote(from: ServerId) {
 }
 
 /** A candidate of term 2 whose own vote is saved. */
-function standing(): WritingRun {
+function runWithCandidate(): WritingRun {
   const run = new WritingRun(durableVotes);
   run.writes('a', { term: 2, votedFor: 'a' });
   expect(run.persisted('a', 1, { votesGranted: ['a'] })).toBeUndefined();
@@ -27,7 +27,7 @@ function standing(): WritingRun {
 
 describe('Durable Votes', () => {
   it('breaks when a candidate counts a vote that the voter has not saved', () => {
-    const run = standing();
+    const run = runWithCandidate();
     run.writes('b', { term: 2, votedFor: 'a' });
     expect(run.steps('a', { votesGranted: ['a', 'b'] }, vote('b'))).toContain('b has not saved');
   });
@@ -39,7 +39,7 @@ describe('Durable Votes', () => {
   });
 
   it('breaks when a leader has no quorum of votes', () => {
-    const run = standing();
+    const run = runWithCandidate();
     expect(run.steps('a', { leadership }, vote('b'))).toContain('without the votes of a quorum');
   });
 
@@ -53,7 +53,7 @@ describe('Durable Votes', () => {
   });
 
   it('holds for saved votes, and for a vote lost in a crash before it was counted', () => {
-    const run = standing();
+    const run = runWithCandidate();
     run.writes('b', { term: 2, votedFor: 'c' });
     expect(run.starts('b', { term: 1 })).toBeUndefined();
     run.writes('b', { term: 2, votedFor: 'a' });
@@ -74,7 +74,7 @@ describe('Durable Votes', () => {
   });
 
   it('keeps tracking a server whose folder is damaged while it runs', () => {
-    const run = standing();
+    const run = runWithCandidate();
     run.writes('b', { term: 2, votedFor: 'a' });
     run.watch.folderReplaced?.('b');
     expect(run.persisted('b')).toBeUndefined();
@@ -84,7 +84,7 @@ describe('Durable Votes', () => {
 });
 
 /** Leader `a` has committed entry 1, which is durable on `a` and `b`. */
-function committed(): WritingRun {
+function runWithCommit(): WritingRun {
   const run = new WritingRun(durableCommits);
   for (const id of ['a', 'b']) {
     run.writes(id, { entries: [1] });
@@ -113,14 +113,14 @@ describe('Durable Commits', () => {
   });
 
   it('breaks when a committed entry is overwritten later, or gone after a restart', () => {
-    const overwriting = committed();
+    const overwriting = runWithCommit();
     overwriting.writes('b', { entries: [2], from: 1 });
     expect(overwriting.persisted('b')).toContain('entry 1 of term 1');
-    expect(committed().starts('b')).toContain('entry 1 of term 1');
+    expect(runWithCommit().starts('b')).toContain('entry 1 of term 1');
   });
 
   it('holds if a snapshot covers the entry, or a quorum still has it', () => {
-    const run = committed();
+    const run = runWithCommit();
     run.writes('c', { base: logBase(3, 1) });
     expect(run.persisted('c')).toBeUndefined();
     expect(run.starts('b')).toBeUndefined();
@@ -131,7 +131,7 @@ describe('Durable Commits', () => {
   });
 
   it('exempts a server whose folder is damaged, and keeps tracking it', () => {
-    const run = committed();
+    const run = runWithCommit();
     run.watch.folderReplaced?.('a');
     run.writes('a', { entries: [1] });
     run.writes('b', { entries: [1] });
@@ -156,7 +156,7 @@ describe('Durable Commits', () => {
 });
 
 /** Server `a` has synced a vote and two entries, and has written a third entry. */
-function written(): WritingRun {
+function runWithWrites(): WritingRun {
   const run = new WritingRun(wholeRecovery);
   run.writes('a', { term: 2, votedFor: 'b' });
   run.writes('a', { votedFor: 'b', entries: [2, 2] });
@@ -175,70 +175,76 @@ describe('Whole Recovery', () => {
       { term: 2, votedFor: 'b', log: [1, 2] },
       { term: 2, votedFor: 'b', base: logBase(1, 2) },
     ];
-    for (const found of lost) {
-      expect(written().starts('a', found), JSON.stringify(found)).toContain('a had saved term 2');
+    for (const recovered of lost) {
+      expect(runWithWrites().starts('a', recovered), JSON.stringify(recovered)).toContain(
+        'a had saved term 2',
+      );
     }
   });
 
   it('breaks when a server recovers state that was never written', () => {
-    for (const found of [
+    for (const recovered of [
       { term: 3, votedFor: 'b', log: [2, 2] },
       { term: 2, votedFor: 'b', log: [2, 2, 2, 2] },
       { term: 2, votedFor: 'b', log: [2, 2, 1] },
     ]) {
-      expect(written().starts('a', found), JSON.stringify(found)).toContain('never wrote');
+      expect(runWithWrites().starts('a', recovered), JSON.stringify(recovered)).toContain(
+        'never wrote',
+      );
     }
   });
 
   it('breaks when a later write survives without an earlier one', () => {
-    const run = written();
+    const run = runWithWrites();
     run.writes('a', { term: 3 });
     expect(run.starts('a', { term: 3, log: [2, 2] })).toContain('never wrote');
   });
 
   it('holds whether or not unsynced writes survive, and counts both cases', () => {
-    for (const [log, lost, found] of [
+    for (const [log, lost, recovered] of [
       [[2, 2], 1, 0],
       [[2, 2, 2], 0, 1],
     ] as const) {
-      const run = written();
+      const run = runWithWrites();
       expect(run.starts('a', { term: 2, votedFor: 'b', log })).toBeUndefined();
-      expect(Object.values(run.watch.sometimes)).toEqual([lost, found, 0, 0]);
+      expect(Object.values(run.watch.sometimes)).toEqual([lost, recovered, 0, 0]);
     }
   });
 
   it('holds for a crash in the middle of a write, if a prefix of its parts survives', () => {
-    const starts = (found: { term: number; votedFor: string; log: readonly number[] }) => {
-      const run = written();
+    const starts = (recovered: { term: number; votedFor: string; log: readonly number[] }) => {
+      const run = runWithWrites();
       run.writes('a', { term: 3, votedFor: 'c', entries: [3, 3], from: 2 });
-      return run.starts('a', found);
+      return run.starts('a', recovered);
     };
-    const is = { term: 3, votedFor: 'c' };
+    const termAndVote = { term: 3, votedFor: 'c' };
     for (const log of [
       [2, 2, 2],
       [2, 3],
       [2, 3, 3],
     ])
-      expect(starts({ ...is, log }), log.join()).toBeUndefined();
-    expect(starts({ ...is, log: [2, 2, 3] })).toContain('never wrote');
+      expect(starts({ ...termAndVote, log }), log.join()).toBeUndefined();
+    expect(starts({ ...termAndVote, log: [2, 2, 3] })).toContain('never wrote');
     expect(starts({ term: 2, votedFor: 'b', log: [2, 3] })).toContain('never wrote');
   });
 
   it('holds after a snapshot, even one that does not match the log (Figure 13)', () => {
-    const is = { term: 2, votedFor: 'b' } as const;
-    expect(written().starts('a', { ...is, base: logBase(1, 2), log: [2] })).toBeUndefined();
-    expect(written().starts('a', { ...is, base: logBase(9, 2) })).toBeUndefined();
-    expect(written().starts('a', { term: 4, base: logBase(9, 4) })).toBeUndefined();
-    expect(written().starts('a', { ...is, base: logBase(9, 2), log: [2] })).toContain(
-      'never wrote',
-    );
+    const termAndVote = { term: 2, votedFor: 'b' } as const;
+    expect(
+      runWithWrites().starts('a', { ...termAndVote, base: logBase(1, 2), log: [2] }),
+    ).toBeUndefined();
+    expect(runWithWrites().starts('a', { ...termAndVote, base: logBase(9, 2) })).toBeUndefined();
+    expect(runWithWrites().starts('a', { term: 4, base: logBase(9, 4) })).toBeUndefined();
+    expect(
+      runWithWrites().starts('a', { ...termAndVote, base: logBase(9, 2), log: [2] }),
+    ).toContain('never wrote');
   });
 
   it('also checks a copy of the folder whenever a segment is created or deleted', () => {
     const copied = (terms: readonly number[], votedFor = 'b') => {
       const entries = entriesAfter(0, terms);
-      const found = { ...unfounded, currentTerm: 2, votedFor, entries };
-      return written().watch.folderCopied!('a', found);
+      const recovered = { ...unfounded, currentTerm: 2, votedFor, entries };
+      return runWithWrites().watch.folderCopied!('a', recovered);
     };
     expect(copied([2, 2])).toBeUndefined();
     expect(copied([2, 2, 2])).toBeUndefined();
@@ -249,7 +255,7 @@ describe('Whole Recovery', () => {
   });
 
   it('exempts a replaced folder, and counts torn batches', () => {
-    const run = written();
+    const run = runWithWrites();
     run.watch.folderReplaced?.('a');
     expect(run.starts('a')).toBeUndefined();
     run.watch.tornTailCut?.('a', 7);
@@ -261,9 +267,9 @@ describe('the durability invariants', () => {
   it('are each stated in a sentence, and start each run with fresh counters', () => {
     for (const law of diskLaws) {
       expect(law.sentence).toMatch(/^[A-Z].*\.$/u);
-      const first = law.watch();
-      expect(Object.values(first.sometimes).every((count) => count === 0)).toBe(true);
-      expect(law.watch().sometimes).not.toBe(first.sometimes);
+      const watch = law.watch();
+      expect(Object.values(watch.sometimes).every((count) => count === 0)).toBe(true);
+      expect(law.watch().sometimes).not.toBe(watch.sometimes);
     }
   });
 });

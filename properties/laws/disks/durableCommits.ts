@@ -7,7 +7,7 @@ import type { Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isQuorum } from '../../../machines/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { halvesOf } from '../members/halvesOf.js';
+import { voterSetsOf } from '../members/halvesOf.js';
 import { DurableDisks } from './durableDisks.js';
 
 export const durableCommits: Law = {
@@ -27,38 +27,38 @@ class DurableCommitsWatch implements Watch {
   /** The voter sets under which the latest entry was committed. */
   #voters: readonly (readonly ServerId[])[] = [];
   /** Servers from whose disks a fault has removed data. */
-  readonly #robbed = new Set<ServerId>();
+  readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: Step): string | undefined {
     const before = this.#disks.started(server, step);
     const { lastIndex } = step.after.context.log;
     if (before === undefined || lastIndex >= before.lastIndex) return undefined;
-    return this.#stillHeld(lastIndex + 1);
+    return this.#checkDurableFrom(lastIndex + 1);
   }
 
   folderReplaced(server: ServerId): void {
     this.#disks.forget(server);
-    this.#robbed.add(server);
+    this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: Step): string | undefined {
     for (const { entries, base } of this.#disks.step(server, step)) {
       const first = base !== undefined ? base.index + 1 : entries[0]?.index;
       if (first === undefined || first >= this.#terms.length) continue;
-      const broken = this.#stillHeld(first);
-      if (broken !== undefined) return broken;
+      const violation = this.#checkDurableFrom(first);
+      if (violation !== undefined) return violation;
     }
     const { commitIndex, leadership } = step.after.context;
     if (leadership === undefined || commitIndex <= step.before!.context.commitIndex) {
       return undefined;
     }
-    return this.#committed(server, step);
+    return this.#onCommit(server, step);
   }
 
-  #committed(server: ServerId, { after }: Step): string | undefined {
+  #onCommit(server: ServerId, { after }: Step): string | undefined {
     const { commitIndex, log, configuration } = after.context;
     // A deposed leader may commit late, after a newer configuration has gone further.
-    if (commitIndex >= this.#terms.length) this.#voters = halvesOf(configuration);
+    if (commitIndex >= this.#terms.length) this.#voters = voterSetsOf(configuration);
     const isOwnDurable = this.#disks.of(server)!.holds(commitIndex, log.termAt(commitIndex)!);
     if (!isOwnDurable) this.sometimes['a leader committed before its own disk had it']++;
     const first = Math.max(this.#terms.length, log.firstIndex);
@@ -66,17 +66,17 @@ class DurableCommitsWatch implements Watch {
       this.#terms[index] = log.termAt(index)!;
       this.sometimes['an entry was durable on a quorum']++;
     }
-    return this.#stillHeld(first);
+    return this.#checkDurableFrom(first);
   }
 
   /** Checks that the committed entries from index `first` on are durable on a quorum. */
-  #stillHeld(first: number): string | undefined {
+  #checkDurableFrom(first: number): string | undefined {
     for (let index = first; index < this.#terms.length; index++) {
       const term = this.#terms[index];
       if (term === undefined) continue;
-      const has = (id: ServerId) =>
-        this.#robbed.has(id) || this.#disks.of(id)?.holds(index, term) === true;
-      if (isQuorum(this.#voters, has)) continue;
+      const hasEntry = (id: ServerId) =>
+        this.#damagedServers.has(id) || this.#disks.of(id)?.holds(index, term) === true;
+      if (isQuorum(this.#voters, hasEntry)) continue;
       return `entry ${index} of term ${term} is committed, and not durable on a quorum`;
     }
     return undefined;

@@ -8,7 +8,7 @@ import type { ServerContext } from '../../../machines/context.js';
 import type { Persist } from '../../../machines/effects.js';
 import type { ServerId } from '../../../machines/entry.js';
 
-const none: readonly Persist[] = [];
+const noWrites: readonly Persist[] = [];
 
 /** Figure 2's persistent state. The log is represented by the terms of its entries. */
 export class DurableDisk {
@@ -25,7 +25,7 @@ export class DurableDisk {
   /** Builds the model from the state that a server has recovered. */
   static recovered({ currentTerm, votedFor, log }: ServerContext): DurableDisk {
     const disk = new DurableDisk();
-    disk.#begin(log.base.index, log.base.term);
+    disk.#resetLog(log.base.index, log.base.term);
     for (let index = log.firstIndex; index <= log.lastIndex; index++) {
       disk.#terms[index] = log.termAt(index)!;
     }
@@ -38,7 +38,7 @@ export class DurableDisk {
   /** Returns a copy without the pending writes. */
   copy(): DurableDisk {
     const copy = new DurableDisk();
-    copy.#begin(this.baseIndex, this.#terms[this.baseIndex]!);
+    copy.#resetLog(this.baseIndex, this.#terms[this.baseIndex]!);
     for (let index = this.baseIndex; index <= this.lastIndex; index++) {
       copy.#terms[index] = this.#terms[index]!;
     }
@@ -64,23 +64,27 @@ export class DurableDisk {
    */
   static partsOf(write: Persist): readonly Persist[] {
     const { base, entries } = write;
-    const nothingMore = { ...write, base: undefined, entries: [] };
-    const begin = base === undefined ? [] : [{ ...nothingMore, base }];
-    return [nothingMore, ...begin, ...entries.map((one) => ({ ...nothingMore, entries: [one] }))];
+    const termAndVote = { ...write, base: undefined, entries: [] };
+    const reset = base === undefined ? [] : [{ ...termAndVote, base }];
+    return [
+      termAndVote,
+      ...reset,
+      ...entries.map((entry) => ({ ...termAndVote, entries: [entry] })),
+    ];
   }
 
   /** Records a write, or a part of one, as durable. */
   apply({ currentTerm, votedFor, base, entries }: Persist): void {
     this.currentTerm = currentTerm;
     this.votedFor = votedFor;
-    if (base !== undefined) this.#begin(base.index, base.term);
+    if (base !== undefined) this.#resetLog(base.index, base.term);
     for (const { index, term } of entries) {
       this.#terms[index] = term;
       this.lastIndex = index;
     }
   }
 
-  #begin(index: number, term: number): void {
+  #resetLog(index: number, term: number): void {
     this.baseIndex = index;
     this.lastIndex = index;
     this.#terms[index] = term;
@@ -90,7 +94,7 @@ export class DurableDisk {
 export class DurableDisks {
   readonly #disks = new Map<ServerId, DurableDisk>();
   /** Servers whose disk content at the next start is unknown. */
-  readonly #harmed = new Set<ServerId>();
+  readonly #damagedServers = new Set<ServerId>();
 
   of(server: ServerId): DurableDisk | undefined {
     return this.#disks.get(server);
@@ -98,35 +102,35 @@ export class DurableDisks {
 
   /** Records a server's start. Returns the model of its disk before the restart, if known. */
   started(server: ServerId, { after }: Step): DurableDisk | undefined {
-    const before = this.#harmed.delete(server) ? undefined : this.#disks.get(server);
+    const before = this.#damagedServers.delete(server) ? undefined : this.#disks.get(server);
     this.#disks.set(server, DurableDisk.recovered(after.context));
     return before;
   }
 
   /** Marks a disk as damaged. A running server keeps writing to it. */
   forget(server: ServerId): void {
-    this.#harmed.add(server);
+    this.#damagedServers.add(server);
   }
 
   /** Records the writes of a step. Returns the writes that the step reports as durable. */
   step(server: ServerId, { event, before, after, effects }: Step): readonly Persist[] {
     if (after.context.writeNumber !== before!.context.writeNumber) {
-      const { pending } = this.#known(server, before!.context);
+      const { pending } = this.#diskOf(server, before!.context);
       for (const effect of effects) if (effect.type === 'persist') pending.push(effect);
     }
-    return event?.type === 'persisted' ? this.#persisted(server, event.number) : none;
+    return event?.type === 'persisted' ? this.#persisted(server, event.number) : noWrites;
   }
 
   #persisted(server: ServerId, number: number): readonly Persist[] {
     const disk = this.#disks.get(server);
-    if (disk === undefined) return none;
-    const later = disk.pending.findIndex((write) => write.number > number);
-    const durable = disk.pending.splice(0, later < 0 ? disk.pending.length : later);
+    if (disk === undefined) return noWrites;
+    const firstPending = disk.pending.findIndex((write) => write.number > number);
+    const durable = disk.pending.splice(0, firstPending < 0 ? disk.pending.length : firstPending);
     for (const write of durable) disk.apply(write);
     return durable;
   }
 
-  #known(server: ServerId, context: ServerContext): DurableDisk {
+  #diskOf(server: ServerId, context: ServerContext): DurableDisk {
     let disk = this.#disks.get(server);
     if (disk === undefined) {
       disk = DurableDisk.recovered(context);

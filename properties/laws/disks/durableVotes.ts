@@ -23,48 +23,48 @@ class DurableVotesWatch implements Watch {
   /** Each server's saved vote, by term. */
   readonly #votes = new Map<ServerId, Map<number, ServerId>>();
   /** Servers that may have lost their saved votes. */
-  readonly #robbed = new Set<ServerId>();
+  readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: Step): string | undefined {
     this.#disks.started(server, step);
     const { currentTerm, votedFor } = step.after.context;
-    return this.#saved(server, currentTerm, votedFor);
+    return this.#recordVote(server, currentTerm, votedFor);
   }
 
   folderReplaced(server: ServerId): void {
     this.#disks.forget(server);
-    this.#robbed.add(server);
+    this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: Step): string | undefined {
     for (const { currentTerm, votedFor } of this.#disks.step(server, step)) {
-      const broken = this.#saved(server, currentTerm, votedFor);
-      if (broken !== undefined) return broken;
+      const violation = this.#recordVote(server, currentTerm, votedFor);
+      if (violation !== undefined) return violation;
     }
-    const was = step.before!.context;
+    const previous = step.before!.context;
     const { votesGranted, currentTerm, configuration, leadership } = step.after.context;
     // Pre-votes are counted in the previous term and are not saved.
-    const isCandidate = was.votedFor === server && was.currentTerm === currentTerm;
+    const isCandidate = previous.votedFor === server && previous.currentTerm === currentTerm;
     if (!isCandidate) return undefined;
-    if (votesGranted !== was.votesGranted && isStanding(step)) {
+    if (votesGranted !== previous.votesGranted && countsRealVotes(step)) {
       const unsaved = votesGranted.find((id) => !this.#hasVoted(id, currentTerm, server));
       if (unsaved !== undefined) return `${server} counts a vote that ${unsaved} has not saved`;
     }
-    if (leadership === undefined || was.leadership !== undefined) return undefined;
+    if (leadership === undefined || previous.leadership !== undefined) return undefined;
     this.sometimes['a quorum of saved votes elected a leader']++;
     const { voters } = configuration;
     if (isQuorum(voters, (id) => this.#hasVoted(id, currentTerm, server))) return undefined;
     return `${server} leads term ${currentTerm} without the votes of a quorum`;
   }
 
-  #saved(server: ServerId, term: number, votedFor: ServerId | undefined): string | undefined {
+  #recordVote(server: ServerId, term: number, votedFor: ServerId | undefined): string | undefined {
     if (votedFor === undefined) return undefined;
     let votes = this.#votes.get(server);
     if (votes === undefined) this.#votes.set(server, (votes = new Map()));
-    const first = votes.get(term);
-    if (first === votedFor) return undefined;
-    if (first !== undefined && !this.#robbed.has(server))
-      return `${server} voted for ${first} and ${votedFor} in term ${term}`;
+    const earlierVote = votes.get(term);
+    if (earlierVote === votedFor) return undefined;
+    if (earlierVote !== undefined && !this.#damagedServers.has(server))
+      return `${server} voted for ${earlierVote} and ${votedFor} in term ${term}`;
     this.sometimes['a vote was saved']++;
     votes.set(term, votedFor);
     return undefined;
@@ -76,6 +76,6 @@ class DurableVotesWatch implements Watch {
 }
 
 /** Whether the step counts real votes rather than pre-votes (thesis §9.6). */
-function isStanding({ event }: Step): boolean {
+function countsRealVotes({ event }: Step): boolean {
   return event?.type === 'RequestVoteResponse' || event?.type === 'persisted';
 }

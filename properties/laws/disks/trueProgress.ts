@@ -22,7 +22,7 @@ class TrueProgressWatch implements Watch {
   readonly sometimes = { 'a leader learned what a follower has': 0 };
   readonly #disks = new DurableDisks();
   /** Servers from whose disks a fault has removed data. */
-  readonly #robbed = new Set<ServerId>();
+  readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: Step): undefined {
     this.#disks.started(server, step);
@@ -30,21 +30,28 @@ class TrueProgressWatch implements Watch {
 
   folderReplaced(server: ServerId): void {
     this.#disks.forget(server);
-    this.#robbed.add(server);
+    this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: Step): string | undefined {
     this.#disks.step(server, step);
     const { leadership, currentTerm } = step.after.context;
-    const { leadership: was, currentTerm: wasTerm } = step.before!.context;
-    if (leadership === undefined || leadership === was) return undefined;
-    const before = currentTerm === wasTerm ? was : undefined;
-    return this.#owned(server, step, leadership) ?? this.#known(server, before, step.after.context);
+    const { leadership: previous, currentTerm: wasTerm } = step.before!.context;
+    if (leadership === undefined || leadership === previous) return undefined;
+    const before = currentTerm === wasTerm ? previous : undefined;
+    return (
+      this.#checkOwnEntries(server, step, leadership) ??
+      this.#checkFollowers(server, before, step.after.context)
+    );
   }
 
-  #owned(server: ServerId, { event, after }: Step, office: Leadership): string | undefined {
-    const { durableIndex, noOpWrite } = office;
-    if (!this.#has(server, durableIndex, after.context)) {
+  #checkOwnEntries(
+    server: ServerId,
+    { event, after }: Step,
+    leadership: Leadership,
+  ): string | undefined {
+    const { durableIndex, noOpWrite } = leadership;
+    if (!this.#hasEntry(server, durableIndex, after.context)) {
       return `${server} counts its own entry ${durableIndex}, which its disk does not have`;
     }
     if (event?.type !== 'persisted' || event.number < noOpWrite) return undefined;
@@ -53,36 +60,42 @@ class TrueProgressWatch implements Watch {
     return `${server} counts its own entries up to ${durableIndex}, and has ${lastIndex} on disk`;
   }
 
-  #known(
+  #checkFollowers(
     server: ServerId,
     before: Leadership | undefined,
     context: ServerContext,
   ): string | undefined {
     const { progress } = context.leadership!;
     for (const follower in progress) {
-      const now = progress[follower]!;
-      const was = before?.progress[follower];
-      if (now === was) continue;
-      const flaw = this.#flaw(follower, was, now, context);
-      if (flaw !== undefined) return `${server} about ${follower}: ${flaw}`;
+      const current = progress[follower]!;
+      const previous = before?.progress[follower];
+      if (current === previous) continue;
+      const violation = this.#checkProgress(follower, previous, current, context);
+      if (violation !== undefined) return `${server} about ${follower}: ${violation}`;
     }
     return undefined;
   }
 
-  #flaw(follower: ServerId, was: Progress | undefined, now: Progress, is: ServerContext) {
-    const { matchIndex, nextIndex } = now;
-    const known = was?.matchIndex ?? 0;
+  #checkProgress(
+    follower: ServerId,
+    previous: Progress | undefined,
+    current: Progress,
+    context: ServerContext,
+  ) {
+    const { matchIndex, nextIndex } = current;
+    const previousMatch = previous?.matchIndex ?? 0;
     if (nextIndex <= matchIndex) return `nextIndex ${nextIndex} is not above matchIndex`;
-    if (matchIndex < known) return `matchIndex decreased from ${known} to ${matchIndex}`;
-    if (matchIndex === known) return undefined;
+    if (matchIndex < previousMatch)
+      return `matchIndex decreased from ${previousMatch} to ${matchIndex}`;
+    if (matchIndex === previousMatch) return undefined;
     this.sometimes['a leader learned what a follower has']++;
-    if (this.#has(follower, matchIndex, is)) return undefined;
+    if (this.#hasEntry(follower, matchIndex, context)) return undefined;
     return `entry ${matchIndex} is counted, and not on its disk`;
   }
 
-  #has(server: ServerId, index: number, { log, currentTerm }: ServerContext): boolean {
+  #hasEntry(server: ServerId, index: number, { log, currentTerm }: ServerContext): boolean {
     const term = log.termAt(index);
-    if (term === undefined || this.#robbed.has(server)) return true;
+    if (term === undefined || this.#damagedServers.has(server)) return true;
     const disk = this.#disks.of(server);
     // A response can arrive after its sender has overwritten the entry in a later term.
     return disk === undefined || disk.currentTerm > currentTerm || disk.holds(index, term);

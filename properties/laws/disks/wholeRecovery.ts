@@ -17,7 +17,7 @@ export const wholeRecovery: Law = {
 };
 
 /** The part of a server's starting state that comes from its disk. */
-interface Starting extends Pick<ServerContext, 'currentTerm' | 'votedFor' | 'log'> {
+interface RecoveredState extends Pick<ServerContext, 'currentTerm' | 'votedFor' | 'log'> {
   readonly snapshot: { readonly base: LogBase };
 }
 
@@ -31,13 +31,16 @@ class WholeRecoveryWatch implements Watch {
   readonly #disks = new DurableDisks();
 
   started(server: ServerId, step: Step): string | undefined {
-    const known = this.#disks.started(server, step);
-    if (known === undefined) return undefined;
-    const { pending } = known;
-    const found = writesFound(known, step.after.context);
-    if (found === undefined) return this.#lost(server, known, step.after.context);
-    if (found < pending.length) this.sometimes['a crash lost what was written and not synced']++;
-    if (found > 0) this.sometimes['a server starts with what it had not been told to be durable']++;
+    const expectedDisk = this.#disks.started(server, step);
+    if (expectedDisk === undefined) return undefined;
+    const { pending } = expectedDisk;
+    const survivedCount = countSurvivingWrites(expectedDisk, step.after.context);
+    if (survivedCount === undefined)
+      return this.#describeMismatch(server, expectedDisk, step.after.context);
+    if (survivedCount < pending.length)
+      this.sometimes['a crash lost what was written and not synced']++;
+    if (survivedCount > 0)
+      this.sometimes['a server starts with what it had not been told to be durable']++;
     return undefined;
   }
 
@@ -45,15 +48,15 @@ class WholeRecoveryWatch implements Watch {
     this.#disks.step(server, step);
   }
 
-  folderCopied(server: ServerId, found: Recovered): string | undefined {
-    const known = this.#disks.of(server);
-    if (known === undefined) return undefined;
-    const { currentTerm, votedFor, base, entries, snapshot = logStart } = found;
+  folderCopied(server: ServerId, recovered: Recovered): string | undefined {
+    const expectedDisk = this.#disks.of(server);
+    if (expectedDisk === undefined) return undefined;
+    const { currentTerm, votedFor, base, entries, snapshot = logStart } = recovered;
     const log = Log.empty(base).append(entries);
     const starting = { currentTerm, votedFor, log, snapshot: { base: snapshot } };
     this.sometimes['a copy was recovered when a segment had begun or gone']++;
-    return writesFound(known, starting) === undefined
-      ? this.#lost(server, known, starting)
+    return countSurvivingWrites(expectedDisk, starting) === undefined
+      ? this.#describeMismatch(server, expectedDisk, starting)
       : undefined;
   }
 
@@ -65,10 +68,10 @@ class WholeRecoveryWatch implements Watch {
     this.sometimes['recovery cut a torn batch off']++;
   }
 
-  #lost(server: ServerId, known: DurableDisk, is: Starting): string {
-    const had = `term ${known.currentTerm} and the log up to ${known.lastIndex}`;
-    const starts = `in term ${is.currentTerm} with the log up to ${is.log.lastIndex}`;
-    return `${server} had saved ${had}, but restarts ${starts}, which it never wrote`;
+  #describeMismatch(server: ServerId, expectedDisk: DurableDisk, state: RecoveredState): string {
+    const savedText = `term ${expectedDisk.currentTerm} and the log up to ${expectedDisk.lastIndex}`;
+    const recoveredText = `in term ${state.currentTerm} with the log up to ${state.log.lastIndex}`;
+    return `${server} had saved ${savedText}, but restarts ${recoveredText}, which it never wrote`;
   }
 }
 
@@ -76,21 +79,24 @@ class WholeRecoveryWatch implements Watch {
  * Returns how many pending writes survived completely (a part of the next may have survived too).
  * Returns the largest count that matches the recovered state, or undefined if none does.
  */
-function writesFound(known: DurableDisk, is: Starting): number | undefined {
-  const disk = known.copy();
-  let found = isFrom(disk, is) ? 0 : undefined;
-  for (const [i, write] of known.pending.entries()) {
+function countSurvivingWrites(
+  expectedDisk: DurableDisk,
+  state: RecoveredState,
+): number | undefined {
+  const disk = expectedDisk.copy();
+  let survivedCount = recoversTo(disk, state) ? 0 : undefined;
+  for (const [i, write] of expectedDisk.pending.entries()) {
     const parts = DurableDisk.partsOf(write);
     for (const part of parts) {
       disk.apply(part);
-      if (isFrom(disk, is)) found = part === parts.at(-1) ? i + 1 : i;
+      if (recoversTo(disk, state)) survivedCount = part === parts.at(-1) ? i + 1 : i;
     }
   }
-  return found;
+  return survivedCount;
 }
 
 /** Whether recovery from `disk` and the server's snapshot yields this starting state. */
-function isFrom(disk: DurableDisk, { currentTerm, votedFor, log, snapshot }: Starting) {
+function recoversTo(disk: DurableDisk, { currentTerm, votedFor, log, snapshot }: RecoveredState) {
   const { base } = snapshot;
   // A snapshot can be stored before its term is durable. The server has not voted in that term.
   const isOfLaterTerm = base.term > disk.currentTerm;

@@ -5,12 +5,12 @@
 import type { Configuration, Member } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';
 
-export function halvesOf({
+export function voterSetsOf({
   members,
   outgoing,
 }: Pick<Configuration, 'members' | 'outgoing'>): readonly (readonly ServerId[])[] {
-  const voters = (half: readonly Member[]) =>
-    half
+  const voters = (memberSet: readonly Member[]) =>
+    memberSet
       .filter(({ role }) => role === 'voter')
       .map(({ id }) => id)
       .sort();

@@ -3,7 +3,7 @@ import type { Step } from '../../../actors/serverActor.js';
 import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { halvesOf } from './halvesOf.js';
+import { voterSetsOf } from './halvesOf.js';
 
 /**
  * A leader appends a configuration only after it has committed the previous one (§6) and an entry
@@ -29,37 +29,38 @@ class OneChangeWatch implements Watch {
   };
 
   step(server: ServerId, { before, after, effects }: Step): string | undefined {
-    const { leadership, configuration: was, commitIndex } = before!.context;
-    if (leadership === undefined || after.context.configuration === was) return undefined;
+    const { leadership, configuration: previous, commitIndex } = before!.context;
+    if (leadership === undefined || after.context.configuration === previous) return undefined;
     for (const effect of effects) {
       if (effect.type !== 'persist') continue;
       const entry = effect.entries.find(({ kind }) => kind === 'configuration');
       if (entry === undefined) continue;
-      const where = `${server} changes the members at ${entry.index}`;
-      if (commitIndex < was.index) return `${where}, but ${was.index} is not committed`;
-      if (commitIndex < leadership.noOpIndex) return `${where} before its no-op commits`;
-      const is = decodeConfiguration(entry.index, entry.bytes);
-      if (!shareHalf(was, is)) return `${where} without a shared voter set`;
-      this.#count(was, is, leadership.noOpIndex);
+      const description = `${server} changes the members at ${entry.index}`;
+      if (commitIndex < previous.index)
+        return `${description}, but ${previous.index} is not committed`;
+      if (commitIndex < leadership.noOpIndex) return `${description} before its no-op commits`;
+      const next = decodeConfiguration(entry.index, entry.bytes);
+      if (!shareVoterSet(previous, next)) return `${description} without a shared voter set`;
+      this.#count(previous, next, leadership.noOpIndex);
     }
     return undefined;
   }
 
-  #count(was: Configuration, is: Configuration, noOpIndex: number): void {
+  #count(previous: Configuration, next: Configuration, noOpIndex: number): void {
     const { sometimes } = this;
     sometimes['members changed']++;
-    const isLearning = was.members.some(({ role }) => role === 'learner');
-    if (isLearning && is.outgoing.length > 0) sometimes['newcomers caught up, and got a vote']++;
-    if (isLearning && is.outgoing.length === 0) sometimes['a change was taken back']++;
-    if (was.outgoing.length > 0) sometimes['two majorities had to agree']++;
-    if (was.wanted.length > 0 && was.index < noOpIndex) {
+    const isLearning = previous.members.some(({ role }) => role === 'learner');
+    if (isLearning && next.outgoing.length > 0) sometimes['newcomers caught up, and got a vote']++;
+    if (isLearning && next.outgoing.length === 0) sometimes['a change was taken back']++;
+    if (previous.outgoing.length > 0) sometimes['two majorities had to agree']++;
+    if (previous.wanted.length > 0 && previous.index < noOpIndex) {
       sometimes['a later leader went on with a change']++;
     }
-    if (is.outgoing.length === 0 && is.members.length === 1) sometimes['one server was left']++;
+    if (next.outgoing.length === 0 && next.members.length === 1) sometimes['one server was left']++;
   }
 }
 
-function shareHalf(one: Configuration, other: Configuration): boolean {
-  const names = halvesOf(other).map(String);
-  return halvesOf(one).some((half) => names.includes(String(half)));
+function shareVoterSet(a: Configuration, b: Configuration): boolean {
+  const voterSets = voterSetsOf(b).map(String);
+  return voterSetsOf(a).some((voters) => voterSets.includes(String(voters)));
 }

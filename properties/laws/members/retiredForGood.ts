@@ -21,22 +21,25 @@ class RetiredWatch implements Watch {
   #retired: readonly ServerId[] = [];
   #index = 0;
   /** The configuration that was checked last. */
-  #seen: Configuration | undefined;
+  #lastChecked: Configuration | undefined;
 
   step(server: ServerId, { after }: Step): string | undefined {
-    const { configuration: c, commitIndex } = after.context;
-    if (c === this.#seen || c.index <= this.#index || commitIndex < c.index) return undefined;
-    this.#seen = c;
-    const present = [...c.members, ...c.outgoing].map(({ id }) => id);
-    const back = this.#retired.find((id) => present.includes(id));
-    if (back !== undefined) return `${back} was removed, and is a member again at ${c.index}`;
-    const forgotten = this.#retired.find((id) => !c.retired.includes(id));
+    const { configuration: config, commitIndex } = after.context;
+    if (config === this.#lastChecked || config.index <= this.#index || commitIndex < config.index)
+      return undefined;
+    this.#lastChecked = config;
+    const present = [...config.members, ...config.outgoing].map(({ id }) => id);
+    const returned = this.#retired.find((id) => present.includes(id));
+    if (returned !== undefined)
+      return `${returned} was removed, and is a member again at ${config.index}`;
+    const forgotten = this.#retired.find((id) => !config.retired.includes(id));
     if (forgotten !== undefined) {
-      return `${server} does not know at ${c.index} that ${forgotten} was removed`;
+      return `${server} does not know at ${config.index} that ${forgotten} was removed`;
     }
-    if (c.retired.length > this.#retired.length) this.sometimes['a server was removed for good']++;
-    this.#retired = c.retired;
-    this.#index = c.index;
+    if (config.retired.length > this.#retired.length)
+      this.sometimes['a server was removed for good']++;
+    this.#retired = config.retired;
+    this.#index = config.index;
     return undefined;
   }
 }

@@ -22,13 +22,13 @@ class CommittedEntriesMatchWatch implements Watch {
     const { prevLogIndex, term } = event;
     if (term !== after.context.currentTerm || prevLogIndex > commitIndex) return undefined;
     this.sometimes['entries came that follow from a committed one']++;
-    const isRefused = effects.some(
+    const isRejected = effects.some(
       (effect) =>
         effect.type === 'send' &&
         effect.message.type === 'AppendEntriesResponse' &&
         !effect.message.success,
     );
-    if (!isRefused) return undefined;
+    if (!isRejected) return undefined;
     return `${server} rejects entries after ${prevLogIndex}, but has committed ${commitIndex}`;
   }
 }

@@ -18,80 +18,85 @@ export const configurationFollowsTheLog: Law = {
 class ConfigurationWatch implements Watch {
   readonly sometimes = { 'a server used the configuration of its snapshot': 0 };
   /** The indexes of the configuration entries in each server's log, ascending. */
-  readonly #places = new Map<ServerId, number[]>();
+  readonly #configurationIndexes = new Map<ServerId, number[]>();
   /** The committed configurations as text, by index. */
   readonly #committed = new Map<number, string>();
 
   started(server: ServerId, { after }: Step): string | undefined {
     const { log } = after.context;
-    const places: number[] = [];
+    const indexes: number[] = [];
     for (let index = log.firstIndex; index <= log.lastIndex; index++) {
-      if (log.entryAt(index)!.kind === 'configuration') places.push(index);
+      if (log.entryAt(index)!.kind === 'configuration') indexes.push(index);
     }
-    this.#places.set(server, places);
-    return this.#agrees(server, after.context, places);
+    this.#configurationIndexes.set(server, indexes);
+    return this.#checkLatest(server, after.context, indexes);
   }
 
   step(server: ServerId, { before, after, effects }: Step): string | undefined {
-    const was = before!.context;
-    const is = after.context;
-    if (was.log === is.log && was.configuration === is.configuration) return undefined;
-    const places = this.#places.get(server) ?? [];
-    this.#places.set(server, places);
-    let isMoved = false;
+    const previous = before!.context;
+    const current = after.context;
+    if (previous.log === current.log && previous.configuration === current.configuration)
+      return undefined;
+    const indexes = this.#configurationIndexes.get(server) ?? [];
+    this.#configurationIndexes.set(server, indexes);
+    let hasChanged = false;
     for (const effect of effects) {
-      if (effect.type === 'persist' && changesPlaces(places, effect)) isMoved = true;
+      if (effect.type === 'persist' && updateIndexes(indexes, effect)) hasChanged = true;
     }
-    const latest = places.at(-1);
-    while (places.length > 0 && places[0]! <= is.log.base.index) places.shift();
+    const latest = indexes.at(-1);
+    while (indexes.length > 0 && indexes[0]! <= current.log.base.index) indexes.shift();
     // The latest configuration may have been compacted; the snapshot then holds it.
-    const isCovered = places.at(-1) !== latest || was.snapshot !== is.snapshot;
-    if (!isMoved && !isCovered && was.configuration === is.configuration) return undefined;
-    return this.#agrees(server, is, places);
+    const isCovered = indexes.at(-1) !== latest || previous.snapshot !== current.snapshot;
+    if (!hasChanged && !isCovered && previous.configuration === current.configuration)
+      return undefined;
+    return this.#checkLatest(server, current, indexes);
   }
 
   /** Checks that a committed configuration is the same on all servers, from log or snapshot. */
-  #isWhole(server: ServerId, { configuration, commitIndex }: ServerContext): string | undefined {
+  #checkCommitted(
+    server: ServerId,
+    { configuration, commitIndex }: ServerContext,
+  ): string | undefined {
     const { index } = configuration;
     if (index === 0 || index > commitIndex) return undefined;
-    const known = this.#committed.get(index);
-    const text = textOf(configuration);
-    if (known === undefined) this.#committed.set(index, text);
-    if (known === undefined || known === text) return undefined;
-    return `${server} has read ${text} from its snapshot, not ${known}`;
+    const firstSeen = this.#committed.get(index);
+    const text = configurationText(configuration);
+    if (firstSeen === undefined) this.#committed.set(index, text);
+    if (firstSeen === undefined || firstSeen === text) return undefined;
+    return `${server} has read ${text} from its snapshot, not ${firstSeen}`;
   }
 
-  #agrees(server: ServerId, context: ServerContext, places: readonly number[]) {
+  #checkLatest(server: ServerId, context: ServerContext, indexes: readonly number[]) {
     const { log, snapshot, configuration } = context;
-    const latest = places.at(-1);
-    let due = snapshot.configuration;
+    const latest = indexes.at(-1);
+    let expected = snapshot.configuration;
     if (latest === undefined) this.sometimes['a server used the configuration of its snapshot']++;
-    else due = decodeConfiguration(latest, log.entryAt(latest)!.bytes);
-    const where = latest === undefined ? 'of its snapshot' : 'at the end of its log';
-    if (textOf(configuration) !== textOf(due)) {
-      return `${server} uses the configuration of entry ${configuration.index}, not that ${where}`;
+    else expected = decodeConfiguration(latest, log.entryAt(latest)!.bytes);
+    const source = latest === undefined ? 'of its snapshot' : 'at the end of its log';
+    if (configurationText(configuration) !== configurationText(expected)) {
+      return `${server} uses the configuration of entry ${configuration.index}, not that ${source}`;
     }
-    return this.#isWhole(server, context);
+    return this.#checkCommitted(server, context);
   }
 }
 
 /** Updates `indexes` for a write. Returns whether a configuration was added or removed. */
-function changesPlaces(places: number[], { base, entries }: Persist): boolean {
-  const before = places.length;
-  if (base !== undefined) places.length = 0;
+function updateIndexes(indexes: number[], { base, entries }: Persist): boolean {
+  const countBefore = indexes.length;
+  if (base !== undefined) indexes.length = 0;
   const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
-  while (places.length > 0 && places.at(-1)! >= first) places.pop();
-  const isTaken = places.length < before;
-  const left = places.length;
-  for (const { kind, index } of entries) if (kind === 'configuration') places.push(index);
-  return isTaken || places.length > left;
+  while (indexes.length > 0 && indexes.at(-1)! >= first) indexes.pop();
+  const isTruncated = indexes.length < countBefore;
+  const remaining = indexes.length;
+  for (const { kind, index } of entries) if (kind === 'configuration') indexes.push(index);
+  return isTruncated || indexes.length > remaining;
 }
 
 /**
  * Formats all fields of a configuration. The stored encoding is unsuitable: it omits fields for
  * compatibility with the first release, so it would hide a field that is wrongly dropped.
  */
-function textOf(configuration: Configuration): string {
-  const all = Object.entries(configuration).filter(([name]) => name !== 'voters');
-  return JSON.stringify(all.sort(([a], [b]) => (a < b ? -1 : 1)));
+function configurationText(configuration: Configuration): string {
+  const fields = Object.entries(configuration).filter(([name]) => name !== 'voters');
+  return JSON.stringify(fields.sort(([a], [b]) => (a < b ? -1 : 1)));
 }

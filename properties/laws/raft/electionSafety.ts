@@ -13,14 +13,15 @@ export const electionSafety: Law = {
       sometimes,
       step(server, { before, after }) {
         const role = roleOf(after);
-        const was = roleOf(before!);
-        if (was === 'candidate' && role !== 'candidate' && role !== 'leader') {
+        const previousRole = roleOf(before!);
+        if (previousRole === 'candidate' && role !== 'candidate' && role !== 'leader') {
           sometimes['an election was lost']++;
         }
-        if (role !== 'leader' || was === 'leader') return undefined;
+        if (role !== 'leader' || previousRole === 'leader') return undefined;
         const term = after.context.currentTerm;
-        const other = leaders.get(term);
-        if (other !== undefined) return `${other} and ${server} were both elected in term ${term}`;
+        const earlierLeader = leaders.get(term);
+        if (earlierLeader !== undefined)
+          return `${earlierLeader} and ${server} were both elected in term ${term}`;
         leaders.set(term, server);
         sometimes['a leader was elected']++;
         return undefined;

@@ -20,23 +20,23 @@ class ElectionTimeoutsWatch implements Watch {
 
   step(server: ServerId, { event, after, effects }: Step): string | undefined {
     const { settings, currentTerm, configuration } = after.context;
-    const halves = configuration.voters;
-    const isDrawn =
+    const voterSets = configuration.voters;
+    const isRandomized =
       settings.electionTimeoutMinMs < settings.electionTimeoutMaxMs &&
       settings.retryMinMs < settings.retryMaxMs;
-    let isAnew = false;
+    let isTimerReset = false;
     for (const effect of effects) {
       if (effect.type !== 'setTimer' || effect.timer !== 'election') continue;
-      isAnew = true;
+      isTimerReset = true;
       const { minMs, maxMs } = effect;
       // A server that is a quorum by itself campaigns immediately.
-      const isAlone = maxMs === 0 && isQuorum(halves, (id) => id === server);
-      if (isDrawn && minMs >= maxMs && !isAlone)
+      const isAlone = maxMs === 0 && isQuorum(voterSets, (id) => id === server);
+      if (isRandomized && minMs >= maxMs && !isAlone)
         return `${server} uses a fixed election timeout of ${minMs} ms`;
     }
     if (event?.type !== 'AppendEntriesRequest' || event.term !== currentTerm) return undefined;
     if (roleOf(after) !== 'follower') return undefined;
-    if (!isAnew) return `${server} did not reset its timer for leader ${event.from}`;
+    if (!isTimerReset) return `${server} did not reset its timer for leader ${event.from}`;
     this.sometimes['a follower waited anew for its leader']++;
     return undefined;
   }

@@ -15,7 +15,7 @@ export const equalState: Law = {
 
 type Outcome = Applied['outcome'];
 
-interface Answered {
+interface FirstResult {
   readonly outcome: Outcome;
   readonly server: ServerId;
 }
@@ -26,27 +26,30 @@ class EqualStateWatch implements Watch {
     'the states of two servers were compared': 0,
   };
   /** The first result for each index, and the server that produced it. */
-  readonly #answered: Answered[] = [];
+  readonly #firstResults: FirstResult[] = [];
   /** The first state digest seen at each applied index. */
-  readonly #held = new Map<number, { readonly server: ServerId; readonly digest: string }>();
+  readonly #firstDigests = new Map<
+    number,
+    { readonly server: ServerId; readonly digest: string }
+  >();
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
     const { index } = entry;
-    const first = this.#answered[index];
+    const first = this.#firstResults[index];
     if (first === undefined) {
-      this.#answered[index] = { outcome, server };
+      this.#firstResults[index] = { outcome, server };
       return undefined;
     }
     if (first.server !== server) this.sometimes['an entry was answered by two servers']++;
-    if (isSame(first.outcome, outcome)) return undefined;
-    const [is, was] = [outcome, first.outcome].map((one) => JSON.stringify(one));
-    return `${server} got result ${is} for entry ${index}, but ${first.server} got ${was}`;
+    if (isSameOutcome(first.outcome, outcome)) return undefined;
+    const [actual, expected] = [outcome, first.outcome].map((result) => JSON.stringify(result));
+    return `${server} got result ${actual} for entry ${index}, but ${first.server} got ${expected}`;
   }
 
   stateSeen(server: ServerId, index: number, digest: string): string | undefined {
-    const first = this.#held.get(index);
+    const first = this.#firstDigests.get(index);
     if (first === undefined) {
-      this.#held.set(index, { server, digest });
+      this.#firstDigests.set(index, { server, digest });
       return undefined;
     }
     if (first.server !== server) this.sometimes['the states of two servers were compared']++;
@@ -56,9 +59,9 @@ class EqualStateWatch implements Watch {
 }
 
 /** Whether two outcomes are equal, with a fast path for primitive results. */
-function isSame(one: Outcome, other: Outcome): boolean {
-  if (one.type === 'done' && other.type === 'done' && one.value === other.value) {
-    return one.index === other.index;
+function isSameOutcome(a: Outcome, b: Outcome): boolean {
+  if (a.type === 'done' && b.type === 'done' && a.value === b.value) {
+    return a.index === b.index;
   }
-  return JSON.stringify(one) === JSON.stringify(other);
+  return JSON.stringify(a) === JSON.stringify(b);
 }

@@ -22,11 +22,11 @@ class FaithfulMessagesWatch implements Watch {
   step(server: ServerId, { event, effects }: Step): string | undefined {
     for (const effect of effects) {
       if (effect.type !== 'send' && effect.type !== 'sendChunk') continue;
-      this.#sent.add(textOf(effect.message, effect.to));
+      this.#sent.add(messageText(effect.message, effect.to));
     }
     if (event === undefined || !isMessage(event)) return undefined;
-    if (!this.#sent.has(textOf(event, server))) {
-      return `${event.from} has not sent ${server} this ${event.type}: ${textOf(event, server)}`;
+    if (!this.#sent.has(messageText(event, server))) {
+      return `${event.from} has not sent ${server} this ${event.type}: ${messageText(event, server)}`;
     }
     this.sometimes['a message arrived as it was sent']++;
     return undefined;
@@ -38,12 +38,12 @@ function isMessage(event: ServerEvent): event is Message {
 }
 
 /** Formats a message without its payload bytes, which Log Matching and Snapshots Agree check. */
-function textOf(message: Message, to: ServerId): string {
+function messageText(message: Message, to: ServerId): string {
   const { from, type, term } = message;
-  return `${from} ${to} ${type} ${term} ${restOf(message)}`;
+  return `${from} ${to} ${type} ${term} ${fieldsText(message)}`;
 }
 
-function restOf(m: Message): string {
+function fieldsText(m: Message): string {
   switch (m.type) {
     case 'PreVoteRequest':
       return `${m.lastLogIndex} ${m.lastLogTerm}`;

@@ -27,7 +27,7 @@ class FitLeadersWatch implements Watch {
     }
     // Before its no-op commits, a leader does not know which entries are committed.
     if (commitIndex < leadership.noOpIndex) return undefined;
-    if (!isAnswered(context, event.atMs) || after.context.leadership === undefined)
+    if (!hasResponsiveVoter(context, event.atMs) || after.context.leadership === undefined)
       return undefined;
     this.sometimes['a leader with a bad disk was about to hand over']++;
     if (after.context.leadership.transfer !== undefined) return undefined;
@@ -36,9 +36,12 @@ class FitLeadersWatch implements Watch {
 }
 
 /** Whether another voter has responded within the minimum election timeout. */
-function isAnswered({ id, configuration, leadership, settings }: ServerContext, atMs: number) {
-  return configuration.voters.flat().some((other) => {
-    const contactMs = leadership!.progress[other]?.contactMs ?? Number.NEGATIVE_INFINITY;
-    return other !== id && atMs - contactMs < settings.electionTimeoutMinMs;
+function hasResponsiveVoter(
+  { id, configuration, leadership, settings }: ServerContext,
+  atMs: number,
+) {
+  return configuration.voters.flat().some((voter) => {
+    const contactMs = leadership!.progress[voter]?.contactMs ?? Number.NEGATIVE_INFINITY;
+    return voter !== id && atMs - contactMs < settings.electionTimeoutMinMs;
   });
 }

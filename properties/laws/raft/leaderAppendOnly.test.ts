@@ -10,8 +10,8 @@ describe('Leader Append-Only, in a long log', () => {
   it('breaks within a few steps, wherever the entry is', () => {
     const run = new ToldRun(leaderAppendOnly);
     run.becomes('a', { role: 'leader', term: 3, log: terms });
-    const broken = [1, 2, 3, 4].map(() => run.becomes('a', { log: overwritten }));
-    expect(broken.find((one) => one !== undefined)).toContain('a lost entries');
+    const violations = [1, 2, 3, 4].map(() => run.becomes('a', { log: overwritten }));
+    expect(violations.find((violation) => violation !== undefined)).toContain('a lost entries');
   });
 
   it('breaks at the latest when the leader steps down', () => {

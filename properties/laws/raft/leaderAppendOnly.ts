@@ -21,68 +21,72 @@ export const leaderAppendOnly: Law = {
 };
 
 /** A copy of a leader's entries by index, and the index to compare next. */
-interface Office {
+interface LeaderLogCopy {
   readonly entries: (Entry | undefined)[];
   next: number;
 }
 
 class LeaderAppendOnlyWatch implements Watch {
   readonly sometimes = { 'a leader appended': 0 };
-  readonly #offices = new Map<ServerId, Office>();
+  readonly #copies = new Map<ServerId, LeaderLogCopy>();
 
   started(server: ServerId): undefined {
-    this.#offices.delete(server);
+    this.#copies.delete(server);
   }
 
   step(server: ServerId, { before, after }: Step): string | undefined {
-    const was = before!.context;
-    const is = after.context;
-    const led = was.leadership !== undefined;
-    const leads = is.leadership !== undefined;
-    if (!led && !leads) return undefined;
-    if (led && leads && was.log === is.log) return undefined;
-    if (!led) {
-      this.#takesOffice(server, is.log);
+    const previous = before!.context;
+    const current = after.context;
+    const wasLeader = previous.leadership !== undefined;
+    const isLeader = current.leadership !== undefined;
+    if (!wasLeader && !isLeader) return undefined;
+    if (wasLeader && isLeader && previous.log === current.log) return undefined;
+    if (!wasLeader) {
+      this.#copyLog(server, current.log);
       return undefined;
     }
-    if (leads) this.sometimes['a leader appended']++;
-    const office = this.#offices.get(server) ?? this.#takesOffice(server, was.log);
+    if (isLeader) this.sometimes['a leader appended']++;
+    const copy = this.#copies.get(server) ?? this.#copyLog(server, previous.log);
     // The step that deposes a leader may legitimately overwrite entries.
-    if (!leads) this.#offices.delete(server);
-    const holds = leads ? holdsOn(office, is.log, entriesPerStep) : holdsOn(office, was.log);
-    return holds ? undefined : `${server} lost entries while it led term ${was.currentTerm}`;
+    if (!isLeader) this.#copies.delete(server);
+    const isIntact = isLeader
+      ? matchesCopy(copy, current.log, entriesPerStep)
+      : matchesCopy(copy, previous.log);
+    return isIntact
+      ? undefined
+      : `${server} lost entries while it led term ${previous.currentTerm}`;
   }
 
-  #takesOffice(server: ServerId, log: Log): Office {
-    const office: Office = { entries: [], next: 0 };
+  #copyLog(server: ServerId, log: Log): LeaderLogCopy {
+    const copy: LeaderLogCopy = { entries: [], next: 0 };
     for (let index = log.firstIndex; index <= log.lastIndex; index++) {
-      office.entries[index] = log.entryAt(index);
+      copy.entries[index] = log.entryAt(index);
     }
-    this.#offices.set(server, office);
-    return office;
+    this.#copies.set(server, copy);
+    return copy;
   }
 }
 
 /** Whether the log still matches the copy at its end and in up to `checksMax` other entries. */
-function holdsOn(office: Office, log: Log, looksMax = log.length): boolean {
-  const { entries } = office;
+function matchesCopy(copy: LeaderLogCopy, log: Log, checksMax = log.length): boolean {
+  const { entries } = copy;
   const end = entries.length - 1;
-  if (log.lastIndex < end || !holds(log, end, entries[end])) return false;
+  if (log.lastIndex < end || !isUnchanged(log, end, entries[end])) return false;
   for (let index = entries.length; index <= log.lastIndex; index++) {
     entries[index] = log.entryAt(index);
   }
-  for (let looks = Math.min(looksMax, log.length); looks > 0; looks--) {
-    if (office.next < log.firstIndex || office.next > log.lastIndex) office.next = log.firstIndex;
-    if (!holds(log, office.next, entries[office.next])) return false;
-    office.next++;
+  for (let checks = Math.min(checksMax, log.length); checks > 0; checks--) {
+    if (copy.next < log.firstIndex || copy.next > log.lastIndex) copy.next = log.firstIndex;
+    if (!isUnchanged(log, copy.next, entries[copy.next])) return false;
+    copy.next++;
   }
   return true;
 }
 
 /** Whether the entry at `index` is unchanged, or was removed by compaction (§7). */
-function holds(log: Log, index: number, entry: Entry | undefined): boolean {
-  const is = log.entryAt(index);
-  if (is === entry || entry === undefined) return true;
-  if (is === undefined) return index < log.base.index || log.termAt(index) === entry.term;
-  return is.term === entry.term && sameContent(is, entry);
+function isUnchanged(log: Log, index: number, entry: Entry | undefined): boolean {
+  const actual = log.entryAt(index);
+  if (actual === entry || entry === undefined) return true;
+  if (actual === undefined) return index < log.base.index || log.termAt(index) === entry.term;
+  return actual.term === entry.term && sameContent(actual, entry);
 }

@@ -8,13 +8,13 @@ import type { ServerId } from '../../../machines/entry.js';
 import { roleOf } from '../../../machines/server.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-export const leadersWord: Law = {
+export const obeysTimeoutNow: Law = {
   name: 'Leader’s Word',
   sentence: 'A follower campaigns immediately on TimeoutNow, unless the message is stale.',
-  watch: () => new LeadersWordWatch(),
+  watch: () => new TimeoutNowWatch(),
 };
 
-class LeadersWordWatch implements Watch {
+class TimeoutNowWatch implements Watch {
   readonly sometimes = { 'a follower stood for election at its leader’s word': 0 };
 
   step(server: ServerId, { event, before, after }: Step): string | undefined {
@@ -24,13 +24,13 @@ class LeadersWordWatch implements Watch {
     if (event.term < currentTerm) {
       return isCandidate ? `${server} of term ${currentTerm} obeys term ${event.term}` : undefined;
     }
-    if (!mayStand(before!.context)) return undefined;
+    if (!canCampaign(before!.context)) return undefined;
     if (!isCandidate) return `${server} got TimeoutNow, but did not campaign immediately`;
     this.sometimes['a follower stood for election at its leader’s word']++;
     return undefined;
   }
 }
 
-function mayStand({ id, configuration, disk }: ServerContext): boolean {
-  return disk === 'ok' && configuration.voters.some((half) => half.includes(id));
+function canCampaign({ id, configuration, disk }: ServerContext): boolean {
+  return disk === 'ok' && configuration.voters.some((voters) => voters.includes(id));
 }

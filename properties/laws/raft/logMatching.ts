@@ -10,7 +10,7 @@ import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-interface Known {
+interface SeenEntry {
   readonly entry: Entry;
   readonly previousTerm: number;
   readonly server: ServerId;
@@ -25,52 +25,53 @@ export const logMatching: Law = {
 class LogMatchingWatch implements Watch {
   readonly sometimes = { 'an entry was in two logs': 0, 'a suffix was overwritten': 0 };
   /** The first entry seen for each index and term. */
-  readonly #known: Map<number, Known>[] = [];
+  readonly #seenEntries: Map<number, SeenEntry>[] = [];
 
   started(server: ServerId, { after }: Step): string | undefined {
     const { log } = after.context;
-    return this.#meetAll(server, log, log.slice(log.firstIndex, log.length));
+    return this.#checkEntries(server, log, log.slice(log.firstIndex, log.length));
   }
 
   step(server: ServerId, { before, after, effects }: Step): string | undefined {
     const { log } = after.context;
-    const was = before!.context.log;
-    if (log === was) return undefined;
+    const previousLog = before!.context.log;
+    if (log === previousLog) return undefined;
     for (const effect of effects) {
       if (effect.type === 'restore') {
         // The entries kept after an installed snapshot must continue it.
-        const broken = this.#meetAll(server, log, log.slice(log.firstIndex, 1));
-        if (broken !== undefined) return broken;
+        const violation = this.#checkEntries(server, log, log.slice(log.firstIndex, 1));
+        if (violation !== undefined) return violation;
       }
       if (effect.type !== 'persist' || effect.entries.length === 0) continue;
-      if (effect.entries[0]!.index <= was.lastIndex) this.sometimes['a suffix was overwritten']++;
-      const broken = this.#meetAll(server, log, effect.entries);
-      if (broken !== undefined) return broken;
+      if (effect.entries[0]!.index <= previousLog.lastIndex)
+        this.sometimes['a suffix was overwritten']++;
+      const violation = this.#checkEntries(server, log, effect.entries);
+      if (violation !== undefined) return violation;
     }
     return undefined;
   }
 
-  #meetAll(server: ServerId, log: Log, entries: readonly Entry[]): string | undefined {
+  #checkEntries(server: ServerId, log: Log, entries: readonly Entry[]): string | undefined {
     for (const entry of entries) {
-      const broken = this.#meet(server, log, entry);
-      if (broken !== undefined) return broken;
+      const violation = this.#checkEntry(server, log, entry);
+      if (violation !== undefined) return violation;
     }
     return undefined;
   }
 
-  #meet(server: ServerId, log: Log, entry: Entry): string | undefined {
+  #checkEntry(server: ServerId, log: Log, entry: Entry): string | undefined {
     const { index, term } = entry;
-    const byTerm = (this.#known[index] ??= new Map());
+    const byTerm = (this.#seenEntries[index] ??= new Map());
     const previousTerm = log.termAt(index - 1);
     if (previousTerm === undefined) return undefined;
-    const met = byTerm.get(term);
-    if (met === undefined) {
+    const seen = byTerm.get(term);
+    if (seen === undefined) {
       byTerm.set(term, { entry, previousTerm, server });
       return undefined;
     }
     this.sometimes['an entry was in two logs']++;
-    if (met.previousTerm === previousTerm && sameContent(met.entry, entry)) return undefined;
-    return `entry ${index} of term ${term} differs between ${met.server} and ${server}`;
+    if (seen.previousTerm === previousTerm && sameContent(seen.entry, entry)) return undefined;
+    return `entry ${index} of term ${term} differs between ${seen.server} and ${server}`;
   }
 }
 
@@ -80,5 +81,5 @@ export function sameContent(a: Entry, b: Entry): boolean {
   if (a.sessionId !== b.sessionId || a.sequence !== b.sequence) return false;
   if (a.kind !== b.kind || a.stampMs !== b.stampMs || a.bytes.length !== b.bytes.length)
     return false;
-  return a.bytes.every((byte, at) => byte === b.bytes[at]);
+  return a.bytes.every((byte, offset) => byte === b.bytes[offset]);
 }

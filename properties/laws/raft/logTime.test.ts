@@ -5,32 +5,37 @@ import { entry } from '../../support/script.js';
 import { logTime } from './logTime.js';
 
 function logOf(...stamps: readonly number[]): Log {
-  const entries = stamps.map((stampMs, at) => ({ ...entry(at + 1, 1), stampMs }));
+  const entries = stamps.map((stampMs, offset) => ({ ...entry(offset + 1, 1), stampMs }));
   return Log.empty(logStart).append(entries);
 }
 
 /** Returns what the invariant reports for a step from log `before` to log `after`. */
-function said(before: Log, after: Log, event: object = { type: 'AppendEntriesRequest' }) {
+function checkStep(before: Log, after: Log, event: object = { type: 'AppendEntriesRequest' }) {
   const watch = logTime.watch();
-  const at = (log: Log) => ({ context: { log } });
-  const step = { event, before: at(before), after: at(after), effects: [] } as unknown as Step;
+  const snapshotWith = (log: Log) => ({ context: { log } });
+  const step = {
+    event,
+    before: snapshotWith(before),
+    after: snapshotWith(after),
+    effects: [],
+  } as unknown as Step;
   return { detail: watch.step!('s1', step), sometimes: Object.values(watch.sometimes)[0] };
 }
 
 describe('log time', () => {
   it('may stay the same or increase', () => {
-    expect(said(logOf(5), logOf(5, 5, 7)).detail).toBeUndefined();
+    expect(checkStep(logOf(5), logOf(5, 5, 7)).detail).toBeUndefined();
   });
 
   it('breaks when an entry is stamped earlier than its predecessor', () => {
-    expect(said(logOf(5), logOf(5, 4)).detail).toBe('entry 2 of s1 is stamped 1 ms too early');
+    expect(checkStep(logOf(5), logOf(5, 4)).detail).toBe('entry 2 of s1 is stamped 1 ms too early');
     const long = logOf(...Array.from({ length: 100 }, (_, n) => n));
-    expect(said(logOf(0), long).detail).toBeUndefined();
+    expect(checkStep(logOf(0), long).detail).toBeUndefined();
   });
 
   it('counts a leader whose wall clock is behind', () => {
     const request = { type: 'ClientRequest', wallMs: 3 };
-    expect(said(logOf(5), logOf(5, 5), request).sometimes).toBe(1);
-    expect(said(logOf(2), logOf(2, 3), request).sometimes).toBe(0);
+    expect(checkStep(logOf(5), logOf(5, 5), request).sometimes).toBe(1);
+    expect(checkStep(logOf(2), logOf(2, 3), request).sometimes).toBe(0);
   });
 });

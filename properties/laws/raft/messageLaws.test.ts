@@ -12,8 +12,8 @@ import { committedEntriesMatch } from './committedEntriesMatch.js';
 import { electionTimeouts } from './electionTimeouts.js';
 import { faithfulMessages } from './faithfulMessages.js';
 import { fitLeaders } from './fitLeaders.js';
-import { leadersWord } from './leadersWord.js';
-import { piecesInOrder } from './piecesInOrder.js';
+import { obeysTimeoutNow } from './leadersWord.js';
+import { chunksInOrder } from './piecesInOrder.js';
 
 const append = {
   type: 'AppendEntriesRequest',
@@ -43,8 +43,8 @@ describe('Faithful Messages', () => {
     ]) {
       const run = new WritingRun(faithfulMessages);
       run.steps('a', {}, undefined, [sends('b', append)]);
-      const broken = run.steps('b', {}, { ...append, ...change });
-      expect(broken, JSON.stringify(change)).toContain('has not sent b');
+      const violation = run.steps('b', {}, { ...append, ...change });
+      expect(violation, JSON.stringify(change)).toContain('has not sent b');
     }
   });
 
@@ -86,24 +86,28 @@ describe('Election Timeouts', () => {
 });
 
 describe('Leader’s Word', () => {
-  const now = { type: 'TimeoutNowRequest', from: 'a', atMs: 0, term: 1 } as const;
+  const timeoutNow = { type: 'TimeoutNowRequest', from: 'a', atMs: 0, term: 1 } as const;
 
   it('breaks when a follower does not campaign immediately on TimeoutNow', () => {
-    const run = new WritingRun(leadersWord);
-    expect(run.becomes('b', 'preCandidate').steps('b', {}, now)).toContain('immediately');
+    const run = new WritingRun(obeysTimeoutNow);
+    expect(run.becomes('b', 'preCandidate').steps('b', {}, timeoutNow)).toContain('immediately');
   });
 
   it('breaks when a server obeys a TimeoutNow of an older term', () => {
-    const run = new WritingRun(leadersWord);
+    const run = new WritingRun(obeysTimeoutNow);
     run.starts('b', { term: 2 });
-    expect(run.becomes('b', 'candidate').steps('b', { currentTerm: 3 }, now)).toContain('obeys');
+    expect(run.becomes('b', 'candidate').steps('b', { currentTerm: 3 }, timeoutNow)).toContain(
+      'obeys',
+    );
   });
 
   it('holds for a follower that campaigns immediately, and for one that cannot campaign', () => {
-    const run = new WritingRun(leadersWord);
-    expect(run.becomes('b', 'candidate').steps('b', { currentTerm: 2 }, now)).toBeUndefined();
+    const run = new WritingRun(obeysTimeoutNow);
+    expect(
+      run.becomes('b', 'candidate').steps('b', { currentTerm: 2 }, timeoutNow),
+    ).toBeUndefined();
     run.steps('c', { disk: 'full' });
-    expect(run.steps('c', {}, now)).toBeUndefined();
+    expect(run.steps('c', {}, timeoutNow)).toBeUndefined();
   });
 });
 
@@ -139,33 +143,33 @@ describe('Committed Entries Match', () => {
 });
 
 describe('Pieces In Order', () => {
-  function piece(index: number, offset: number): StoreChunk {
+  function chunk(index: number, offset: number): StoreChunk {
     const bytes = new Uint8Array(10);
     return { type: 'storeChunk', base: logBase(index, 1), offset, bytes, isLast: false };
   }
 
   it('breaks when a chunk does not start where the previous one ends', () => {
-    for (const wrong of [piece(5, 20), piece(5, 5), piece(6, 10)]) {
-      const run = new WritingRun(piecesInOrder);
-      expect(run.steps('b', {}, undefined, [piece(5, 0)])).toBeUndefined();
+    for (const wrong of [chunk(5, 20), chunk(5, 5), chunk(6, 10)]) {
+      const run = new WritingRun(chunksInOrder);
+      expect(run.steps('b', {}, undefined, [chunk(5, 0)])).toBeUndefined();
       expect(run.steps('b', {}, undefined, [wrong])).toContain('after byte 10');
     }
   });
 
   it('breaks when an older snapshot replaces a newer one', () => {
-    const run = new WritingRun(piecesInOrder);
+    const run = new WritingRun(chunksInOrder);
     const request = { from: 'a', term: 1, offset: 0, bytes: new Uint8Array(10), isLast: false };
-    const under = chunkTaken({ ...request, base: logBase(5, 1) });
-    run.steps('b', { installation: under });
+    const installation = chunkTaken({ ...request, base: logBase(5, 1) });
+    run.steps('b', { installation });
     const base = logBase(4, 1);
     const type = 'InstallSnapshotRequest';
     const older = { type, ...request, base, atMs: 0, sentMs: 0 } as const;
-    expect(run.steps('b', {}, older, [piece(4, 0)])).toContain('abandons snapshot 5 for 4');
+    expect(run.steps('b', {}, older, [chunk(4, 0)])).toContain('abandons snapshot 5 for 4');
   });
 
   it('holds for consecutive chunks, and for a transfer that restarts', () => {
-    const run = new WritingRun(piecesInOrder);
-    for (const next of [piece(5, 0), piece(5, 10), piece(5, 0), piece(6, 0), piece(6, 10)]) {
+    const run = new WritingRun(chunksInOrder);
+    for (const next of [chunk(5, 0), chunk(5, 10), chunk(5, 0), chunk(6, 0), chunk(6, 10)]) {
       expect(run.steps('b', {}, undefined, [next])).toBeUndefined();
     }
     expect(run.watch.sometimes).toEqual({ 'a piece of a snapshot followed another': 2 });
@@ -176,7 +180,7 @@ describe('Fit Leaders', () => {
   const heartbeat = { type: 'timer.heartbeat', atMs: 1_000 } as const;
 
   /** A leader with commit index 4 that last got a response from `b` at `contactMs`. */
-  function leads(
+  function leaderState(
     disk: DiskCondition,
     contactMs: number,
     noOpIndex = 4,
@@ -188,24 +192,28 @@ describe('Fit Leaders', () => {
 
   it('breaks when a leader with a bad disk keeps leading although a voter responds', () => {
     const run = new WritingRun(fitLeaders);
-    run.steps('a', leads('full', 950));
+    run.steps('a', leaderState('full', 950));
     expect(run.steps('a', {}, heartbeat)).toContain('a disk that is full');
   });
 
   it('holds if no voter responds, the disk works, or the no-op is not committed', () => {
-    for (const given of [leads('full', 0), leads('ok', 950), leads('full', 950, 5)]) {
+    for (const state of [
+      leaderState('full', 0),
+      leaderState('ok', 950),
+      leaderState('full', 950, 5),
+    ]) {
       const run = new WritingRun(fitLeaders);
-      run.steps('a', given);
+      run.steps('a', state);
       expect(run.steps('a', {}, heartbeat)).toBeUndefined();
     }
   });
 
   it('holds if the leader starts a transfer', () => {
     const run = new WritingRun(fitLeaders);
-    const { leadership } = leads('stalled', 950);
-    run.steps('a', leads('stalled', 950));
+    const { leadership } = leaderState('stalled', 950);
+    run.steps('a', leaderState('stalled', 950));
     const transfer = { to: 'b', sinceMs: 1_000, isTold: false };
-    const handing = { ...leadership!, transfer };
-    expect(run.steps('a', { leadership: handing }, heartbeat)).toBeUndefined();
+    const transferring = { ...leadership!, transfer };
+    expect(run.steps('a', { leadership: transferring }, heartbeat)).toBeUndefined();
   });
 });

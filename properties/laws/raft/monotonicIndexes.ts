@@ -23,56 +23,58 @@ class MonotonicIndexesWatch implements Watch {
   readonly sometimes = { 'a server applied more than its snapshot covered': 0 };
   readonly #indexes = new Map<ServerId, Indexes>();
   /** The index of the newest snapshot in each server's folder. */
-  readonly #placed = new Map<ServerId, number>();
+  readonly #snapshotIndexes = new Map<ServerId, number>();
 
   snapshotPlaced(server: ServerId, index: number): undefined {
-    this.#placed.set(server, Math.max(index, this.#placed.get(server) ?? 0));
+    this.#snapshotIndexes.set(server, Math.max(index, this.#snapshotIndexes.get(server) ?? 0));
   }
 
   folderReplaced(server: ServerId): void {
-    this.#placed.delete(server);
+    this.#snapshotIndexes.delete(server);
   }
 
   started(server: ServerId, { after }: Step): string | undefined {
     const { commitIndex, snapshot } = after.context;
     const { index } = snapshot.base;
     this.#indexes.set(server, { committed: commitIndex, applied: index });
-    const placed = this.#placed.get(server) ?? 0;
-    if (index >= placed) return undefined;
-    return `${server} had a snapshot of entry ${placed}, and starts from that of ${index}`;
+    const newestIndex = this.#snapshotIndexes.get(server) ?? 0;
+    if (index >= newestIndex) return undefined;
+    return `${server} had a snapshot of entry ${newestIndex}, and starts from that of ${index}`;
   }
 
   step(server: ServerId, { before, after, effects }: Step): string | undefined {
-    const was = before!.context.commitIndex;
+    const previousCommit = before!.context.commitIndex;
     const { commitIndex } = after.context;
-    if (commitIndex === was) return undefined;
-    if (commitIndex < was) return `the commit index of ${server} went back from ${was}`;
-    const indexes = this.#of(server);
+    if (commitIndex === previousCommit) return undefined;
+    if (commitIndex < previousCommit)
+      return `the commit index of ${server} went back from ${previousCommit}`;
+    const indexes = this.#indexesOf(server);
     indexes.committed = commitIndex;
     for (const effect of effects) {
       if (effect.type !== 'restore') continue;
-      if (effect.base.index < indexes.applied) return this.#wentBack(server, effect.base.index);
+      if (effect.base.index < indexes.applied)
+        return this.#describeRegression(server, effect.base.index);
       indexes.applied = effect.base.index;
     }
     return undefined;
   }
 
   applied(server: ServerId, { entry: { index } }: Applied): string | undefined {
-    const indexes = this.#of(server);
+    const indexes = this.#indexesOf(server);
     if (index > indexes.committed) return `${server} applied entry ${index}, not yet committed`;
-    if (index <= indexes.applied) return this.#wentBack(server, index);
+    if (index <= indexes.applied) return this.#describeRegression(server, index);
     indexes.applied = index;
-    if (this.#placed.has(server)) {
+    if (this.#snapshotIndexes.has(server)) {
       this.sometimes['a server applied more than its snapshot covered']++;
     }
     return undefined;
   }
 
-  #wentBack(server: ServerId, index: number): string {
-    return `${server} went back to entry ${index} after it had applied ${this.#of(server).applied}`;
+  #describeRegression(server: ServerId, index: number): string {
+    return `${server} went back to entry ${index} after it had applied ${this.#indexesOf(server).applied}`;
   }
 
-  #of(server: ServerId): Indexes {
+  #indexesOf(server: ServerId): Indexes {
     let indexes = this.#indexes.get(server);
     if (indexes === undefined) this.#indexes.set(server, (indexes = { committed: 0, applied: 0 }));
     return indexes;

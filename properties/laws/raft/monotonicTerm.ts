@@ -10,14 +10,14 @@ export const monotonicTerm: Law = {
     'The term of a server never decreases while it runs, nor falls below a term that it ' +
     'has led.',
   watch() {
-    const elected = new Map<ServerId, number>();
+    const lastLedTerms = new Map<ServerId, number>();
     const sometimes = { 'a server restarted': 0 };
     return {
       sometimes,
       started(server, { after }) {
-        const term = elected.get(server);
+        const term = lastLedTerms.get(server);
         if (term === undefined) {
-          elected.set(server, 0);
+          lastLedTerms.set(server, 0);
           return undefined;
         }
         sometimes['a server restarted']++;
@@ -25,12 +25,12 @@ export const monotonicTerm: Law = {
         return `${server} led term ${term}, but restarts in term ${after.context.currentTerm}`;
       },
       folderReplaced(server, isAnotherStore) {
-        if (isAnotherStore) elected.delete(server);
+        if (isAnotherStore) lastLedTerms.delete(server);
       },
       step(server, { before, after }) {
         const { currentTerm } = after.context;
         if (currentTerm < before!.context.currentTerm) return `the term of ${server} went back`;
-        if (after.context.leadership !== undefined) elected.set(server, currentTerm);
+        if (after.context.leadership !== undefined) lastLedTerms.set(server, currentTerm);
         return undefined;
       },
     };

@@ -7,38 +7,45 @@ import type { StoreChunk } from '../../../machines/effects.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-export const piecesInOrder: Law = {
+export const chunksInOrder: Law = {
   name: 'Pieces In Order',
   sentence: 'Snapshot chunks are stored in order, and an older snapshot never replaces a newer.',
-  watch: () => new PiecesInOrderWatch(),
+  watch: () => new ChunksInOrderWatch(),
 };
 
-class PiecesInOrderWatch implements Watch {
+class ChunksInOrderWatch implements Watch {
   readonly sometimes = { 'a piece of a snapshot followed another': 0 };
   /** The index of the snapshot that each server is receiving, and the end offset so far. */
-  readonly #aside = new Map<ServerId, { readonly index: number; readonly end: number }>();
+  readonly #partialSnapshots = new Map<
+    ServerId,
+    { readonly index: number; readonly end: number }
+  >();
 
   started(server: ServerId): undefined {
-    this.#aside.delete(server);
+    this.#partialSnapshots.delete(server);
   }
 
   step(server: ServerId, { event, before, effects }: Step): string | undefined {
     for (const effect of effects) {
       if (effect.type !== 'storeChunk') continue;
-      const under = before!.context.installation;
-      const isOfOneLeader = event?.type === 'InstallSnapshotRequest' && event.term === under?.term;
-      if (isOfOneLeader && effect.base.index < under!.base.index) {
-        return `${server} abandons snapshot ${under!.base.index} for ${effect.base.index}`;
+      const installation = before!.context.installation;
+      const isFromSameLeader =
+        event?.type === 'InstallSnapshotRequest' && event.term === installation?.term;
+      if (isFromSameLeader && effect.base.index < installation!.base.index) {
+        return `${server} abandons snapshot ${installation!.base.index} for ${effect.base.index}`;
       }
-      const flaw = this.#flaw(server, effect);
-      if (flaw !== undefined) return flaw;
+      const violation = this.#checkChunk(server, effect);
+      if (violation !== undefined) return violation;
     }
     return undefined;
   }
 
-  #flaw(server: ServerId, { base: { index }, offset, bytes }: StoreChunk): string | undefined {
-    const before = this.#aside.get(server);
-    this.#aside.set(server, { index, end: offset + bytes.length });
+  #checkChunk(
+    server: ServerId,
+    { base: { index }, offset, bytes }: StoreChunk,
+  ): string | undefined {
+    const before = this.#partialSnapshots.get(server);
+    this.#partialSnapshots.set(server, { index, end: offset + bytes.length });
     if (offset === 0) return undefined;
     this.sometimes['a piece of a snapshot followed another']++;
     if (before?.index === index && before.end === offset) return undefined;

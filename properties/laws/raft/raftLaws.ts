@@ -12,12 +12,12 @@ import { faithfulMessages } from './faithfulMessages.js';
 import { fitLeaders } from './fitLeaders.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';
 import { leaderCompleteness } from './leaderCompleteness.js';
-import { leadersWord } from './leadersWord.js';
+import { obeysTimeoutNow } from './leadersWord.js';
 import { logMatching } from './logMatching.js';
 import { logTime } from './logTime.js';
 import { monotonicIndexes } from './monotonicIndexes.js';
 import { monotonicTerm } from './monotonicTerm.js';
-import { piecesInOrder } from './piecesInOrder.js';
+import { chunksInOrder } from './piecesInOrder.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 import { readsAreFresh } from './readsAreFresh.js';
 import { stateMachineSafety } from './stateMachineSafety.js';
@@ -37,9 +37,9 @@ export const raftLaws: readonly Law[] = [
   readsAreFresh,
   faithfulMessages,
   electionTimeouts,
-  leadersWord,
+  obeysTimeoutNow,
   committedEntriesMatch,
-  piecesInOrder,
+  chunksInOrder,
   fitLeaders,
   unreachableLines,
 ];

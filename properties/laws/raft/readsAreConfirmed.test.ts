@@ -7,10 +7,10 @@ import { WritingRun } from '../../support/writingRun.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 
 const leadership = { progress: {} } as unknown as Leadership;
-const answer = { type: 'confirmReads', batch: 1, readIndex: 4 } as const;
+const confirmation = { type: 'confirmReads', batch: 1, readIndex: 4 } as const;
 
 /** Three servers. Server `a` leads in term 2. */
-class Reading extends WritingRun {
+class ReadRun extends WritingRun {
   constructor(leaseReads = false) {
     super(readsAreConfirmed);
     for (const id of ['a', 'b', 'c']) this.starts(id, { term: 2 });
@@ -18,13 +18,13 @@ class Reading extends WritingRun {
     this.steps('a', { leadership, settings, commitIndex: 4 });
   }
 
-  asks(atMs: number): this {
+  requestsRead(atMs: number): this {
     expect(this.steps('a', {}, { type: 'ReadRequest', batch: 1, atMs })).toBeUndefined();
     return this;
   }
 
   /** A follower receives the message that `a` sent at `sentMs`. */
-  hears(id: string, sentMs: number): this {
+  receives(id: string, sentMs: number): this {
     this.steps(id, {}, { ...appendEntries({ from: 'a', term: 2 }), sentMs });
     return this;
   }
@@ -32,23 +32,23 @@ class Reading extends WritingRun {
   /** The follower's response arrives, and `a` confirms the read. */
   confirms(from: string, sentMs: number, atMs = sentMs): string | undefined {
     const event = { ...appended({ from, term: 2, match: 4 }), sentMs, atMs };
-    return this.steps('a', {}, event, [answer]);
+    return this.steps('a', {}, event, [confirmation]);
   }
 }
 
 describe('Confirmed Reads', () => {
   it('holds if a majority has acknowledged a message sent after the read', () => {
-    expect(new Reading().asks(100.5).hears('b', 100).confirms('b', 100)).toBeUndefined();
+    expect(new ReadRun().requestsRead(100.5).receives('b', 100).confirms('b', 100)).toBeUndefined();
   });
 
   it('breaks if the message was sent earlier, or was never received', () => {
-    const since = /no majority has acknowledged a later message/u;
-    expect(new Reading().asks(100).hears('b', 99).confirms('b', 99)).toMatch(since);
-    expect(new Reading().asks(100).hears('b', 99).confirms('b', 100)).toMatch(since);
+    const noQuorum = /no majority has acknowledged a later message/u;
+    expect(new ReadRun().requestsRead(100).receives('b', 99).confirms('b', 99)).toMatch(noQuorum);
+    expect(new ReadRun().requestsRead(100).receives('b', 99).confirms('b', 100)).toMatch(noQuorum);
   });
 
   it('breaks if the response is to a message of an older term', () => {
-    const run = new Reading().asks(100);
+    const run = new ReadRun().requestsRead(100);
     run.steps('b', {}, { ...appendEntries({ from: 'a', term: 1 }), sentMs: 150 });
     const refusal = conflicted({
       from: 'b',
@@ -57,31 +57,35 @@ describe('Confirmed Reads', () => {
       conflictTerm: 0,
       conflictIndex: 1,
     });
-    const broken = run.steps('a', {}, { ...refusal, sentMs: 150 }, [answer]);
-    expect(broken).toMatch(/no majority/u);
+    const violation = run.steps('a', {}, { ...refusal, sentMs: 150 }, [confirmation]);
+    expect(violation).toMatch(/no majority/u);
   });
 
   it('breaks if the read index is stale, or a newer leader was elected', () => {
-    const behind = new Reading();
+    const behind = new ReadRun();
     behind.steps('c', { commitIndex: 5 });
-    expect(behind.asks(100).hears('b', 100).confirms('b', 100)).toMatch(/5 was committed/u);
-    const deposed = new Reading();
+    expect(behind.requestsRead(100).receives('b', 100).confirms('b', 100)).toMatch(
+      /5 was committed/u,
+    );
+    const deposed = new ReadRun();
     deposed.steps('c', { leadership, currentTerm: 3 });
-    expect(deposed.asks(100).hears('b', 100).confirms('b', 100)).toMatch(/elected in term 3/u);
+    expect(deposed.requestsRead(100).receives('b', 100).confirms('b', 100)).toMatch(
+      /elected in term 3/u,
+    );
   });
 
   it('holds under a lease until it expires or TimeoutNow is sent', () => {
-    const leased = () => new Reading(true).hears('b', 100);
-    const asked = (run: Reading, atMs: number) => {
+    const leased = () => new ReadRun(true).receives('b', 100);
+    const readAt = (run: ReadRun, atMs: number) => {
       run.steps('a', {}, { ...appended({ from: 'b', term: 2, match: 4 }), sentMs: 100 });
-      return run.steps('a', {}, { type: 'ReadRequest', batch: 1, atMs }, [answer]);
+      return run.steps('a', {}, { type: 'ReadRequest', batch: 1, atMs }, [confirmation]);
     };
-    expect(asked(leased(), 279)).toBeUndefined();
-    expect(asked(leased(), 281)).toMatch(/in the last 180 ms/u);
-    const told = leased();
-    told.steps('a', {}, undefined, [
+    expect(readAt(leased(), 279)).toBeUndefined();
+    expect(readAt(leased(), 281)).toMatch(/in the last 180 ms/u);
+    const transferring = leased();
+    transferring.steps('a', {}, undefined, [
       { type: 'send', to: 'c', message: timeoutNow({ from: 'a', term: 2 }), awaits: 0 },
     ]);
-    expect(asked(told, 150)).toMatch(/after it sent TimeoutNow/u);
+    expect(readAt(transferring, 150)).toMatch(/after it sent TimeoutNow/u);
   });
 });

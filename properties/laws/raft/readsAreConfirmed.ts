@@ -19,13 +19,13 @@ export const readsAreConfirmed: Law = {
 };
 
 /** A message from a leader: its term, and its send time on the leader's clock, in ms. */
-interface Heard {
+interface LeaderMessage {
   readonly term: number;
   readonly sentMs: number;
 }
 
 /** A read that waits to be confirmed. */
-interface Asked {
+interface PendingRead {
   readonly atMs: number;
   /** The cluster's commit index and latest leader term when the read arrived. */
   readonly committed: number;
@@ -33,77 +33,82 @@ interface Asked {
 }
 
 /** What one leader has sent and received in one term. */
-class Office {
+class LeaderTerm {
   readonly term: number;
   /** For each follower, the send time of the latest message that it has acknowledged. */
-  readonly answered = new Map<ServerId, number>();
-  readonly reads = new Map<number, Asked>();
-  hasToldToStand = false;
-  hasGivenUpTransfer = false;
+  readonly acknowledgedSentMs = new Map<ServerId, number>();
+  readonly reads = new Map<number, PendingRead>();
+  hasSentTimeoutNow = false;
+  hasAbortedTransfer = false;
 
   constructor(term: number) {
     this.term = term;
   }
 }
 
-const ended = 'by a lease after it sent TimeoutNow';
+const leaseEndedReason = 'by a lease after it sent TimeoutNow';
 
 class ConfirmedReadsWatch implements Watch {
   readonly sometimes = {
     'a read was confirmed while a snapshot was sent': 0,
     'a read came when a transfer had been given up, where leases hold': 0,
   };
-  readonly #offices = new Map<ServerId, Office>();
+  readonly #leaders = new Map<ServerId, LeaderTerm>();
   /** The latest message that each follower has received from each leader. */
-  readonly #heard = new Map<string, Heard>();
+  readonly #lastReceived = new Map<string, LeaderMessage>();
   #committed = 0;
   /** The latest term that had a leader. */
   #electedTerm = 0;
 
   started(server: ServerId): undefined {
-    this.#offices.delete(server);
+    this.#leaders.delete(server);
   }
 
   step(server: ServerId, { event, before, after, effects }: Step): string | undefined {
     const { context } = after;
     this.#committed = Math.max(this.#committed, context.commitIndex);
-    if (event !== undefined) this.#hears(server, event, context);
+    if (event !== undefined) this.#onMessage(server, event, context);
     if (context.leadership === undefined) return undefined;
     this.#electedTerm = Math.max(this.#electedTerm, context.currentTerm);
-    const office = this.#officeOf(server, context.currentTerm);
-    if (event?.type === 'ReadRequest') this.#asks(office, event.batch, event.atMs, context);
+    const leader = this.#leaderOf(server, context.currentTerm);
+    if (event?.type === 'ReadRequest')
+      this.#onReadRequest(leader, event.batch, event.atMs, context);
     const hadTransfer = before?.context.leadership?.transfer?.isTold === true;
-    if (hadTransfer && context.leadership.transfer === undefined) office.hasGivenUpTransfer = true;
-    return this.#says(server, office, event, context, effects);
+    if (hadTransfer && context.leadership.transfer === undefined) leader.hasAbortedTransfer = true;
+    return this.#checkEffects(server, leader, event, context, effects);
   }
 
-  #officeOf(server: ServerId, term: number): Office {
-    const known = this.#offices.get(server);
-    if (known?.term === term) return known;
-    const office = new Office(term);
-    this.#offices.set(server, office);
-    return office;
+  #leaderOf(server: ServerId, term: number): LeaderTerm {
+    const existing = this.#leaders.get(server);
+    if (existing?.term === term) return existing;
+    const leader = new LeaderTerm(term);
+    this.#leaders.set(server, leader);
+    return leader;
   }
 
-  #hears(server: ServerId, event: ServerEvent, { currentTerm, leadership }: ServerContext): void {
+  #onMessage(
+    server: ServerId,
+    event: ServerEvent,
+    { currentTerm, leadership }: ServerContext,
+  ): void {
     switch (event.type) {
       case 'AppendEntriesRequest':
       case 'InstallSnapshotRequest': {
         const { term, from, sentMs } = event;
         const link = `${from} ${server}`;
-        const known = this.#heard.get(link);
-        if (term !== currentTerm || (known?.term === term && known.sentMs >= sentMs)) return;
-        this.#heard.set(link, { term, sentMs });
+        const existing = this.#lastReceived.get(link);
+        if (term !== currentTerm || (existing?.term === term && existing.sentMs >= sentMs)) return;
+        this.#lastReceived.set(link, { term, sentMs });
         return;
       }
       case 'AppendEntriesResponse':
       case 'InstallSnapshotResponse': {
-        const heard = this.#heard.get(`${server} ${event.from}`);
-        if (event.term !== currentTerm || leadership === undefined || heard?.term !== event.term)
+        const received = this.#lastReceived.get(`${server} ${event.from}`);
+        if (event.term !== currentTerm || leadership === undefined || received?.term !== event.term)
           return;
-        const { answered } = this.#officeOf(server, currentTerm);
+        const { acknowledgedSentMs: answered } = this.#leaderOf(server, currentTerm);
         // A response cannot acknowledge more than the follower has received.
-        const sentMs = Math.min(event.sentMs, heard.sentMs);
+        const sentMs = Math.min(event.sentMs, received.sentMs);
         answered.set(event.from, Math.max(answered.get(event.from) ?? 0, sentMs));
         return;
       }
@@ -111,64 +116,75 @@ class ConfirmedReadsWatch implements Watch {
     }
   }
 
-  #asks(office: Office, batch: number, atMs: number, { settings }: ServerContext): void {
+  #onReadRequest(
+    leader: LeaderTerm,
+    batch: number,
+    atMs: number,
+    { settings }: ServerContext,
+  ): void {
     const committed = this.#committed;
-    office.reads.set(batch, { atMs, committed, electedTerm: this.#electedTerm });
-    if (settings.leaseReads && office.hasGivenUpTransfer) {
+    leader.reads.set(batch, { atMs, committed, electedTerm: this.#electedTerm });
+    if (settings.leaseReads && leader.hasAbortedTransfer) {
       this.sometimes['a read came when a transfer had been given up, where leases hold']++;
     }
   }
 
-  #says(
+  #checkEffects(
     server: ServerId,
-    office: Office,
+    leader: LeaderTerm,
     event: ServerEvent | undefined,
     context: ServerContext,
     effects: readonly Effect[],
   ): string | undefined {
     for (const effect of effects) {
       if (effect.type === 'send' && effect.message.type === 'TimeoutNowRequest')
-        office.hasToldToStand = true;
+        leader.hasSentTimeoutNow = true;
       if (effect.type !== 'confirmReads') continue;
-      const flaw = this.#flawOf(office, effect, event?.atMs ?? 0, context);
-      if (flaw !== undefined) return `${server} serves a read ${flaw}`;
+      const violation = this.#checkRead(leader, effect, event?.atMs ?? 0, context);
+      if (violation !== undefined) return `${server} serves a read ${violation}`;
     }
     return undefined;
   }
 
-  #flawOf(
-    office: Office,
+  #checkRead(
+    leader: LeaderTerm,
     { batch, readIndex }: Extract<Effect, { type: 'confirmReads' }>,
     nowMs: number,
     context: ServerContext,
   ): string | undefined {
-    const asked = office.reads.get(batch);
-    if (asked === undefined) return 'that was not requested in this term';
-    office.reads.delete(batch);
+    const read = leader.reads.get(batch);
+    if (read === undefined) return 'that was not requested in this term';
+    leader.reads.delete(batch);
     const { progress } = context.leadership!;
     if (Object.values(progress).some(({ installing }) => installing !== undefined)) {
       this.sometimes['a read was confirmed while a snapshot was sent']++;
     }
-    if (asked.electedTerm > office.term) {
-      return `although another server was elected in term ${asked.electedTerm} before`;
+    if (read.electedTerm > leader.term) {
+      return `although another server was elected in term ${read.electedTerm} before`;
     }
-    if (readIndex < asked.committed) {
-      return `from entry ${readIndex}, when ${asked.committed} was committed before`;
+    if (readIndex < read.committed) {
+      return `from entry ${readIndex}, when ${read.committed} was committed before`;
     }
-    if (isAnswered(office, context, Math.floor(asked.atMs))) return undefined;
+    if (hasQuorumSince(leader, context, Math.floor(read.atMs))) return undefined;
     const { leaseReads, electionTimeoutMinMs, clockDriftPercentMax } = context.settings;
     if (!leaseReads) return 'although no majority has acknowledged a later message';
-    if (office.hasToldToStand) return ended;
+    if (leader.hasSentTimeoutNow) return leaseEndedReason;
     const leaseMs = electionTimeoutMinMs * (1 - clockDriftPercentMax / 100);
-    if (isAnswered(office, context, nowMs - leaseMs)) return undefined;
+    if (hasQuorumSince(leader, context, nowMs - leaseMs)) return undefined;
     return `although no majority has acknowledged a message sent in the last ${leaseMs} ms`;
   }
 }
 
 /** Whether a majority of each voter set has acknowledged a message sent at `sinceMs` or later. */
-function isAnswered({ answered }: Office, { id, configuration }: ServerContext, sinceMs: number) {
-  return configuration.voters.every((half) => {
-    const answering = half.filter((one) => one === id || (answered.get(one) ?? -1) >= sinceMs);
-    return answering.length > half.length / 2;
+function hasQuorumSince(
+  { acknowledgedSentMs: answered }: LeaderTerm,
+  { id, configuration }: ServerContext,
+  sinceMs: number,
+) {
+  return configuration.voters.every((voters) => {
+    const acknowledging = voters.filter(
+      (voter) => voter === id || (answered.get(voter) ?? -1) >= sinceMs,
+    );
+    return acknowledging.length > voters.length / 2;
   });
 }

@@ -15,10 +15,10 @@ export const readsAreFresh: Law = {
         sometimes['a read was answered']++;
         if (appliedIndex >= Math.max(acknowledgedIndex, committedIndex)) return undefined;
         const isAcknowledged = appliedIndex < acknowledgedIndex;
-        const late = isAcknowledged
+        const missedEntry = isAcknowledged
           ? `${acknowledgedIndex} was acknowledged before`
           : `${committedIndex} was committed before`;
-        return `${server} served a read from entry ${appliedIndex}, when ${late}`;
+        return `${server} served a read from entry ${appliedIndex}, when ${missedEntry}`;
       },
     };
   },

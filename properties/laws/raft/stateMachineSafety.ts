@@ -30,40 +30,40 @@ class StateMachineSafetyWatch implements Watch {
     this.#lastApplied.set(server, base.index);
     if (base.index === 0) return undefined;
     this.sometimes['a server began from a snapshot']++;
-    return this.#agreeOnTerm(server, base);
+    return this.#checkSnapshotTerm(server, base);
   }
 
   step(server: ServerId, { before, after, effects }: Step): string | undefined {
     const { commitIndex, log, snapshot } = after.context;
-    const was = before!.context.commitIndex;
-    for (let index = was + 1; index <= commitIndex; index++) {
+    const previousCommit = before!.context.commitIndex;
+    for (let index = previousCommit + 1; index <= commitIndex; index++) {
       const entry = log.entryAt(index);
       if (entry === undefined && index <= snapshot.base.index) continue;
-      const broken = this.#agree(server, entry!, 'committed');
-      if (broken !== undefined) return broken;
+      const violation = this.#checkEntry(server, entry!, 'committed');
+      if (violation !== undefined) return violation;
     }
     if (!effects.some(({ type }) => type === 'restore')) return undefined;
     this.sometimes['a snapshot was installed']++;
     this.#lastApplied.set(server, snapshot.base.index);
-    return this.#agreeOnTerm(server, snapshot.base);
+    return this.#checkSnapshotTerm(server, snapshot.base);
   }
 
   applied(server: ServerId, { entry }: Applied): string | undefined {
     const last = this.#lastApplied.get(server) ?? 0;
     if (entry.index !== last + 1) return `${server} applied entry ${entry.index} after ${last}`;
     this.#lastApplied.set(server, entry.index);
-    const isSecond = this.#committed[entry.index]?.server !== server;
-    if (isSecond) this.sometimes['an entry was applied by two servers']++;
-    return this.#agree(server, entry, 'applied');
+    const isOtherServer = this.#committed[entry.index]?.server !== server;
+    if (isOtherServer) this.sometimes['an entry was applied by two servers']++;
+    return this.#checkEntry(server, entry, 'applied');
   }
 
-  #agreeOnTerm(server: ServerId, { index, term }: Pick<Entry, 'index' | 'term'>) {
-    const known = this.#committed[index]?.entry.term ?? term;
-    if (known === term) return undefined;
-    return `${server} has a snapshot up to entry ${index} of term ${term}, not ${known}`;
+  #checkSnapshotTerm(server: ServerId, { index, term }: Pick<Entry, 'index' | 'term'>) {
+    const committedTerm = this.#committed[index]?.entry.term ?? term;
+    if (committedTerm === term) return undefined;
+    return `${server} has a snapshot up to entry ${index} of term ${term}, not ${committedTerm}`;
   }
 
-  #agree(server: ServerId, entry: Entry, what: string): string | undefined {
+  #checkEntry(server: ServerId, entry: Entry, verb: string): string | undefined {
     const first = this.#committed[entry.index];
     if (first === undefined) {
       this.#committed[entry.index] = { entry, server };
@@ -71,6 +71,6 @@ class StateMachineSafetyWatch implements Watch {
     }
     if (first.entry.term === entry.term && sameContent(first.entry, entry)) return undefined;
     const terms = `of term ${entry.term}, not ${first.entry.term} as ${first.server} did`;
-    return `${server} ${what} entry ${entry.index} ${terms}`;
+    return `${server} ${verb} entry ${entry.index} ${terms}`;
   }
 }

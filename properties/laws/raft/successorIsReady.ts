@@ -17,28 +17,28 @@ class SuccessorIsReadyWatch implements Watch {
   readonly sometimes = { 'a successor was told': 0 };
   readonly #servers = new Map<ServerId, ServerContext>();
   /** Servers that returned with a different store. They receive no messages from their peers. */
-  readonly #strangers = new Set<ServerId>();
+  readonly #replacedServers = new Set<ServerId>();
 
   started(server: ServerId, { after }: Step): undefined {
-    if (!this.#strangers.has(server)) this.#servers.set(server, after.context);
+    if (!this.#replacedServers.has(server)) this.#servers.set(server, after.context);
   }
 
   folderReplaced(server: ServerId, isAnotherStore = false): void {
     this.#servers.delete(server);
-    if (isAnotherStore) this.#strangers.add(server);
+    if (isAnotherStore) this.#replacedServers.add(server);
   }
 
   step(server: ServerId, { after, effects }: Step): string | undefined {
     const { log, currentTerm } = after.context;
-    if (!this.#strangers.has(server)) this.#servers.set(server, after.context);
+    if (!this.#replacedServers.has(server)) this.#servers.set(server, after.context);
     for (const effect of effects) {
       if (effect.type !== 'send' || effect.message.type !== 'TimeoutNowRequest') continue;
       this.sometimes['a successor was told']++;
       const successor = this.#servers.get(effect.to);
       if (successor === undefined) continue;
       const { lastIndex, lastTerm } = log;
-      const isKnown = lastIndex >= successor.log.base.index;
-      if (isKnown && successor.log.termAt(lastIndex) !== lastTerm) {
+      const isComparable = lastIndex >= successor.log.base.index;
+      if (isComparable && successor.log.termAt(lastIndex) !== lastTerm) {
         return `${server} hands over to ${effect.to}, which does not have entry ${lastIndex}`;
       }
       // The successor acknowledged the log in this term, so it must know the term.

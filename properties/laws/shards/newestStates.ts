@@ -12,12 +12,12 @@ export class NewestStates {
   }
 
   /** Records an applied entry. Returns whether the group's status changed. */
-  note({ group, index, machine }: AppliedInGroup): boolean {
-    const known = this.#groups.get(group);
-    if (known !== undefined && index <= known.index) return false;
+  record({ group, index, machine }: AppliedInGroup): boolean {
+    const previous = this.#groups.get(group);
+    if (previous !== undefined && index <= previous.index) return false;
     const status = this.#view.heldBy(machine);
     this.#groups.set(group, { index, status });
-    return status !== known?.status;
+    return status !== previous?.status;
   }
 
   /** The newest status of each group. */

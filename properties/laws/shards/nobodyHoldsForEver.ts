@@ -10,14 +10,14 @@ export function nobodyHoldsForEver(view: ShardView): GroupsLaw {
     watch() {
       const sometimes = { 'all moves had ended when groups were left alone': 0 };
       const states = new NewestStates(view);
-      const held = () =>
+      const openMoves = () =>
         states.all.flatMap(([group, { open }]) => open.map((move) => ({ ...move, group })));
       return {
         sometimes,
-        appliedIn: (applied) => void states.note(applied),
-        isWaiting: () => held().length > 0,
+        appliedIn: (applied) => void states.record(applied),
+        isWaiting: () => openMoves().length > 0,
         allLeftAlone() {
-          const [move] = held();
+          const [move] = openMoves();
           if (move === undefined) {
             sometimes['all moves had ended when groups were left alone']++;
             return undefined;

@@ -26,7 +26,7 @@ class OneOwner implements GroupsWatch {
   /** The shards that each group serves. */
   readonly #serving = new Map<string, readonly number[]>();
   /** The groups that have served each shard. */
-  readonly #been = new Map<number, Set<string>>();
+  readonly #pastOwners = new Map<number, Set<string>>();
 
   constructor(view: ShardView) {
     this.#view = view;
@@ -34,7 +34,7 @@ class OneOwner implements GroupsWatch {
   }
 
   appliedIn(applied: AppliedInGroup): string | undefined {
-    if (!this.#states.note(applied)) return undefined;
+    if (!this.#states.record(applied)) return undefined;
     const { group, machine } = applied;
     const shards = Array.from({ length: this.#view.shardCount }, (_, shard) => shard);
     const serving = shards.filter((shard) => this.#view.serves(machine, shard));
@@ -42,10 +42,10 @@ class OneOwner implements GroupsWatch {
     this.#serving.set(group, serving);
     this.#countMoves();
     for (const shard of serving) if (!before.includes(shard)) this.#countOwner(shard, group);
-    return this.#flaw(group, shards);
+    return this.#checkOwners(group, shards);
   }
 
-  #flaw(name: string, shards: readonly number[]): string | undefined {
+  #checkOwners(name: string, shards: readonly number[]): string | undefined {
     for (const shard of shards) {
       const serving = [...this.#serving].filter(([, served]) => served.includes(shard));
       if (serving.length > 1) {
@@ -54,7 +54,7 @@ class OneOwner implements GroupsWatch {
       const isOwned = this.#states.all.some(([, { owned }]) =>
         owned.some(({ first, last }) => first <= shard && shard <= last),
       );
-      if (this.#been.has(shard) && !isOwned) {
+      if (this.#pastOwners.has(shard) && !isOwned) {
         return `no group has shard ${shard} since ${name} released it`;
       }
     }
@@ -68,11 +68,12 @@ class OneOwner implements GroupsWatch {
   }
 
   #countOwner(shard: number, group: string): void {
-    const been = this.#been.get(shard) ?? new Set();
-    this.#been.set(shard, been);
-    if (been.has(group) && been.size > 1) {
+    const pastOwners = this.#pastOwners.get(shard) ?? new Set();
+    this.#pastOwners.set(shard, pastOwners);
+    if (pastOwners.has(group) && pastOwners.size > 1) {
       this.sometimes['a shard came back to where it had been']++;
-    } else if (!been.has(group) && been.size > 0) this.sometimes['a shard came to another group']++;
-    been.add(group);
+    } else if (!pastOwners.has(group) && pastOwners.size > 0)
+      this.sometimes['a shard came to another group']++;
+    pastOwners.add(group);
   }
 }

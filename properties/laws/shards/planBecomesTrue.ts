@@ -28,13 +28,13 @@ class PlanBecomesTrue implements GroupsWatch {
   }
 
   isWaiting(): boolean {
-    return this.#flaw() !== undefined;
+    return this.#findMismatch() !== undefined;
   }
 
   allLeftAlone(): string | undefined {
-    const flaw = this.#flaw();
+    const mismatch = this.#findMismatch();
     const plans = [...this.#groups.values()].map(({ status }) => status.plan);
-    if (flaw !== undefined || plans.every(({ number }) => number === 0)) return flaw;
+    if (mismatch !== undefined || plans.every(({ number }) => number === 0)) return mismatch;
     this.sometimes['every shard was where the plan had it']++;
     if (plans.some(({ emptied }) => emptied !== undefined)) {
       this.sometimes['a group that left became empty']++;
@@ -45,13 +45,13 @@ class PlanBecomesTrue implements GroupsWatch {
     return undefined;
   }
 
-  #flaw(): string | undefined {
+  #findMismatch(): string | undefined {
     for (const [group, { status }] of this.#groups) {
       const { owned, plan } = status;
       if (plan.seeking !== undefined)
         return `${group} is still waiting to learn what other groups own`;
-      const wrong = plan.ranges.filter((range) => range.group !== group);
-      const [stray] = owned.flatMap((own) => within(wrong, own));
+      const foreignRanges = plan.ranges.filter((range) => range.group !== group);
+      const [stray] = owned.flatMap((range) => within(foreignRanges, range));
       if (stray === undefined || Object.hasOwn(plan.lost ?? {}, group)) continue;
       const { first, last, group: to } = stray;
       return `shards ${first} to ${last} are in ${group}, but belong in ${to}`;

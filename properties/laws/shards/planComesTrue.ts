@@ -14,7 +14,7 @@ export function planComesTrue(view: ShardView): GroupsLaw {
       const states = new NewestStates(view);
       return {
         sometimes,
-        appliedIn: (applied) => void states.note(applied),
+        appliedIn: (applied) => void states.record(applied),
         isWaiting: () => difference(states.all) !== undefined,
         allLeftAlone() {
           if (states.all.some(([, { plan }]) => plan.number > 0)) sometimes['a plan came true']++;
@@ -26,18 +26,20 @@ export function planComesTrue(view: ShardView): GroupsLaw {
 }
 
 /** Describes the first difference from the newest plan. Undefined if there is none, or no plan. */
-function difference(all: readonly (readonly [string, ShardStatus])[]): string | undefined {
-  const plans = all.map(([, { plan }]) => plan);
-  const plan = plans.reduce((newest, one) => (one.number > newest.number ? one : newest));
+function difference(statuses: readonly (readonly [string, ShardStatus])[]): string | undefined {
+  const plans = statuses.map(([, { plan }]) => plan);
+  const plan = plans.reduce((newest, candidate) =>
+    candidate.number > newest.number ? candidate : newest,
+  );
   if (plan.number === 0) return undefined;
-  for (const [name, { owned }] of all) {
-    const wanted = plan.ranges.filter(({ group }) => group === name).map(textOf);
-    const found = owned.map(textOf);
-    if (wanted.join() === found.join()) continue;
-    return `${name} has shards ${found.join() || 'none'} instead of ${wanted.join() || 'none'}`;
+  for (const [name, { owned }] of statuses) {
+    const wanted = plan.ranges.filter(({ group }) => group === name).map(rangeText);
+    const actual = owned.map(rangeText);
+    if (wanted.join() === actual.join()) continue;
+    return `${name} has shards ${actual.join() || 'none'} instead of ${wanted.join() || 'none'}`;
   }
   return undefined;
 }
 
-const textOf = ({ first, last }: { readonly first: number; readonly last: number }) =>
+const rangeText = ({ first, last }: { readonly first: number; readonly last: number }) =>
   `${first}-${last}`;

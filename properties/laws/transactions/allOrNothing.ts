@@ -47,26 +47,29 @@ class AllOrNothing implements GroupsWatch {
   }
 
   isWaiting(): boolean {
-    const isHeld = [...this.#groups.values()].some(({ machine }) => this.#view.heldIn(machine) > 0);
-    return isHeld || this.#view.isWaiting();
+    const isLocked = [...this.#groups.values()].some(
+      ({ machine }) => this.#view.heldIn(machine) > 0,
+    );
+    return isLocked || this.#view.isWaiting();
   }
 
   allLeftAlone(): string | undefined {
-    const done = new Map<string, number>();
-    const groupsOf = new Map<string, number>();
+    const appliedSteps = new Map<string, number>();
+    const groupCounts = new Map<string, number>();
     for (const [group, { machine }] of this.#groups) {
-      const held = this.#view.heldIn(machine);
-      if (held > 0) return `shards of ${group} stay locked by a transaction or a move`;
+      const lockCount = this.#view.heldIn(machine);
+      if (lockCount > 0) return `shards of ${group} stay locked by a transaction or a move`;
       for (const [name, count] of this.#view.doneIn(machine)) {
-        done.set(name, (done.get(name) ?? 0) + count);
-        groupsOf.set(name, (groupsOf.get(name) ?? 0) + 1);
+        appliedSteps.set(name, (appliedSteps.get(name) ?? 0) + count);
+        groupCounts.set(name, (groupCounts.get(name) ?? 0) + 1);
       }
     }
-    for (const [name, wanted] of this.#view.wanted()) {
-      const count = done.get(name) ?? 0;
-      if (count !== 0 && count !== wanted) return `${name} has done ${count} of ${wanted} steps`;
+    for (const [name, totalSteps] of this.#view.wanted()) {
+      const count = appliedSteps.get(name) ?? 0;
+      if (count !== 0 && count !== totalSteps)
+        return `${name} has done ${count} of ${totalSteps} steps`;
       if (count === 0) this.sometimes['a transaction was not done']++;
-      if (groupsOf.get(name)! > 1) this.sometimes['a transaction was done in several groups']++;
+      if (groupCounts.get(name)! > 1) this.sometimes['a transaction was done in several groups']++;
     }
     return undefined;
   }
