@@ -20,7 +20,7 @@ interface Parcel {
   readonly tries: number;
 }
 
-/** Delivers one parcel after another: each is an activity, and one that fails is tried again. */
+/** Delivers parcels one at a time. Each delivery is an activity, and is retried if it fails. */
 const courier = setup({
   types: {
     context: {} as { asked: number; waiting: Parcel[]; delivered: number[]; late: number },
@@ -74,7 +74,7 @@ interface Run {
   readonly token: number;
 }
 
-/** The works of one run of the simulator, and the machines of its servers. */
+/** Records the activity executions and the servers' state machines of one simulation. */
 class Scene {
   readonly works: Run[] = [];
   readonly instances = new Map<ServerId, Instances>();
@@ -83,7 +83,7 @@ class Scene {
     const doWork: DoWork = (_, { input, token, signal }, done, clock) => {
       const parcel = input as Parcel;
       this.works.push({ server: id, parcel, token });
-      // Some take longer than an election, and some fail.
+      // Durations vary, and some executions fail.
       clock.schedule(5 + ((token * 37) % 120), () => {
         if (signal.aborted) return;
         const hasFailed = (token + parcel.number) % 5 === 0 && parcel.tries < 2;
@@ -105,7 +105,7 @@ interface Parcels {
   readonly delivered: readonly number[];
 }
 
-/** Those of a courier, as a server has them. */
+/** Returns a courier's parcels on one server. */
 function parcelsOf(instances: Instances, key: string): Parcels {
   const snapshot = instances.query({ machine: 'courier', key })?.snapshot;
   const none: Parcels = { asked: 0, waiting: [], delivered: [] };
@@ -118,7 +118,7 @@ function counted(count: number): readonly number[] {
 
 const oneOutcome: Law = {
   name: 'One Outcome',
-  sentence: 'One outcome of each activity counts, whoever leads and whoever has died.',
+  sentence: 'Exactly one outcome of each activity counts, across leader changes and crashes.',
   watch() {
     scene = new Scene();
     return new CourierWatch();
@@ -151,7 +151,7 @@ class CourierWatch implements Watch {
   #flaw(key: string, { asked, waiting, delivered }: Parcels): string | undefined {
     const all = [...delivered, ...waiting.map(({ number }) => number)].toSorted((a, b) => a - b);
     if (all.join() !== counted(asked).join()) {
-      return `of ${asked} parcels of ${key} there were delivered or wait: ${all.join()}`;
+      return `${key} has ${asked} parcels, but delivered or waiting are: ${all.join()}`;
     }
     if (asked > 0 && waiting.length === 0) this.sometimes['all were delivered']++;
     return undefined;
@@ -176,17 +176,17 @@ const command = fc.record({
   event: fc.record({ type: fc.constantFrom('send' as const, 'send' as const, 'recall' as const) }),
 });
 
-/** What may happen to a leader while its parcels are under way. */
+/** Faults that hit the leader during deliveries. */
 const windows: Readonly<Record<string, readonly FaultWindow[]>> = {
-  'its machine loses power': [{ at: 800, dur: 300, fault: { kind: 'crash', server: 'leader' } }],
-  'its process stands still': [{ at: 800, dur: 900, fault: { kind: 'pause', server: 'leader' } }],
-  'nobody hears it': [{ at: 800, dur: 1_500, fault: { kind: 'isolate', server: 'leader' } }],
-  'one after another dies': [0, 1, 2, 3].map((turn) => ({
+  'the leader loses power': [{ at: 800, dur: 300, fault: { kind: 'crash', server: 'leader' } }],
+  'the leader is paused': [{ at: 800, dur: 900, fault: { kind: 'pause', server: 'leader' } }],
+  'the leader is isolated': [{ at: 800, dur: 1_500, fault: { kind: 'isolate', server: 'leader' } }],
+  'successive leaders crash': [0, 1, 2, 3].map((turn) => ({
     at: 700 + 300 * turn,
     dur: 200,
     fault: { kind: 'crash', server: 'leader' },
   })),
-  'all die at once': [0, 1, 2].map((server) => ({
+  'all servers crash': [0, 1, 2].map((server) => ({
     at: 900,
     dur: 200,
     fault: { kind: 'crash', server },
@@ -194,7 +194,7 @@ const windows: Readonly<Record<string, readonly FaultWindow[]>> = {
 };
 
 describe('activities of replicated statecharts', () => {
-  it('come to one outcome that counts, whatever goes wrong', () => {
+  it('have exactly one outcome that counts, under any faults', () => {
     const { sometimes } = assertLaws({
       stateMachine: (id: ServerId) => scene.machines(id),
       command,
@@ -209,7 +209,7 @@ describe('activities of replicated statecharts', () => {
     expect(never).toEqual([]);
   });
 
-  it.each(Object.keys(windows))('are all done in the end, though %s', (what) => {
+  it.each(Object.keys(windows))('all complete eventually, although %s', (what) => {
     const load = counted(15).map((n) => {
       const command = { machine: 'courier' as const, key: 'a', event: { type: 'send' as const } };
       return { at: 600 + 40 * n, client: 5, command };

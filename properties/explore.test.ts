@@ -1,6 +1,6 @@
 /**
- * The exhaustive explorer against known bugs: from a scenario that leads up to each, it finds a way
- * to break a law; and the machine that ships breaks none in the same scenario, as deep.
+ * Tests the exhaustive explorer on known bugs. From a prefix that leads up to each bug it finds a
+ * violation, and at the same depth it finds none in the unmodified machine.
  */
 import { describe, expect, it } from 'vitest';
 import type { EventOf, Outcome, ServerContext } from '../machines/context.js';
@@ -26,7 +26,7 @@ function grantBesideItsOwn(c: ServerContext, event: EventOf<'RequestVoteRequest'
   return election.grantVote({ ...c, votedFor: event.from }, event);
 }
 
-/** One server is elected by another; nobody else hears of it. */
+/** The actions by which `voter` elects `candidate`, without involving other servers. */
 function electionOf(candidate: string, voter: string): string[] {
   const to = `Receive ${candidate} -> ${voter}`;
   const back = `Receive ${voter} -> ${candidate}`;
@@ -61,7 +61,7 @@ const scenarios: readonly Scenario[] = [
     bounds: { newTerms: 1, messages: 12, depth: 5 },
   },
   {
-    bug: 'B8, a long log of an old term against a short one of a newer',
+    bug: 'B8, a long log of an old term against a short log of a newer term',
     mutant: machineOf('B8'),
     breaks: 'Leader Completeness',
     prefix: [
@@ -80,7 +80,7 @@ const scenarios: readonly Scenario[] = [
     bug: 'B16, an entry of an older term that a majority holds (Figure 8)',
     mutant: machineOf('B16'),
     breaks: 'Leader Completeness',
-    // Or the entry of the older term goes together with one of the newer, and is safe with it.
+    // Otherwise the old entry would be sent with one of the new term, which makes it safe.
     settings: { entriesPerMessageMax: 1 },
     prefix: [
       ...electionOf('S1', 'S2'),
@@ -97,7 +97,7 @@ const scenarios: readonly Scenario[] = [
     bounds: { newTerms: 1, depth: 9 },
   },
   {
-    bug: 'B19, a message that arrives again after what follows it',
+    bug: 'B19, a duplicate message that arrives after its successor',
     mutant: machineOf('B19'),
     breaks: 'Leader Completeness',
     prefix: [...electionOf('S1', 'S2'), 'ClientRequest S1'],
@@ -122,7 +122,7 @@ const scenarios: readonly Scenario[] = [
   },
 ];
 
-describe('from a scenario that leads up to a known bug', () => {
+describe('from a prefix that leads up to a known bug', () => {
   for (const { bug, mutant, breaks, ...scenario } of scenarios) {
     it(`finds ${bug}, and nothing without it`, () => {
       const found = explore({ ...scenario, machine: mutant });
@@ -135,8 +135,8 @@ describe('from a scenario that leads up to a known bug', () => {
   }
 });
 
-describe('from a state of a run', () => {
-  /** A moment at which every server is up and one leads, and which of them do what. */
+describe('from the state of a simulation', () => {
+  /** Runs until all servers are up and one leads. Returns that state, with the roles. */
   function momentOf(simulation: ReturnType<typeof start>, fromMs: number) {
     simulation.runUntil(fromMs);
     const leads = () => simulation.view().some(({ snapshot }) => snapshot?.context.leadership);
@@ -147,7 +147,7 @@ describe('from a state of a run', () => {
     return { from, others: from.map(({ id }) => id).filter((id) => id !== leader), leader };
   }
 
-  it('goes on where the run was: its leader commits, and others are elected after it', () => {
+  it('continues the run: its leader commits, and another is elected', () => {
     const { from, others } = momentOf(start({ ...busy, servers: 3 }), 1_500);
     const [a = '', b = ''] = others;
     const prefix = electionOf(a, b);
@@ -161,14 +161,14 @@ describe('from a state of a run', () => {
     expect(sometimes['a leader was elected']).toBeGreaterThan(0);
   });
 
-  it('takes no time from there that the run has not had', () => {
+  it('does not depend on the virtual time at which it starts', () => {
     const { from } = momentOf(start(benign(3, 2_000)), 1_000);
     const later = momentOf(start(benign(3, 2_000)), 1_777).from;
     const bounds = { newTerms: 1, depth: 6 };
     expect(explore({ from: later, bounds })).toEqual(explore({ from, bounds }));
   });
 
-  it('finds what a bug would do there', () => {
+  it('finds a bug from that state', () => {
     const { from, others, leader } = momentOf(start(benign(3, 2_000)), 1_000);
     const [a = '', b = ''] = others;
     const prefix = [a, b].flatMap((candidate) => [

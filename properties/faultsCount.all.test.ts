@@ -1,6 +1,6 @@
 /**
- * Whether a kind of fault counts: with no other beside it, it brings about something that a
- * campaign must have seen, and that never happens without faults; or a known bug dies by it.
+ * Checks that each kind of fault earns its place in the search. On its own it must cause a required
+ * situation that never occurs without faults, or expose a known bug.
  */
 import { describe, expect, it } from 'vitest';
 import * as reading from '../machines/rules/reading.js';
@@ -17,17 +17,17 @@ import { play } from './search/play.js';
 import { faultKinds, type Schedules, schedules } from './search/schedules.js';
 import { sampleOf, triesAll } from './support/extent.js';
 
-/** What has its test below, or does not count. */
+/** The kinds that cause no such situation in a short campaign, each with the reason. */
 const otherwise: Partial<Readonly<Record<FaultKind, string>>> = {
-  clockJump: 'servers hardly follow it: it shows if one is busy when it ends, see below',
-  strobe: 'servers hardly follow it: it shows if one is busy when it ends, see below',
-  drift: 'a lease that makes no allowance for it is found out, see below',
-  secondProcess: 'a folder that is not claimed is found out, see below',
-  impatient: 'does not count by itself: servers that are drawn to be hasty split votes, too',
-  ring: 'does not count by itself: what it brings about, clients that give up do, too',
+  clockJump: 'servers mostly ignore it; it shows only on a busy leader, see below',
+  strobe: 'servers mostly ignore it; it shows only on a busy leader, see below',
+  drift: 'it exposes a lease that ignores drift, see below',
+  secondProcess: 'it exposes a missing folder lock, see below',
+  impatient: 'no effect of its own: short timeouts also split votes',
+  ring: 'no effect of its own: clients that give up cause the same situations',
 };
 
-/** What a campaign must have seen, and no run without faults shows. */
+/** Required situations that never occur without faults. */
 const sought = [
   'a vote was refused for an older log',
   'two leaders were at work in different terms',
@@ -54,16 +54,15 @@ function last(steps: Generator<Campaign, Campaign, void>): Campaign {
 }
 
 /**
- * Disks on which saving a vote takes longer than a server waits make trouble by themselves: here
- * all are quick, so that what happens is due to the faults.
+ * Makes all disks fast. Slow disks disturb elections by themselves, which would mask the faults.
  */
 const onQuickDisks = (drawn: Schedules): Schedules =>
   drawn.map((schedule) => ({ ...schedule, slowDisksMs: [] }));
 
-/** With this one, most kinds need a run or two, and none more than twenty. */
+/** With this seed, most kinds need one or two runs, and none more than twenty. */
 const seed = 1;
 
-/** What of it happens with one kind alone, as soon as anything does. */
+/** Returns the first of those situations that `kind` causes on its own. */
 function broughtAbout(kind: FaultKind): string | undefined {
   const alone = onQuickDisks(schedules({ faults: [kind] }));
   const runs = otherwise[kind] === undefined ? 80 : 12;
@@ -75,7 +74,7 @@ function broughtAbout(kind: FaultKind): string | undefined {
 }
 
 describe('a kind of fault', () => {
-  it('brings about, alone, what never happens without faults', () => {
+  it('causes a situation on its own that never occurs without faults', () => {
     const faultless = onQuickDisks(schedules()).map((one) => ({ ...one, windows: [] }));
     const { sometimes } = last(
       campaign({ schedules: faultless, play, runs: triesAll ? 80 : 20, seed }),
@@ -90,7 +89,7 @@ describe('a kind of fault', () => {
   it.each([
     { kind: 'clockJump', server: 'leader', ms: 5_000 },
     { kind: 'strobe', server: 'leader', ms: 5_000, everyMs: 100 },
-  ] as const)('counts where a leader is busy as its wall clock is set back: $kind', (fault) => {
+  ] as const)('has an effect if a busy leader’s wall clock is set back: $kind', (fault) => {
     const busy = { ...calm, load: commands(1_000, 2_000, 2) };
     const keptToLogTime = (windows: Schedule['windows']) =>
       play({ schedule: { ...busy, windows }, seed }).sometimes[
@@ -100,7 +99,7 @@ describe('a kind of fault', () => {
     expect(keptToLogTime([during(1_100, 300, fault)])).toBeGreaterThan(0);
   });
 
-  it('counts where a bug dies by it: a clock that runs slow, and a lease that trusts it', () => {
+  it('exposes a bug: a slow clock breaks a lease that ignores drift', () => {
     const trusting = (args: {
       context: Parameters<typeof reading.holdsLease>[0];
       event: never;
@@ -111,7 +110,7 @@ describe('a kind of fault', () => {
     const machine = provide({ guards: { holdsLease: trusting } });
     const schedule = mutantSchedules.B39!;
     const windows = schedule.windows.filter(({ fault }) => fault.kind !== 'drift');
-    // That one sees the mistake whether a clock runs slow or not.
+    // That invariant detects the bug even without drift.
     const laws = allLaws.filter(({ name }) => name !== 'Confirmed Reads');
     const breaks = (one: typeof schedule) =>
       Array.from(
@@ -121,7 +120,7 @@ describe('a kind of fault', () => {
     expect([breaks(schedule), breaks({ ...schedule, windows })]).toEqual([true, false]);
   });
 
-  it('counts where a bug dies by it: a second process, and a folder that nobody claims', () => {
+  it('exposes a bug: a second process breaks a folder without a lock', () => {
     const unclaimed: Pick<Mutant, 'part'> = {
       part: {
         of: SectorDisk.prototype,

@@ -23,7 +23,7 @@ function fault(at: number, server: number): FaultWindow {
 }
 
 describe('a fork', () => {
-  it('has the past of the run that it was forked from, and a future of its own', () => {
+  it('shares the history of its parent, and then diverges', () => {
     const numRuns = triesAll ? 500 : 50;
     let differing = 0;
     const property = fc.property(cases, ({ schedule, seed, forkAt, server }) => {
@@ -43,7 +43,7 @@ describe('a fork', () => {
     expect(differing).toBeGreaterThan(numRuns / 5);
   });
 
-  it('can be forked again, with everything that was done to it by hand', () => {
+  it('can be forked again, including manually injected faults and requests', () => {
     const schedule = { servers: 3, forMs: 2_000, windows: [], load: [], deviations: [] };
     const run = new Simulation<number, number>({ schedule, seed: 1, stateMachine });
     run.runUntil(700);
@@ -62,7 +62,7 @@ describe('a fork', () => {
     expect(fork.result()).toEqual(run.result());
   });
 
-  it('is refused where somebody may have acted on the servers themselves', () => {
+  it('is rejected once the caller has had direct access to the servers', () => {
     const schedule = { servers: 1, forMs: 100, windows: [], load: [], deviations: [] };
     const run = new Simulation({ schedule, stateMachine });
     expect(run.servers).toHaveLength(1);

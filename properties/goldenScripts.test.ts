@@ -1,8 +1,7 @@
 /**
- * Golden scripts: sentences of the paper as files that tell a story, with the trace that is to
- * come of it. Each names a part of the charts, is played once more without it, and says where the
- * story is another then: a script that does not notice shows nothing. `UPDATE=1` writes the traces
- * anew.
+ * Runs the golden scripts: scenarios for sentences of the Raft paper, with their expected traces.
+ * Each script runs a second time without the part of the charts that it names, and its trace must
+ * then differ. `UPDATE=1` regenerates the traces.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -38,7 +37,7 @@ function playWith(script: GoldenScript, { part, ...machines }: Removal): Played 
   return withMutant({ ...(part && { part }) }, () => play(script, machines));
 }
 
-/** The sentence that a script opens with. */
+/** Returns the sentence that opens a script. */
 function sentenceOf(path: string): string {
   const [head = ''] = readFileSync(join(folder, path), 'utf8').split('\nremoves: ');
   return head.replaceAll('\n', ' ');
@@ -57,11 +56,14 @@ describe.each(topics)('%s', (topic) => {
     const other = playWith(script, without(script.removes));
     if (process.env.UPDATE === '1') writeFileSync(path, printScript(script, now, other));
     else expect(printScript(script, now, other)).toBe(text);
-    expect(firstDifference(script, now, other), `it needs no ${script.removes}`).toBeDefined();
+    expect(
+      firstDifference(script, now, other),
+      `removal has no effect: ${script.removes}`,
+    ).toBeDefined();
   });
 });
 
-it('There are scripts of every topic, and of no other', () => {
+it('has scripts for exactly the listed topics', () => {
   expect(new Set(files.map((file) => dirname(file)))).toEqual(new Set(topics));
   expect(files.length).toBeGreaterThanOrEqual(30);
 });

@@ -1,6 +1,6 @@
 /**
- * MapReduce under the simulator's faults: whatever befalls its workers and its coordinators, a job
- * ends, each of its tasks counts once, and its outputs are those of the sequential program.
+ * MapReduce under simulated faults. Whatever happens to workers and coordinators, a job finishes,
+ * each task counts once, and the output equals that of the sequential program.
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -32,7 +32,7 @@ const crash = fc.record({
     server: fc.constantFrom<0 | 1 | 2 | 'leader'>(0, 1, 2, 'leader'),
   }),
 });
-/** All servers at once. */
+/** A crash of all servers at once. */
 const blackout = fc
   .record({ at, dur: fc.integer({ min: 100, max: 1_000 }) })
   .map((when): FaultWindow[] => [{ ...when, fault: { kind: 'crashAll', everyMs: 0 } }]);
@@ -42,11 +42,11 @@ const schedule: fc.Arbitrary<JobSchedule> = fc.record({
     .tuple(fc.array(crash, { maxLength: 4 }), fc.option(blackout, { nil: [] }))
     .map(([some, all]) => [...some, ...all]),
   mishaps: fc.array(mishap, { maxLength: 8, size: 'max' }),
-  // A task is late after 1,000 ms.
+  // A task times out after 1,000 ms.
   workMs: fc.array(fc.integer({ min: 10, max: 2_500 }), { minLength: 3, maxLength: 12 }),
 });
 const kind = fc.constantFrom<BadRecord['kind']>('throws', 'ends', 'throwsOnce');
-/** The same, with records that no map can stand. */
+/** Schedules whose input has records that make the map function fail. */
 const spoilt: fc.Arbitrary<JobSchedule> = fc
   .record({
     places: fc.shuffledSubarray([...inputPlaces], { minLength: 1, maxLength: 3 }),
@@ -63,7 +63,7 @@ function isLeaderKilled(fault: Fault): boolean {
   return fault.kind === 'crash' && fault.server === 'leader';
 }
 
-/** What a job was at, at that time. */
+/** Returns the job's phase at time `ms`. */
 function stageAt({ since }: SimulatedEnd, ms: number): string | undefined {
   return since.findLast(([, begin]) => begin <= ms)?.[0];
 }
@@ -71,7 +71,7 @@ function stageAt({ since }: SimulatedEnd, ms: number): string | undefined {
 describe('a job', () => {
   const seen = { reissued: 0, doneTwice: 0, leaderDied: 0, allDied: 0, leftOut: 0, failed: 0 };
 
-  it('ends with the outputs of the sequential program, whatever goes wrong', async () => {
+  it('finishes with the output of the sequential program, under any faults', async () => {
     await fc.assert(
       fc.asyncProperty(schedule, async (one) => {
         const end = await simulateJob(one);
@@ -87,7 +87,7 @@ describe('a job', () => {
     );
   });
 
-  it('leaves out exactly the bad records, or fails where nobody asked for that', async () => {
+  it('skips exactly the bad records, or fails if skipping is off', async () => {
     await fc.assert(
       fc.asyncProperty(spoilt, async (one) => {
         const end = await simulateJob(one, { untilMs: 120_000 });
@@ -99,19 +99,19 @@ describe('a job', () => {
     );
   });
 
-  it('has met what it was to be tried with', () => {
+  it('has exercised every situation in the tests above', () => {
     for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(0);
   });
 
-  describe('whose leader is killed, and then its whole cluster', () => {
+  describe('whose leader crashes, and then its whole cluster', () => {
     const calm = { seed: 1, windows: [], mishaps: [], workMs: [900] };
 
     it.each<[string, 'mapping' | 'reducing', number]>([
       ['while it maps', 'mapping', 200],
       ['between its maps and its reduces', 'reducing', 0],
       ['while it reduces', 'reducing', 300],
-    ])('%s, ends all the same', async (_, stage, afterMs) => {
-      // Until the first fault both runs are alike.
+    ])('%s, still finishes', async (_, stage, afterMs) => {
+      // Both runs are identical until the first fault.
       const begins = new Map((await simulateJob(calm)).since);
       const at = begins.get(stage)! + afterMs;
       const dark = { at: at + 300, dur: 800, fault: { kind: 'crashAll', everyMs: 0 } } as const;

@@ -1,4 +1,4 @@
-/** What the law of a job finds, were the job otherwise. */
+/** Checks that the MapReduce invariant detects each mutant of the job machine. */
 import { describe, expect, it } from 'vitest';
 import type { Job } from '../services/mapReduce/job/job.js';
 import { mapReduceMutants } from '../services/mapReduce/mapReduceMutants.fixture.js';
@@ -8,12 +8,12 @@ import {
   simulateJob,
 } from '../services/mapReduce/simulatedJob.fixture.js';
 
-/** Workers that die, come back late and repeat themselves, all in one short job. */
+/** Short jobs whose workers crash, stall and send duplicate reports. */
 const troubled: readonly JobSchedule[] = [1, 2].map((seed) => ({
   seed,
   windows: [{ at: 2_600, dur: 500, fault: { kind: 'crash', server: 'leader' } }],
   mishaps: [
-    // In the middle of its first task.
+    // In the middle of the worker's first task.
     { kind: 'dies', worker: 1, at: 600 },
     { kind: 'stands', worker: 0, at: 900 + 100 * seed, dur: 2_500 },
     { kind: 'repeats', worker: 1, at: 1_200 },
@@ -24,7 +24,7 @@ const troubled: readonly JobSchedule[] = [1, 2].map((seed) => ({
   workMs: [600, 1_200, 800],
 }));
 
-/** Records that no map can stand, and one that is only bad by chance. */
+/** Two records that always make the map function fail, and one that fails only once. */
 const bad: JobSchedule['bad'] = [
   { file: 0, line: 1, kind: 'throws' },
   { file: 3, line: 1, kind: 'ends' },
@@ -49,12 +49,12 @@ async function flawOf(machine?: Job): Promise<string | undefined> {
   return undefined;
 }
 
-describe('the law of a job', () => {
-  it('holds', async () => {
+describe('the invariant of a job', () => {
+  it('holds for the unmodified machine', async () => {
     expect(await flawOf()).toBeUndefined();
   });
 
-  it.each(Object.entries(mapReduceMutants))('finds that %s', async (_, machine) => {
+  it.each(Object.entries(mapReduceMutants))('detects that %s', async (_, machine) => {
     expect(await flawOf(machine)).toBeDefined();
   });
 });

@@ -9,17 +9,17 @@ import { sampleOf, triesAll } from './support/extent.js';
 
 const counterexamples = new URL('./counterexamples/', import.meta.url);
 
-describe('the laws of Raft', () => {
-  it('hold in every run, whatever goes wrong, and were tried', () => {
+describe('the Raft invariants', () => {
+  it('hold under random faults, and are all exercised', () => {
     const result = assertLaws({ runs: triesAll ? 300 : 40, seed: 1 });
-    // What is rare happens in some of many runs only.
+    // A short campaign misses the rare situations.
     if (!triesAll) return expect(result.missed.length).toBeLessThan(required.length / 4);
     assertTried(result);
     expect(Object.keys(result.faults).sort()).toEqual([...faultKinds].sort());
     expect(Object.keys(result.sometimes)).toEqual(expect.arrayContaining([...required]));
   });
 
-  it('are tried by every kind of fault: each makes a difference where there is no other', () => {
+  it('are exercised by every kind of fault: each has an effect on its own', () => {
     for (const kind of sampleOf(faultKinds, 5)) {
       const some = schedules({ faults: [kind], servers: [5], forMs: 1_500, windowsMax: 12 });
       const cases = fc.sample(fc.record({ schedule: some, seed: fc.nat(2 ** 30) }), {
@@ -35,7 +35,7 @@ describe('the laws of Raft', () => {
     assertLaws({ runs: triesAll ? 60 : 12, seed: 2, servers: [1, 2, 7] });
   });
 
-  it('hold where leaders are thrifty, which makes other runs', () => {
+  it('hold with thrifty leaders, whose runs differ', () => {
     const numRuns = triesAll ? 300 : 30;
     const some = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
     const others = fc.sample(some, { seed: 3, numRuns }).filter(({ schedule, seed }) => {
@@ -56,7 +56,7 @@ describe('the laws of Raft', () => {
 });
 
 describe('a run', () => {
-  it('is the same to the byte for the same schedule and seed', () => {
+  it('is identical for the same schedule and seed', () => {
     const digests = () => {
       const seen: string[] = [];
       for (let seed = 0; seed < 20; seed++) {

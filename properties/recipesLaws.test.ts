@@ -1,4 +1,4 @@
-/** The recipes under the simulator's faults, each held against a law of its own. */
+/** The recipes under simulated faults, each checked against its own invariant. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign } from 'xstate';
@@ -55,7 +55,9 @@ function commandFor(names: readonly (keyof typeof recipes)[]): fc.Arbitrary<any>
   return fc.oneof(...commands);
 }
 
-/** What takes luck with faults about; beside the machine it is tried over many more events. */
+/**
+ * Situations that are too rare under faults. The recipes' own tests cover them with more events.
+ */
 const rare = new Set([
   'lock: a lease was renewed',
   'cron: a tick was claimed again',
@@ -67,7 +69,7 @@ describe.each<readonly [readonly (keyof typeof recipes)[], number]>([
   [['cron', 'queue'], 10],
   [['map', 'counter', 'shards'], 12],
 ])('%s', (names, runs) => {
-  it('keep their laws, whatever goes wrong', () => {
+  it('keep their invariants under any faults', () => {
     const { sometimes } = assertLaws({
       stateMachine: replicate(recipes, { traps: true }),
       command: commandFor(names),
@@ -84,10 +86,12 @@ describe.each<readonly [readonly (keyof typeof recipes)[], number]>([
   });
 });
 
-/** What each law finds, were a recipe otherwise. */
+/**
+ * Mutants of the recipes: description, recipe, machine, and a fragment of the expected violation.
+ */
 const mutants: readonly [string, keyof typeof recipes, object, string][] = [
   [
-    'a lock that lets go of who was silent, and of who was not',
+    'a lock that expires live holders too',
     'lock',
     lock.provide({
       actions: {
@@ -102,7 +106,7 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
     'was taken from who held it',
   ],
   [
-    'a lock that keeps its tokens',
+    'a lock that reuses tokens',
     'lock',
     lock.provide({
       actions: {
@@ -116,7 +120,7 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
     'token',
   ],
   [
-    'a cron that does not look whether a tick has been claimed',
+    'a cron that does not check whether a tick has been claimed',
     'cron',
     cron.provide({
       guards: {
@@ -126,7 +130,7 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
     'was claimed before',
   ],
   [
-    'a cron that knows no other time than its runner’s',
+    'a cron that trusts the clock of its runner',
     'cron',
     cron.provide({
       guards: {
@@ -137,7 +141,7 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
     'was claimed at',
   ],
   [
-    'a queue that forgets what was taken for too long',
+    'a queue that drops items whose lease has expired',
     'queue',
     queue.provide({
       actions: {
@@ -149,7 +153,7 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
     'is there 0 times',
   ],
   [
-    'a map that sets whatever the version',
+    'a map that ignores the expected version',
     'map',
     map.provide({
       actions: {
@@ -163,7 +167,7 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
     'is set',
   ],
   [
-    'a shard controller that gives all to whoever joins last',
+    'a shard controller that assigns all shards to the last group to join',
     'shards',
     shards(10).provide({
       actions: {
@@ -180,8 +184,8 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
   ],
 ];
 
-describe('the law', () => {
-  it.each(mutants)('finds %s', (_, name, machine, detail) => {
+describe('the invariant of a recipe', () => {
+  it.each(mutants)('detects %s', (_, name, machine, detail) => {
     const search = () =>
       assertLaws({
         stateMachine: replicate({ ...recipes, [name]: machine } as typeof recipes),

@@ -1,7 +1,7 @@
 /**
- * Tests the tests: takes each part of each role's table away in turn (a line, its guard, an action,
- * the change of state, what is done on entry and on exit) and asks that some case of the other
- * files then fails. A part that no case misses is either untested or not needed.
+ * Mutation testing of the role charts. Removes each part in turn (a transition, guard, action,
+ * target, or entry or exit action) and checks that some protocol case then fails. A part whose
+ * removal goes unnoticed is untested or redundant.
  */
 import { describe, expect, it } from 'vitest';
 import { backTracking } from '../machines/backTracking.test.js';
@@ -50,10 +50,10 @@ import { type Given, Stage, type Start } from './support/stage.js';
 
 const roles: Readonly<Record<Role, State>> = { follower, preCandidate, candidate, leader };
 
-/** What a server does in every role. */
+/** The root state, whose transitions apply in every role. */
 const everyRole = server.config as unknown as State;
 
-/** The server with other tables for some of its roles. One that would step for ever fails. */
+/** Builds a server with some role charts replaced. An endless eventless loop throws. */
 function serverWith(
   others: Partial<Record<Role, State>>,
   inEveryRole: State['on'] = everyRole.on,
@@ -68,7 +68,7 @@ function serverWith(
   }) as unknown as typeof server;
 }
 
-/** Every role, with another line wherever it has `updateTerm`. */
+/** Returns all role charts, with `replacement` in place of the shared `updateTerm` transition. */
 function withOtherUpdateTerm(other: Line): Record<Role, State> {
   const inLines = (lines: string | Line | readonly Line[]) =>
     linesOf(lines).map((line) => ((line as unknown) === updateTerm ? other : line));
@@ -118,24 +118,24 @@ function isMissed(machine: typeof server): boolean {
     }
   });
   if (missing < 0) return false;
-  // What misses one part of a table is likely to miss the next one as well.
+  // Move to front: a case that kills one mutant is likely to kill the next.
   cases.unshift(...cases.splice(missing, 1));
   return true;
 }
 
-/** Of the mutants that are tried, those that no case misses, by what they lack. */
+/** Returns the descriptions of the mutants that no case kills. */
 const survivorsOf = (
   mutants: readonly Mutant<State>[],
   machineOf: (rest: State) => typeof server,
 ) => mutants.filter(({ rest }) => !isMissed(machineOf(rest))).map(({ lacks }) => lacks);
 
-describe('Every part of the tables is needed by some case', () => {
-  it('which none misses while all is there', () => {
+describe('Removing any part of the charts fails some case', () => {
+  it('and no case fails if nothing is removed', () => {
     expect(isMissed(serverWith({}))).toBe(false);
   });
 
   for (const role of Object.keys(roles) as Role[]) {
-    it(`in the table of the ${role}`, () => {
+    it(`in the chart of the ${role}`, () => {
       const mutants = sampleOf([...withoutOnePart(roles[role])], 6);
       const lacking = new Set(mutants.map(({ lacks }) => lacks));
       const needless = Object.keys(notNeeded[role]).filter((lacks) => lacking.has(lacks));
@@ -144,13 +144,13 @@ describe('Every part of the tables is needed by some case', () => {
     });
   }
 
-  it('in the table of every role', () => {
+  it('in the transitions that apply in every role', () => {
     const mutants = [...withoutOnePart({ on: everyRole.on! })];
     expect(mutants.length).toBeGreaterThan(9);
     expect(survivorsOf(mutants, ({ on }) => serverWith({}, on))).toEqual([]);
   });
 
-  it('in the line that all of them share', () => {
+  it('in the shared updateTerm transition', () => {
     const mutants = [...withoutOneWord(updateTerm)];
     const survivors = mutants.filter(
       ({ rest }) => !isMissed(serverWith(withOtherUpdateTerm(rest))),

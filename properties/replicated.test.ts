@@ -11,7 +11,7 @@ import type { Law, Watch } from '../sim/law.js';
 import { lawsFor } from './laws/allLaws.js';
 import { assertLaws } from './search/assertLaws.js';
 
-/** A context that is changed in place, chance, time, history, errors, timers, an end. */
+/** Exercises in-place mutation, randomness, time, history, errors, timers and final states. */
 const order = setup({
   types: {
     context: {} as { lines: Map<string, number>; drawn: number[]; at: number; reminded: number },
@@ -24,7 +24,7 @@ const order = setup({
   actions: {
     add: assign({
       lines: ({ context, event }) => {
-        // In place, as it should not be done: it must not matter.
+        // Mutates the context on purpose: replicas must agree even so.
         const { item } = event as { item: string };
         return context.lines.set(item, (context.lines.get(item) ?? 0) + 1);
       },
@@ -71,7 +71,7 @@ interface Rung {
   readonly at: number;
 }
 
-/** Rings once for each `set`, and writes down when. */
+/** Rings once for each `set`, and records the time. */
 const bell = setup({
   types: {
     context: {} as { set: number; rung: Rung[] },
@@ -124,10 +124,10 @@ const bellCommand = fc.record({
 const command = fc.oneof(orderCommand, bellCommand);
 const query = fc.record({ machine: fc.constantFrom('order' as const, 'bell' as const), key });
 
-/** Each timer fires once, not before it is due by log time, and in the order of what is due. */
+/** Each timer fires once, not before its due time in log time, and in order of due time. */
 const timersFireOnce: Law = {
   name: 'Timers Fire Once',
-  sentence: 'A timer fires once, by log time, whoever leads and whoever has restarted.',
+  sentence: 'A timer fires once, by log time, across leader changes and restarts.',
   watch: () => new BellWatch(),
 };
 
@@ -139,10 +139,10 @@ class BellWatch implements Watch {
     'an event came to an instance that was final': 0,
     'an instance began anew': 0,
   };
-  /** By key, how often its bell was set, and in which terms. */
+  /** For each bell, the term of each `set`. */
   readonly #terms = new Map<string, number[]>();
   readonly #seen = new Set<number>();
-  /** Keys of orders that were final when an event came. */
+  /** The keys of orders that received an event in a final state. */
   readonly #final = new Set<string>();
 
   applied(_: ServerId, { entry, outcome }: Applied): string | undefined {
@@ -207,7 +207,7 @@ function answerOf(outcome: Extract<Applied['outcome'], { type: 'done' | 'answere
 }
 
 describe('replicated statecharts', () => {
-  it('are the same on all servers, and their timers fire once, whatever goes wrong', () => {
+  it('agree on all servers and fire each timer once, under any faults', () => {
     const laws = [...lawsFor(), timersFireOnce];
     const { sometimes } = assertLaws({
       stateMachine: machines,

@@ -1,4 +1,6 @@
-/** What replicated machines may ask of the platform in the simulator, wherever that runs. */
+/**
+ * The traps that forbid nondeterministic platform calls in replicated machines, in the simulator.
+ */
 import { describe, expect, it } from 'vitest';
 import { assign, setup } from 'xstate';
 import type { Instances } from '../services/replicated/instances.js';
@@ -14,7 +16,7 @@ const command = { machine: 'dated', key: 'k', event: { type: 'look' } } as const
 const entry = { index: 1, term: 1, at: 1, random: () => 0 };
 
 describe('the traps of replicated machines', () => {
-  it('are set where a state machine is told that it is simulated, in production too', () => {
+  it('are on by default for a simulated state machine', () => {
     const [real, simulated] = [false, true].map((isSimulated) => {
       const make = replicate({ dated }, isSimulated ? {} : { traps: false });
       return make('s1', { isSimulated }) as unknown as Instances;
@@ -23,13 +25,13 @@ describe('the traps of replicated machines', () => {
     expect(() => simulated.apply(command, entry)).toThrow('now()');
   });
 
-  it('are set as they were asked for, in the simulator too', () => {
+  it('can be turned off in the simulator', () => {
     const make = replicate({ dated }, { traps: false });
     const free = make('s1', { isSimulated: true }) as unknown as Instances;
     expect(() => free.apply(command, entry)).not.toThrow();
   });
 
-  it('are those of the simulator, which says that it is one', () => {
+  it('are triggered by the simulator, which passes isSimulated', () => {
     const told: unknown[] = [];
     const machines = replicate({ dated });
     simulate({

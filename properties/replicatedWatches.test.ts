@@ -1,4 +1,4 @@
-/** Those who watch replicated statecharts from elsewhere, under the simulator's faults. */
+/** Remote watches of replicated statecharts under simulated faults. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, emit, setup } from 'xstate';
@@ -60,14 +60,14 @@ const sometimes = {
   'a watch waited in vain': 0,
 };
 
-/** A run, and what became of the instance by any server's word. */
+/** Records the changes to the instance that any server reports during a run. */
 class Scene {
-  /** By version. */
+  /** The changes by version. */
   readonly #changes = new Map<number, Update>();
   /** Changes of the same version that differ between servers. */
   readonly conflicts: unknown[] = [];
 
-  /** The instances of a server's process. */
+  /** Creates the state machine of one server process, and observes it. */
   readonly instancesOf = (id: ServerId) => {
     const made = machines(id);
     const instances = made as unknown as Instances;
@@ -80,15 +80,15 @@ class Scene {
   }
 
   #changed(update: Update): void {
-    // An instance as it is at the beginning, or in a snapshot, is no change to it.
+    // The initial state and a restored snapshot are not changes.
     if (update.isCompacted === true || update.version === 0) return;
     const known = this.#changes.get(update.version);
-    // A server that has restarted tells the states alone of what was in its log.
+    // A restarted server reports only the states for the entries that it replays.
     if (known === undefined || isStateAlone(known)) this.#changes.set(update.version, update);
     if (known === undefined) return;
     const isPart = isStateAlone(known) || isStateAlone(update);
     const [one, other] = [known, update].map((of) => (isPart ? of.state : told(of)));
-    // What is thrown here would be a refusal of the command that is applied.
+    // Do not throw here: that would reject the command that is being applied.
     if (JSON.stringify(one) !== JSON.stringify(other)) this.conflicts.push([known, update]);
   }
 }
@@ -102,7 +102,7 @@ interface Answer {
   readonly answer: InstanceChanges;
 }
 
-/** A client that asks for what comes next, for as long as the run lasts. */
+/** Starts a client that long-polls for changes until the run ends. */
 function watchIn(simulation: Simulation<any, any>, client: number, servers: number): Answer[] {
   const { clock, network } = simulation.surroundings;
   const moved = () => sometimes['a watch went on with another server']++;
@@ -145,7 +145,7 @@ function check(answers: readonly Answer[], changes: readonly Update[]): void {
   }
 }
 
-/** As JSON. */
+/** Converts an update to the JSON form that a watch returns. */
 function told({ version, state, emitted, rejected }: Update) {
   return {
     version,
@@ -168,7 +168,7 @@ function play(schedule: Schedule<any>, seed: number): void {
   for (const answers of watching) check(answers, scene.changes);
 }
 
-/** A server is cut off with those who watch there, until a snapshot covers what it has missed. */
+/** A server is cut off with its watchers until a snapshot covers the changes that it missed. */
 const lonely: Schedule<any> = {
   ...benign(3, 3_000),
   settings: { snapshotAfterEntries: 5, trailingEntriesMax: 1 },
@@ -180,7 +180,7 @@ const lonely: Schedule<any> = {
 };
 
 describe('a watch of a replicated statechart', () => {
-  it('is told each change once and in order, or that some are forgotten', () => {
+  it('receives each change once and in order, or learns that some were compacted', () => {
     const drawn = schedules({ command, forMs: 3_000 });
     const property = fc.property(drawn, fc.nat(), play);
     fc.assert(property, { seed: 1, numRuns: 15 });

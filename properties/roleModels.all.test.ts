@@ -1,8 +1,7 @@
 /**
- * Model-based tests of the roles: each role's chart, mounted alone, is the model. It is explored
- * over an abstraction of what a server knows, and every step that there is is taken, over the
- * shortest way there, by a server as Figure 2 has it. After each step the two must agree on role,
- * term, vote, log, commit index and answer.
+ * Model-based tests of the roles. Each role's chart is explored on its own, over an abstraction of
+ * the server's state. Every step is replayed, by the shortest path, on the Figure 2 reference
+ * model. Both must then agree on role, term, vote, log, commit index and response.
  */
 import { describe, expect, it } from 'vitest';
 import { noSnapshot, type ServerEvent, type ServerInput } from '../machines/context.js';
@@ -24,7 +23,7 @@ const textOf = ({ snapshot }: Situation) => abstractServer(snapshot, logTerms.le
 
 type Step = { readonly state: Situation; readonly event: ServerEvent };
 
-/** One path for each step that there is: the shortest way to where it begins, and the step. */
+/** Yields one path for each possible step: the shortest path to its source state, then the step. */
 function* pathsThrough({ logic }: RoleChart): Generator<readonly Step[]> {
   const first = logic.getInitialSnapshot(undefined as never, undefined as never);
   const known = new Set([textOf(first)]);
@@ -34,7 +33,7 @@ function* pathsThrough({ logic }: RoleChart): Generator<readonly Step[]> {
   for (const { state, steps } of ways) {
     if (state.snapshot.status === 'done') continue;
     for (const event of roleEvents(state.snapshot.context)) {
-      // Members change in §6, not in Figure 2.
+      // Figure 2 has no membership changes.
       if (event.type === 'ChangeMembers') continue;
       const next = logic.transition(state, event, undefined as never);
       const path = [...steps, { state: next, event }];
@@ -46,7 +45,7 @@ function* pathsThrough({ logic }: RoleChart): Generator<readonly Step[]> {
   }
 }
 
-/** Takes every path with a new server of Figure 2, and compares where it ends. */
+/** Replays every path on a fresh reference model, and compares the final states. */
 function takeEachPath(role: Role, voters: readonly ServerId[], chart: RoleChart, make: MakeServer) {
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = defaultSettings;
   let paths = 0;
@@ -60,7 +59,7 @@ function takeEachPath(role: Role, voters: readonly ServerId[], chart: RoleChart,
       electionTimeoutMaxMs,
     });
     for (const { event } of steps) server.receive(event);
-    // What comes before is a path of its own.
+    // Every prefix is a path of its own, so only the last state needs comparing.
     expectSame(role, steps.at(-1)!.state, server);
     paths++;
   }
@@ -69,7 +68,7 @@ function takeEachPath(role: Role, voters: readonly ServerId[], chart: RoleChart,
 
 type MakeServer = (...start: ConstructorParameters<typeof Figure2>) => Figure2;
 
-/** Beyond its own role a chart ends: there the two agree on which role comes next. */
+/** Compares chart and model. If the step leaves the role, only the next role is compared. */
 function expectSame(role: Role, { snapshot, effects }: Situation, server: Figure2) {
   const { context } = snapshot;
   const next = roleOf(snapshot);
@@ -91,11 +90,11 @@ function expectSame(role: Role, { snapshot, effects }: Situation, server: Figure
     commitIndex: context.commitIndex,
     answer: answerIn(effects),
   };
-  // Most agree, and comparing by `expect` takes ten times as long.
+  // Most states match, and `expect` is ten times slower than comparing JSON.
   if (JSON.stringify(ofChart) !== JSON.stringify(ofPaper)) expect(ofChart).toEqual(ofPaper);
 }
 
-/** Whether a request was granted or succeeded; undefined where there is no answer. */
+/** Whether a request was granted or succeeded. Undefined if there is no response. */
 function answerIn(effects: readonly Effect[]): boolean | undefined {
   for (const effect of effects) {
     if (effect.type !== 'send') continue;
@@ -124,20 +123,20 @@ function inputOf(
 
 const figure2: MakeServer = (start) => new Figure2(start);
 
-describe('every step of a role is one of Figure 2’s server', () => {
+describe('every step of a role matches the Figure 2 model', () => {
   for (const role of ['follower', 'preCandidate', 'candidate', 'leader'] as const) {
-    it(`of the ${role}, over every line of its table`, () => {
-      // Followers that keep leases would vote for nobody at first.
+    it(`for the ${role}, over every transition`, () => {
+      // With leases, a follower would reject all votes right after it starts.
       const chart = roleChart(role, inputOf(threeServers, [], role === 'leader'));
       const paths = takeEachPath(role, threeServers, chart, figure2);
       expect(paths).toBeGreaterThan(100);
-      // Those are of §6.
+      // These transitions belong to membership changes (§6).
       const changing = ['serving: ChangeMembers line 1', 'serving: timer.heartbeat line 3'];
       expect(chart.untaken()).toEqual(role === 'leader' ? changing : []);
     });
   }
 
-  it('of a follower that is a learner', () => {
+  it('for a follower that is a learner', () => {
     const voters = ['S2', 'S3'];
     const chart = roleChart('follower', inputOf(voters, ['S1']));
     takeEachPath('follower', voters, chart, figure2);
@@ -147,7 +146,7 @@ describe('every step of a role is one of Figure 2’s server', () => {
     ]);
   });
 
-  it('and not of a server that votes twice, which is how we know', () => {
+  it('and a model that votes twice is detected', () => {
     class VotesTwice extends Figure2 {
       override receive(event: ServerEvent): void {
         if (event.type === 'RequestVoteRequest') this.votedFor = undefined;

@@ -1,4 +1,6 @@
-/** Each check of the scenario table can fail: rows that are played with a bug, or out of bounds. */
+/**
+ * Shows that each check of the scenario table can fail, by playing rows with a bug or a bad setup.
+ */
 import { describe, expect, it } from 'vitest';
 import { Applier } from '../actors/applying/applier.js';
 import type { BytesStateMachine } from '../actors/applying/bytesStateMachine.js';
@@ -32,37 +34,37 @@ const brokenRows: readonly Broken[] = [
   },
   {
     rows: ['R4', 'R8', 'R18'],
-    bug: 'followers that never hear of a commit',
+    bug: 'followers that never learn the commit index',
     machine: provide({ actions: { acceptEntries: rule(acceptUncommitted) } }),
     failure: /did not agree/u,
   },
   {
     rows: ['R2', 'R3'],
-    bug: 'whoever asks for votes is elected',
+    bug: 'candidates that win without a majority',
     machine: provide({ guards: { hasMajority: () => true } }),
     failure: /nobody can lead|two lead one term|Election Safety/u,
   },
   {
     rows: ['R5'],
-    bug: 'more followers than may be paid for',
+    bug: 'more followers than the byte budget allows',
     change: { servers: 5 },
     failure: /took \d+ bytes/u,
   },
   {
     rows: ['R6', 'R7', 'R9'],
-    bug: 'a leader commits what it alone has',
+    bug: 'a leader that commits without a quorum',
     machine: provide({ actions: { recordOwnMatch: rule(commitAlone) } }),
     failure: /have applied something at/u,
   },
   {
     rows: ['R11', 'R12', 'R20'],
-    bug: 'a leader commits what it alone has, and others something else',
+    bug: 'a leader that commits without a quorum, so that logs diverge',
     machine: provide({ actions: { recordOwnMatch: rule(commitAlone) } }),
     failure: /Applied In Order|Leader Completeness|Log Matching|State Machine Safety/u,
   },
   {
     rows: ['R12'],
-    bug: 'a leader never goes back',
+    bug: 'a leader that never decrements nextIndex',
     machine: provide({ actions: { backTrack: rule(() => ({ patch: {}, effects: [] })) } }),
     failure: /did not agree/u,
   },
@@ -94,13 +96,13 @@ const brokenRows: readonly Broken[] = [
   },
   {
     rows: ['R23', 'R25', 'K21'],
-    bug: 'nobody takes a snapshot of another',
+    bug: 'followers that ignore snapshot chunks',
     machine: provide({ actions: { takeChunk: rule(() => ({ patch: {}, effects: [] })) } }),
     failure: /did not agree|is not over/u,
   },
   {
     rows: ['R27', 'R28'],
-    bug: 'the last entry of a snapshot is applied once more',
+    bug: 'the last entry of a snapshot applied twice',
     part: {
       of: Applier.prototype,
       method: 'become',
@@ -114,25 +116,25 @@ const brokenRows: readonly Broken[] = [
   },
   {
     rows: ['K1'],
-    bug: 'a store that forgets an append now and then',
+    bug: 'a store that drops some appends',
     change: { stateMachine: () => forgetful() },
     failure: /client 0 read|is lost/u,
   },
   {
     rows: ['K1'],
-    bug: 'snapshots where none are asked for',
+    bug: 'unexpected snapshots',
     change: { settings: { snapshotAfterEntries: 10 } },
     failure: /\d+ snapshots were taken/u,
   },
   {
     rows: ['K8', 'K19'],
-    bug: 'sessions remember nothing',
+    bug: 'sessions that cache no results',
     part: { of: Sessions.prototype, method: 'remember', by: () => () => {} },
     failure: /there twice|more than was appended|read/u,
   },
   {
     rows: ['K20'],
-    bug: 'a leader that holds to its office, and whose reads ask nobody',
+    bug: 'a leader that never steps down and does not confirm reads',
     machine: provide({
       guards: { hasLostQuorum: () => false },
       actions: { startReadRound: rule(reading.confirmByLease) },

@@ -1,6 +1,6 @@
 /**
- * The scenario table under the laws. On other seeds with `SEEDS=2-9`, and only some rows with
- * `ROWS=R17,K11`.
+ * Plays the scenario table with the invariants checked. Select seeds with `SEEDS=2-9`, and rows
+ * with `ROWS=R17,K11`.
  */
 import { describe, expect, it } from 'vitest';
 import { playScenario } from '../sim/scenarios/lab/playScenario.js';
@@ -10,7 +10,7 @@ import { raftLaws } from './laws/raft/raftLaws.js';
 import { playedRows } from './support/labRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
-/** A few of each lab that take no time. */
+/** A few fast rows from each lab. */
 const sample = ['R3', 'R7', 'R11', 'R15', 'R24', 'R28', 'K20'];
 const { rows, seeds } = playedRows(scenarios, sample);
 
@@ -31,7 +31,7 @@ describe('the scenario table', () => {
     expect(new Set(scenarios.map(({ row }) => row)).size).toBe(scenarios.length);
   });
 
-  it('plays the same on the same seed, and otherwise on another', () => {
+  it('is determined by the seed', () => {
     const scenario = scenarios.find(({ row }) => row === 'R11')!;
     const [one, again, other] = [3, 3, 4].map((seed) => playScenario(scenario, seed).digest);
     expect(again).toBe(one);

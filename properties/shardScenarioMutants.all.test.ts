@@ -1,4 +1,4 @@
-/** Each check of the scenario table on shards can fail: rows that are played with a bug. */
+/** Shows that each check of the shard scenario table can fail, by playing rows with a bug. */
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../services/kv/store/keyspace.js';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
@@ -14,9 +14,9 @@ import { shardScenarios } from './shardScenarios/shardScenarios.js';
 import { triesAll } from './support/extent.js';
 
 interface Broken extends Required<Pick<Mutant, 'part'>> {
-  /** The first is played by `npm test`, and the others by `npm run test:all`. */
+  /** `npm test` plays the first row, and `npm run test:all` plays all. */
   readonly rows: readonly string[];
-  /** Whether `npm test` leaves it out. */
+  /** Whether `npm test` skips this mutant. */
   readonly isLong?: true;
   readonly bug: string;
   readonly failure: RegExp;
@@ -25,7 +25,7 @@ interface Broken extends Required<Pick<Mutant, 'part'>> {
 const brokenRows: readonly Broken[] = [
   {
     rows: ['C7', 'C8'],
-    bug: 'of several groups that leave, the first alone goes',
+    bug: 'a leave of several groups that removes only the first',
     part: {
       of: HostedMachine.prototype,
       method: 'step',
@@ -40,14 +40,14 @@ const brokenRows: readonly Broken[] = [
   },
   {
     rows: ['S2'],
-    bug: 'a group answers for what it does not have',
+    bug: 'a group that serves shards it does not own',
     part: { of: ShardTable.prototype, method: 'objectionTo', by: () => () => undefined },
     failure: /has answered for 10 of 10 keys|is null/u,
   },
   {
     rows: ['S10'],
     isLong: true,
-    bug: 'a group serves what is on its way from it',
+    bug: 'a source that serves migrating shards',
     part: {
       of: ShardTable.prototype,
       method: 'objectionTo',
@@ -61,7 +61,7 @@ const brokenRows: readonly Broken[] = [
   },
   {
     rows: ['S3', '5A5'],
-    bug: 'what was on its way is lost',
+    bug: 'migrated data that is lost',
     part: {
       of: ShardArrivals.prototype,
       method: 'decide',
@@ -74,13 +74,13 @@ const brokenRows: readonly Broken[] = [
   },
   {
     rows: ['5A4', 'S12'],
-    bug: 'a group keeps what it gave away',
+    bug: 'a source that keeps the data of moved shards',
     part: { of: Keyspace.prototype, method: 'removePlaces', by: () => () => {} },
     failure: /keep \d+ bytes|and have \d+/u,
   },
   {
     rows: ['S9', 'S4', 'S8', 'S10'],
-    bug: 'a group serves what it has given away',
+    bug: 'a source that serves shards after the move',
     part: {
       of: ShardTable.prototype,
       method: 'carryOut',
@@ -94,10 +94,10 @@ const brokenRows: readonly Broken[] = [
     failure: /key \d+ is|not over after/u,
   },
   {
-    // Only there all groups lose power in the midst of moves, again and again.
+    // Only this row repeatedly crashes all groups during moves.
     rows: ['S8'],
     isLong: true,
-    bug: 'snapshots do not say what is on its way',
+    bug: 'snapshots that omit open moves',
     part: {
       of: GroupShards.prototype,
       method: 'pack',
@@ -110,13 +110,13 @@ const brokenRows: readonly Broken[] = [
   },
   {
     rows: ['S1', '5B1'],
-    bug: 'nothing ever moves',
+    bug: 'a rebalancer that never moves shards',
     part: { of: ShardGiver.prototype, method: 'look', by: () => () => {} },
     failure: /not over after/u,
   },
 ];
 
-describe('a row of the scenario table on shards fails with', () => {
+describe('a row of the shard scenario table fails with', () => {
   for (const { rows, isLong = false, bug, part, failure } of brokenRows) {
     for (const row of triesAll ? rows : rows.slice(0, isLong ? 0 : 1)) {
       it(`${bug} (${row})`, () => {

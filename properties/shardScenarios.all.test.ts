@@ -1,6 +1,6 @@
 /**
- * The scenario table on shards, under the laws. On other seeds with `SEEDS=2-9`, and only some rows
- * with `ROWS=S6,5A3`.
+ * Plays the shard scenario table with the invariants checked. Select seeds with `SEEDS=2-9`, and
+ * rows with `ROWS=S6,5A3`.
  */
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from './laws/clients/clientLaws.js';
@@ -10,11 +10,11 @@ import { shardScenarios } from './shardScenarios/shardScenarios.js';
 import { playedRows } from './support/labRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
-/** A few of each lab that take no time. */
+/** A few fast rows from each lab. */
 const sample = ['C2', 'C6', 'S1', 'S3', 'S14', '5A3', '5C3'];
 const { rows, seeds } = playedRows(shardScenarios, sample, 3);
 
-describe('the scenario table on shards', () => {
+describe('the shard scenario table', () => {
   for (const scenario of rows) {
     it(`${scenario.row}: ${scenario.name}`, () => {
       const results = seeds.map((seed) => playShardScenario(scenario, seed, laws));
@@ -31,7 +31,7 @@ describe('the scenario table on shards', () => {
     expect(shardScenarios.map(({ row }) => row)).toEqual(all);
   });
 
-  it('plays the same on the same seed, and otherwise on another', () => {
+  it('is determined by the seed', () => {
     const scenario = shardScenarios.find(({ row }) => row === 'S1')!;
     const [one, again, other] = [3, 3, 4].map((seed) => playShardScenario(scenario, seed).digest);
     expect(again).toBe(one);

@@ -1,4 +1,17 @@
-/** All mutants, by topic: if the search does not find these, it finds nothing. */
+/**
+ * Mutation testing of the search: known bugs are put back into the code, and the search must find
+ * each one. A mutant that survives shows a gap in the schedules or the invariants.
+ *
+ * A mutant (mutant.ts) injects its bug in one of three ways: by changing source text
+ * (textChange.ts), by providing another guard or action to the server's machine, or by replacing a
+ * method on a prototype. Text changes are applied by a module loader (nodeMutantLoad.ts), so they
+ * need a process of their own.
+ *
+ * A mutant is killed by random search (mutantSearch.ts), by a schedule written for it
+ * (mutantSchedules.ts) or, failing both, by the unit test that it names. `npm run test:mutants`
+ * runs all mutants. `npm test` only checks that each still applies to the code
+ * (allMutants.test.ts).
+ */
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { membershipMutants } from './membership.js';
@@ -12,7 +25,7 @@ import { transactionMutants } from './transactions.js';
 import { transferMutants } from './transfer.js';
 import { voteMutants } from './votes.js';
 
-/** By topic, as they are printed. */
+/** The mutants by topic, in the order of the report. */
 export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Elections and votes': voteMutants,
   'Replication and commitment': replicationMutants,
@@ -21,10 +34,10 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Snapshots, restart, compaction': snapshotMutants,
   'Leadership transfer': transferMutants,
   'Clients and state machine': clientMutants,
-  'Shards that move': shardMutants,
-  'Transactions over several groups': transactionMutants,
-  'Storage, of our own': storageMutants,
-  'Codec, of our own': codecMutants,
+  'Shard moves': shardMutants,
+  'Cross-group transactions': transactionMutants,
+  'Log store': storageMutants,
+  'Wire format': codecMutants,
 };
 
 export const allMutants: readonly Mutant[] = Object.values(mutantTopics).flat();

@@ -1,9 +1,9 @@
-/** The calm schedule that those for mutants begin with, and what is put into it. */
+/** A fault-free base schedule, and builders for the load and the faults of pinned schedules. */
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
 
 type FaultWindow = Schedule['windows'][number];
 
-/** Three servers, and nothing goes wrong. */
+/** Three servers without faults. */
 export const calm: Schedule<number> = {
   servers: 3,
   forMs: 2_600,
@@ -12,7 +12,7 @@ export const calm: Schedule<number> = {
   deviations: [],
 };
 
-/** Commands, one every so many ms. */
+/** One command every `everyMs`, from `startMs` until `endMs`. */
 export function commands(from: number, until: number, everyMs: number): LoadItem<number>[] {
   const count = Math.ceil((until - from) / everyMs);
   return Array.from({ length: count }, (_, n) => ({
@@ -22,7 +22,7 @@ export function commands(from: number, until: number, everyMs: number): LoadItem
   }));
 }
 
-/** Commands of several clients with a session, one every so many ms. */
+/** Like `commandsEvery`, but from five clients that have sessions. */
 export function sessionCommands(from: number, until: number, everyMs: number): LoadItem<number>[] {
   return commands(from, until, everyMs).map((item, n) => ({
     ...item,
@@ -30,13 +30,13 @@ export function sessionCommands(from: number, until: number, everyMs: number): L
   }));
 }
 
-/** Reads by several clients: of those without a session, some hold to a leader that is deposed. */
+/** One read per ms from five clients without sessions, some of which stay with a deposed leader. */
 export function reads(from: number, until: number): LoadItem<number>[] {
   const count = until - from;
   return Array.from({ length: count }, (_, n) => ({ at: from + n, client: n % 5 }));
 }
 
-/** A fault from `at` on, for `dur`. */
+/** A fault that starts at `at` and lasts for `dur` ms. */
 export function during(at: number, dur: number, fault: FaultWindow['fault']): FaultWindow {
   return { at, dur, fault };
 }

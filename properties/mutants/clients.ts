@@ -1,7 +1,4 @@
-/**
- * Known bugs of what clients are promised: exactly once, and honest answers; and defects of our own
- * in the client that ships.
- */
+/** Mutants of the client guarantees (exactly-once execution, true outcomes) and of the client. */
 
 import { Sessions } from '../../actors/applying/sessions.js';
 import { notDone } from '../../actors/outcome.js';
@@ -12,13 +9,13 @@ import { mutantSchedules } from './mutantSchedules.js';
 export const clientMutants: readonly Mutant[] = [
   {
     id: 'B65',
-    bug: 'Sessions remember no answers: a command that is sent again is applied again.',
+    bug: 'Sessions cache no results, so a retried command is applied again.',
     breaks: ['Exactly Once'],
     part: { of: Sessions.prototype, method: 'remember', by: () => () => {} },
   },
   {
     id: 'B67',
-    bug: 'Sessions live by the clock of each server, and not by the time of the log.',
+    bug: 'Sessions expire by the local clock of each server instead of log time.',
     breaks: ['Snapshots Agree'],
     pinned: mutantSchedules.B67!,
     text: [
@@ -33,7 +30,7 @@ export const clientMutants: readonly Mutant[] = [
   {
     id: 'B68',
     pinned: mutantSchedules.B68!,
-    bug: 'What a server had under way when it stopped is answered as not done.',
+    bug: 'Proposals in flight when a server stops are reported as not done.',
     breaks: ['Definite Outcomes'],
     part: {
       of: PendingProposals.prototype,
@@ -48,7 +45,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'B69',
-    bug: 'Whoever waits for an entry that a snapshot has taken the place of is never answered.',
+    bug: 'A proposal whose entry is replaced by a snapshot never gets a response.',
     breaks: ['Every Request Settles'],
     text: [
       {
@@ -62,7 +59,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'B71',
-    bug: 'What a state machine throws keeps its server from applying what follows.',
+    bug: 'An exception in the state machine stops its server from applying later entries.',
     breaks: [],
     text: [
       {
@@ -75,7 +72,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'client-certain',
-    bug: 'A client calls a command not done that was sent before, and never refused.',
+    bug: 'A client reports not done for a command that was sent and never rejected.',
     breaks: ['Definite Outcomes'],
     text: [
       {
@@ -88,7 +85,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'client-acknowledges',
-    bug: 'A client says that it has answers that it still waits for.',
+    bug: 'A client acknowledges results that it is still waiting for.',
     breaks: ['Honest Acknowledgements'],
     text: [
       {
@@ -101,7 +98,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'client-new-sequence',
-    bug: 'A client sends a command again under a sequence of its own.',
+    bug: 'A client retries a command under a new sequence number.',
     breaks: ['Once Per Request', 'Linearizability'],
     text: [
       {
@@ -117,7 +114,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'client-late',
-    bug: 'A client takes the refusal of an earlier attempt for that of the latest.',
+    bug: 'A client mistakes the rejection of an earlier attempt for that of the latest.',
     breaks: [],
     text: [
       {
@@ -130,7 +127,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'session-table',
-    bug: 'A snapshot freezes the sessions, and they go on changing.',
+    bug: 'Sessions keep changing after a snapshot has frozen them.',
     breaks: ['Snapshots Agree'],
     pinned: mutantSchedules['session-table']!,
     text: [
@@ -144,7 +141,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'apply-rest',
-    bug: 'What is left when a turn is over is applied only after the next commit.',
+    bug: 'Entries left over at the end of a tick are applied only after the next commit.',
     breaks: ['Every Request Settles'],
     text: [
       {
@@ -157,7 +154,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'apply-twice',
-    bug: 'The last entry of a turn is applied once more in the next one.',
+    bug: 'The last entry of a tick is applied again in the next tick.',
     breaks: ['State Machine Safety', 'Exactly Once'],
     text: [
       {
@@ -169,7 +166,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'apply-reads',
-    bug: 'Reads are answered as soon as entries are being applied, and not when they are.',
+    bug: 'Reads are served when applying starts, not when it reaches their index.',
     breaks: ['Fresh Reads', 'Linearizability'],
     text: [
       {
@@ -183,7 +180,7 @@ export const clientMutants: readonly Mutant[] = [
   },
   {
     id: 'apply-restoring',
-    bug: 'Entries are applied to the old state while a snapshot takes its place.',
+    bug: 'Entries are applied to the old state while a snapshot is being restored.',
     breaks: ['State Machine Safety', 'Recovery'],
     text: [
       {

@@ -1,11 +1,11 @@
-/** Defects of our own in what goes over the wire: messages, entries, frames. */
+/** Mutants of the wire format: messages, entries and frames. */
 import type { Mutant } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 
 export const codecMutants: readonly Mutant[] = [
   {
     id: 'wire-vote',
-    bug: 'Every vote arrives as granted.',
+    bug: 'Every vote is decoded as granted.',
     breaks: ['Faithful Messages', 'Durable Votes', 'Election Safety', 'Leader Completeness'],
     text: [
       {
@@ -18,7 +18,7 @@ export const codecMutants: readonly Mutant[] = [
   },
   {
     id: 'wire-commit',
-    bug: 'Round and commit index of a leader change places.',
+    bug: 'The round and the commit index of AppendEntries are swapped.',
     breaks: ['Faithful Messages'],
     text: [
       {
@@ -31,7 +31,7 @@ export const codecMutants: readonly Mutant[] = [
   },
   {
     id: 'wire-transfer',
-    bug: 'A vote that is asked for at the word of the leader arrives as any other.',
+    bug: 'A vote request loses its leadership transfer flag.',
     breaks: ['Faithful Messages'],
     pinned: mutantSchedules.B64!,
     text: [
@@ -45,7 +45,7 @@ export const codecMutants: readonly Mutant[] = [
   },
   {
     id: 'wire-count',
-    bug: 'A message is believed how many entries it has.',
+    bug: 'The entry count of a message is trusted without validation.',
     breaks: [],
     text: [
       {
@@ -58,7 +58,7 @@ export const codecMutants: readonly Mutant[] = [
   },
   {
     id: 'entry-stamp',
-    bug: 'The time of an entry is lost on its way.',
+    bug: 'The timestamp of an entry is lost in encoding.',
     breaks: ['State Machine Safety', 'Snapshots Agree', 'Log Matching'],
     text: [
       {
@@ -71,7 +71,7 @@ export const codecMutants: readonly Mutant[] = [
   },
   {
     id: 'entry-session',
-    bug: 'Session and sequence of an entry change places.',
+    bug: 'The session id and the sequence of an entry are swapped.',
     breaks: ['Log Matching', 'Exactly Once'],
     text: [
       {
@@ -84,7 +84,7 @@ export const codecMutants: readonly Mutant[] = [
   },
   {
     id: 'frame-header',
-    bug: 'The header of a frame that two chunks share loses its first byte.',
+    bug: 'A frame header that spans two chunks loses its first byte.',
     breaks: [],
     text: [
       {

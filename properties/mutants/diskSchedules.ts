@@ -1,10 +1,8 @@
-/**
- * Schedules that are made for bugs of snapshots, of sessions and of the log store, as those of
- * `mutantSchedules.ts` for the rest.
- */
+/** Pinned schedules for snapshots, sessions and the log store. */
 import type { Schedule } from '../../sim/schedule.js';
 import { calm, commands, during, sessionCommands } from './calmSchedule.js';
 
+/** The schedules for mutants of snapshots, sessions and the log store. */
 export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
   /** A follower that was cut off gets a snapshot of an earlier term. */
   B54: {
@@ -16,7 +14,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(600, 1_200, 20),
   },
-  /** One server after another starts from a snapshot. */
+  /** The servers restart from a snapshot, one after another. */
   B46: {
     ...calm,
     quietMs: 4_000,
@@ -25,14 +23,14 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [0, 1, 2].map((server) => during(1_000 + 400 * server, 50, { kind: 'crash', server })),
     load: commands(500, 980, 5),
   },
-  /** A leader that is cut off appends much; the next one takes a snapshot of less than that. */
+  /** An isolated leader appends many entries. Its successor snapshots a shorter log. */
   B51: {
     ...calm,
     settings: { snapshotAfterEntries: 5, trailingEntriesMax: 0 },
     windows: [during(1_000, 900, { kind: 'isolate', server: 'leader' })],
     load: [...commands(1_005, 1_150, 2), ...commands(1_500, 1_800, 20)],
   },
-  /** A follower that was cut off gets snapshots, some of them twice and late. */
+  /** A follower that was cut off gets snapshots, some of them duplicated and delayed. */
   B53: {
     ...calm,
     settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
@@ -43,7 +41,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(600, 2_500, 20),
   },
-  /** The leader's disk fails while entries are on their way. */
+  /** The leader's disk fails while entries are in flight. */
   B68: {
     ...calm,
     windows: [during(1_000, 400, { kind: 'failSync', server: 'leader' })],
@@ -55,7 +53,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
     load: sessionCommands(500, 1_500, 7),
   },
-  /** A follower that was cut off gets a snapshot in many pieces, some of them twice and late. */
+  /** A follower that was cut off gets a snapshot in many chunks, some duplicated and replayed. */
   'chunk-order': {
     ...calm,
     settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0, chunkBytesMax: 50 },
@@ -66,7 +64,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: sessionCommands(600, 1_250, 10),
   },
-  /** Servers die when they have taken a snapshot. */
+  /** Servers crash right after taking a snapshot. */
   B56: {
     ...calm,
     segmentBytes: 2_048,
@@ -76,14 +74,14 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ),
     load: commands(500, 2_500, 5),
   },
-  /** A sector is written over another one, in the midst of a log. */
+  /** A misdirected write overwrites a sector in the middle of a log. */
   B58b: {
     ...calm,
     segmentBytes: 2_048,
     windows: [during(1_200, 1, { kind: 'misdirected', server: 0 })],
     load: commands(300, 301, 1),
   },
-  /** A leader that was cut off has its entries replaced, and starts again. */
+  /** A leader that was cut off has its entries overwritten, and then restarts. */
   'store-replaced': {
     ...calm,
     windows: [
@@ -92,7 +90,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commands(1_005, 1_150, 2), ...commands(1_500, 1_900, 20)],
   },
-  /** A leader that was cut off dies as soon as it has a snapshot of what it lacks. */
+  /** A leader that was cut off crashes right after it has stored a received snapshot. */
   'store-connect': {
     ...calm,
     settings: { snapshotAfterEntries: 5, trailingEntriesMax: 0 },
@@ -104,7 +102,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commands(1_005, 1_150, 2), ...commands(1_500, 1_690, 20)],
   },
-  /** More is asked for than snapshots can be written of. */
+  /** Commands arrive faster than snapshots can be written. */
   'session-table': {
     ...calm,
     slowDisksMs: [0, 5, 5],

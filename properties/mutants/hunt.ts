@@ -1,6 +1,6 @@
 /**
- * Hunts for a mutant: the runs of an ordinary campaign, with one seed after another, each until a
- * law breaks or its time is over; then the schedule that is made for it, if there is one.
+ * Searches for a violation caused by a mutant. Runs one random campaign for each seed, until a
+ * violation or the budget ends it. Falls back to the mutant's pinned schedule.
  */
 import type { Violation } from '../../sim/law.js';
 import type { Case, Found } from '../search/assertLaws.js';
@@ -11,34 +11,34 @@ import { oneCluster } from './searchSpace.js';
 
 export interface HuntOptions {
   readonly seeds: readonly number[];
-  /** With each seed at most so many runs, */
+  /** Maximum number of runs per seed. */
   readonly runsMax: number;
-  /** begun within so many ms. */
+  /** Time budget per seed, in ms. No run starts after it. */
   readonly msMax: number;
-  /** So many runs may go into shrinking what each seed has found. */
+  /** Maximum number of runs for shrinking each violation. */
   readonly shrinkRunsMax: number;
   readonly nowMs: () => number;
 }
 
-/** What one seed led to. */
+/** A violation found with one seed, and the runs and time that it took. */
 export interface Catch extends Found {
   readonly runs: number;
   readonly ms: number;
 }
 
 export interface Hunted {
-  /** For each seed, what was found. */
+  /** The result for each seed. */
   readonly catches: readonly (Catch | undefined)[];
-  /** What the schedule that is made for it led to, if no seed did. */
+  /** The result of the pinned schedule, which is played only if no seed found a violation. */
   readonly pinned: Found | undefined;
 }
 
-/** What is said of a run that throws: the simulator does not survive it. */
+/** The invariant name under which an exception in the simulation is reported. */
 const wholeRuns = 'Whole Runs';
-/** So many seeds are tried with a schedule that is made for a mutant. */
+/** Number of seeds to try with a pinned schedule. */
 const seedsOfSchedule = 40;
 
-/** Searches with each seed; and, where none of them finds anything, plays the schedule. */
+/** Searches with each seed, then plays the pinned schedule if none found a violation. */
 export function hunt(mutant: Mutant, options: HuntOptions): Hunted {
   const catches = options.seeds.map((seed) => catchWith(mutant, seed, options));
   const isFound = catches.some((one) => one !== undefined);
@@ -47,17 +47,20 @@ export function hunt(mutant: Mutant, options: HuntOptions): Hunted {
   return { catches, pinned: pinned && shrunk(mutant, pinned, options.shrinkRunsMax) };
 }
 
-/**
- * Plays a case with the bug in place, up to the law that it breaks; a run that throws breaks one as
- * well.
- */
+/** Plays a case with the mutant active, and returns the violation. An exception counts as one. */
 export function violationWith(mutant: Mutant, one: Case): Violation | undefined {
   const { machine, ground = oneCluster } = mutant;
   try {
     return withMutant(mutant, () => ground.play(one, machine).violations[0]);
   } catch (error) {
     const detail = (error as Error).message;
-    return { law: wholeRuns, sentence: 'A run has an end.', detail, at: whenOver(one), server: '' };
+    return {
+      law: wholeRuns,
+      sentence: 'A run finishes without throwing.',
+      detail,
+      at: whenOver(one),
+      server: '',
+    };
   }
 }
 
@@ -81,7 +84,7 @@ function catchWith(mutant: Mutant, seed: number, options: HuntOptions): Catch | 
 }
 
 function shrunk(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
-  // What is left of a run that throws may be one that has no end.
+  // Do not shrink a run that throws: a smaller one might never terminate.
   if (shrinkRunsMax === 0 || found.violation.law === wholeRuns) return found;
   const { schedule, seed } = found.case;
   const verdict = (candidate: Case['schedule']) =>
@@ -90,7 +93,7 @@ function shrunk(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
   return { violation: verdict(least)!, case: { schedule: least, seed } };
 }
 
-/** Plays the schedule that is made for a mutant, with seed after seed. */
+/** Plays the mutant's pinned schedule with successive seeds, until one finds a violation. */
 export function playPinned(mutant: Mutant): Found | undefined {
   const { pinned: schedule } = mutant;
   if (schedule === undefined) return undefined;

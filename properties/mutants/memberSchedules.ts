@@ -1,12 +1,12 @@
-/** Schedules that are made for bugs of members that change: each is a change that goes wrong. */
+/** Pinned schedules for membership changes. */
 import type { Schedule } from '../../sim/schedule.js';
 import { calm, commands, during } from './calmSchedule.js';
 
-/** Three servers with a cluster, and two that can be added. */
+/** Three initial members and two spare servers. */
 const growing: Schedule<number> = { ...calm, servers: 5, founders: 3, quietMs: 4_000 };
 
 export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
-  /** Somebody wants fewer members from a leader that was only just elected, and saves slowly. */
+  /** A newly elected leader with a slow disk is asked to remove a member. */
   B42: {
     ...growing,
     slowDisksMs: [30, 30, 30],
@@ -15,7 +15,7 @@ export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       { at: 1_001, when: 'elected', dur: 100, fault: { kind: 'change', to: [0, 1] } },
     ],
   },
-  /** Two are replaced; the old majority cannot be heard when the new one decides. */
+  /** Two members are replaced, and the old majority is cut off during the change. */
   B43: {
     ...growing,
     windows: [
@@ -24,7 +24,7 @@ export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(1_000, 1_400, 10),
   },
-  /** A leader is gone just when a newcomer has begun to learn. */
+  /** The leader is cut off just after a learner has started to catch up. */
   B47: {
     ...growing,
     windows: [
@@ -32,7 +32,7 @@ export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       during(1_012, 800, { kind: 'isolate', server: 'leader' }),
     ],
   },
-  /** One of two removes itself, and is cut off when nobody else knows of the last entry. */
+  /** The leader of two removes itself, and is cut off while only it has the last entry. */
   'members-last-entry': {
     ...growing,
     servers: 2,
@@ -42,7 +42,7 @@ export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       during(1_004, 800, { kind: 'isolate', server: 'committer' }),
     ],
   },
-  /** A leader dies between two sets of members. */
+  /** The leader is cut off during a joint configuration. */
   B48: {
     ...growing,
     windows: [
@@ -50,7 +50,7 @@ export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       during(1_004, 60_000, { kind: 'isolate', server: 'leader' }),
     ],
   },
-  /** One change follows another at once, and the leader is not heard meanwhile. */
+  /** Three changes are requested within 2 ms. */
   B49: {
     ...growing,
     windows: [
@@ -60,8 +60,8 @@ export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
   },
   /**
-   * Of three, one does not hear what the others commit. Of these, one forgets everything, and the
-   * other is cut off.
+   * One of three servers misses the commits of the others. Then one of those loses its disk, and
+   * the other is cut off.
    */
   B50: {
     ...growing,
@@ -73,7 +73,7 @@ export const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(950, 1_030, 5),
   },
-  /** One that was removed comes back with an empty folder, and is wanted again under its old id. */
+  /** A removed server returns with an empty folder, and is added again under its old id. */
   B23: {
     ...growing,
     windows: [

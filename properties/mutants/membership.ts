@@ -1,4 +1,4 @@
-/** Known bugs of membership changes (§6, thesis §4). */
+/** Mutants of membership changes (§6, thesis §4). */
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import * as changing from '../../machines/rules/changing.js';
 import { Hands } from '../../sim/network/peerIdentity.js';
@@ -27,7 +27,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B42',
-    bug: 'A leader changes the members before it has committed anything of its term.',
+    bug: 'A leader changes the members before it has committed an entry of its term.',
     breaks: ['One Change at a Time'],
     pinned: memberSchedules.B42!,
     text: [
@@ -48,7 +48,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B43',
-    bug: 'Between two sets of members only the new one is asked.',
+    bug: 'A joint configuration requires only a majority of the new members.',
     breaks: ['Durable Commits', 'Leader Completeness', 'Election Safety'],
     pinned: memberSchedules.B43!,
     text: [
@@ -61,7 +61,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B44',
-    bug: 'A follower goes by the members that it knew, though its log has others.',
+    bug: 'A follower keeps its old configuration although its log has a newer one.',
     breaks: ['Configuration Follows the Log'],
     text: [
       {
@@ -86,7 +86,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B46b',
-    bug: 'A snapshot holds the members, and not who was removed.',
+    bug: 'A snapshot holds the members, but not the retired ids.',
     breaks: ['Configuration Follows the Log', 'Retired for Good'],
     text: [
       {
@@ -98,7 +98,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B47',
-    bug: 'A learner stands for election.',
+    bug: 'A learner campaigns.',
     breaks: ['Only Voters Lead'],
     pinned: memberSchedules.B47!,
     machine: provide({
@@ -107,7 +107,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B47b',
-    bug: 'A new voter refuses its vote while it does not know itself for one.',
+    bug: 'A new voter refuses to vote until it knows that it is a voter.',
     breaks: [],
     text: [
       {
@@ -121,7 +121,7 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B48',
-    bug: 'Only the leader that began to leave a set of members ends that.',
+    bug: 'Only the leader that entered a joint configuration leaves it.',
     breaks: ['Changes End'],
     pinned: memberSchedules.B48!,
     machine: provide({
@@ -147,14 +147,14 @@ export const membershipMutants: readonly Mutant[] = [
   },
   {
     id: 'B50',
-    bug: 'A server is heard that comes back with an empty disk under its old id.',
+    bug: 'Peers accept a server that returns with an empty disk under its old id.',
     breaks: ['Leader Completeness', 'Durable Votes', 'State Machine Safety', 'Election Safety'],
     pinned: memberSchedules.B50!,
     part: { of: Hands.prototype, method: 'accepts', by: () => () => true },
   },
   {
     id: 'members-last-entry',
-    bug: 'A removed leader does not stand again, though it alone has the entry that says so.',
+    bug: 'A removed leader does not campaign, although only it has the removal entry.',
     breaks: ['Progress'],
     pinned: memberSchedules['members-last-entry']!,
     machine: provide({

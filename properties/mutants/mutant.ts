@@ -1,6 +1,7 @@
 /**
- * A known bug, put back: as a few words of one file that read otherwise, as a named guard or rule
- * of the machine, through its own `provide`, or as one method of one part beside it.
+ * A mutant is a known bug that can be injected into the code: as a change of source text, as a
+ * replacement for a named guard or action of the server's machine, or as a replacement for a
+ * method.
  */
 import { server } from '../../machines/server.js';
 import type { Schedule } from '../../sim/schedule.js';
@@ -8,27 +9,27 @@ import type { HuntingGround } from './searchSpace.js';
 import type { TextChange } from './textChange.js';
 
 export interface Mutant {
-  /** Under which number the field discusses it; those of our own begin with their topic. */
+  /** A unique id: `B` and a number for a well-known Raft bug, otherwise a name by topic. */
   readonly id: string;
   /** The bug, in one sentence. */
   readonly bug: string;
-  /** The laws that it breaks; none, where no run of a cluster has shown it. */
+  /** The invariants that it violates. Empty if no simulated run has exposed it. */
   readonly breaks: readonly string[];
-  /** What reads otherwise. */
+  /** Changes to source text. */
   readonly text?: readonly TextChange[];
   readonly machine?: typeof server;
   readonly part?: Replacement;
-  /** Where it is hunted, if not among runs of one cluster. */
+  /** The kind of runs to search, if not runs of a single cluster. */
   readonly ground?: HuntingGround;
-  /** Where random search meets it too seldom: a schedule that is made for it. */
+  /** A hand-written schedule, for a bug that random search hits too rarely. */
   readonly pinned?: Schedule<number>;
-  /** The test that fails, where no law can. */
+  /** A test file that fails with this bug. Required if `breaks` is empty. */
   readonly unitTest?: string;
 }
 
 type Method = (this: any, ...given: any[]) => unknown;
 
-/** A method in place of another one. */
+/** Replaces a method with `wrap(original)`. */
 export interface Replacement {
   /** The prototype of the class. */
   readonly of: object;
@@ -36,12 +37,14 @@ export interface Replacement {
   readonly by: (original: Method) => Method;
 }
 
-/** The server's machine with other guards or rules under their names. */
+/** Returns the server's machine with some guards or actions replaced by name. */
 export function provide(implementations: object): typeof server {
   return server.provide(implementations as never) as typeof server;
 }
 
-/** Runs `run` while the bug is there; afterwards it is gone again. Texts stay as they are. */
+/**
+ * Calls `run` with the mutant's method replaced, then restores it. Text changes are not applied.
+ */
 export function withMutant<T>({ part }: Pick<Mutant, 'part'>, run: () => T): T {
   if (part === undefined) return run();
   const methods = part.of as Record<string, Method>;

@@ -1,6 +1,6 @@
 /**
- * Where a bug is found that a random search meets too seldom: schedules made for it. Each is tried
- * with a few seeds; chance has the rest.
+ * Pinned schedules, keyed by mutant id: hand-written for bugs that random search hits too rarely.
+ * Each is played with several seeds, since the exact timing is still random.
  */
 import type { Schedule } from '../../sim/schedule.js';
 import { calm, commands, during, reads } from './calmSchedule.js';
@@ -9,8 +9,8 @@ import { diskSchedules } from './diskSchedules.js';
 export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
   ...diskSchedules,
   /**
-   * Who has given its vote dies before it is saved; who got it is cut off, and the third, which has
-   * heard of nothing, asks for a vote in the same term.
+   * A voter crashes before saving its vote, and the winner is cut off. The third server, which was
+   * isolated, then requests a vote in the same term.
    */
   B1: {
     ...calm,
@@ -20,7 +20,9 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       during(0, 2_600, { kind: 'isolate', server: 'elected' }),
     ],
   },
-  /** A leader dies before its own vote is saved; its voter is gone as well, and the third asks. */
+  /**
+   * A leader crashes before saving its own vote. Its voter crashes too, and the third campaigns.
+   */
   B2: {
     ...calm,
     slowDisksMs: [30],
@@ -30,7 +32,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       during(0, 2_600, { kind: 'crash', server: 'voter' }),
     ],
   },
-  /** Every sync takes 250 ms more, and the leader is killed. */
+  /** Every fsync takes 250 ms longer, and the leader crashes. */
   'slow-votes': {
     ...calm,
     quietMs: 16_500,
@@ -38,7 +40,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [during(2_600, 60_000, { kind: 'crash', server: 'leader' })],
     load: commands(1_000, 2_500, 40),
   },
-  /** Elections where several stand; who has voted dies, and may be asked by another one. */
+  /** Contested elections. Each voter crashes, and may then get a request from another candidate. */
   B3: {
     ...calm,
     settings: { electionTimeoutMaxMs: 210 },
@@ -50,7 +52,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       ]),
     ],
   },
-  /** Two of five hear only each other, and every other message comes twice. */
+  /** Two of five servers are partitioned off, and most messages are duplicated. */
   B6: {
     ...calm,
     servers: 5,
@@ -65,7 +67,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       }),
     ],
   },
-  /** A leader that is cut off appends much; the next one commits less, and is cut off as well. */
+  /** An isolated leader appends many entries. Its successor commits fewer, and is isolated too. */
   B8: {
     ...calm,
     forMs: 3_000,
@@ -76,8 +78,8 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     load: commands(1_005, 1_150, 2),
   },
   /**
-   * Who is told to stand is cut off as soon as it stands; the others go on in the older term, until
-   * of them only the follower is left.
+   * The target of a transfer is cut off as soon as it campaigns. The others continue in the older
+   * term, until their leader crashes.
    */
   B10: {
     ...calm,
@@ -89,15 +91,15 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(1_450, 1_550, 10),
   },
-  /** What a leader is not heard of any more does not count, though it is still heard. */
+  /** The leader can send but not receive. */
   B14: {
     ...calm,
     quietMs: 4_000,
     windows: [during(1_000, 60_000, { kind: 'deafen', server: 'leader' })],
   },
   /**
-   * A leader is cut off with entries of its own, the next one at once; the first comes back, and is
-   * cut off when it commits, and the second leads again (Figure 8).
+   * Figure 8: a leader is cut off with uncommitted entries, and its successor right after its
+   * election. The first returns and is cut off when it commits; then the second leads again.
    */
   B16: {
     ...calm,
@@ -110,7 +112,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(1_005, 1_015, 2),
   },
-  /** A leader with a slow disk dies when it commits, and then the one who had it on disk. */
+  /** A leader with a slow disk crashes when it commits. The only durable copy is then cut off. */
   B24: {
     ...calm,
     windows: [
@@ -121,13 +123,13 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(1_005, 1_010, 2),
   },
-  /** A leader that is cut off goes on appending. */
+  /** An isolated leader keeps appending. */
   B9b: {
     ...calm,
     windows: [during(1_000, 900, { kind: 'isolate', server: 'leader' })],
     load: commands(1_005, 1_030, 5),
   },
-  /** One that heard nobody is heard again, just when the leader, with its lease, is cut off. */
+  /** A follower that received nothing recovers just as the leader, with its lease, is cut off. */
   B13: {
     ...calm,
     settings: { leaseReads: true },
@@ -137,7 +139,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commands(1_300, 1_460, 5), ...reads(1_310, 1_465)],
   },
-  /** A leader whose clock is slow is cut off, and one follower tries again and again. */
+  /** A leader with a slow clock is cut off, while one follower keeps retrying its pre-vote. */
   B39: {
     ...calm,
     settings: { leaseReads: true, retryMinMs: 2, retryMaxMs: 3 },
@@ -148,19 +150,19 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commands(1_140, 1_225, 1), ...reads(1_140, 1_230)],
   },
-  /** A leader dies right after what it has acknowledged; the next one is asked at once. */
+  /** A leader crashes right after acknowledging a write. Its successor gets reads immediately. */
   B34: {
     ...calm,
     windows: [during(1_000.5, 300, { kind: 'crash', server: 'leader' })],
     load: [...commands(990, 1_000, 1), ...reads(1_150, 1_600)],
   },
-  /** A leader that is cut off is asked while the next one commits. */
+  /** An isolated leader gets reads while its successor commits. */
   B36: {
     ...calm,
     windows: [during(1_000, 1_000, { kind: 'isolate', server: 'leader' })],
     load: [...commands(1_200, 1_450, 5), ...reads(1_200, 1_460)],
   },
-  /** What a leader has appended alone is in the way of the next one, whose messages are lost. */
+  /** An old leader has uncommitted entries that conflict, and the new one's messages get lost. */
   B28: {
     ...calm,
     settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
@@ -170,7 +172,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commands(1_005, 1_150, 2), ...commands(1_500, 1_800, 20)],
   },
-  /** The successor does not hear that it is one, and the leader goes on appending. */
+  /** The successor does not receive TimeoutNow, while clients keep writing. */
   B61: {
     ...calm,
     windows: [
@@ -179,7 +181,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commands(1_005, 1_200, 2),
   },
-  /** The leader stands still with answers on their way to it, and is cut off before it goes on. */
+  /** The leader is paused with responses in flight, and is cut off before it resumes. */
   B38: {
     ...calm,
     settings: { leaseReads: true },
@@ -189,7 +191,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commands(990, 1_001, 1), ...commands(1_500, 1_700, 10), ...reads(1_701, 1_880)],
   },
-  /** The leader hands over, and hears nothing any more. */
+  /** The leader starts a transfer, and then receives nothing. */
   B40: {
     ...calm,
     settings: { leaseReads: true },
@@ -199,13 +201,13 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commands(980, 995, 1), ...commands(1_015, 1_060, 3), ...reads(1_030, 1_170)],
   },
-  /** The leader is asked to hand over while entries are on their way. */
+  /** The leader is asked to transfer leadership while entries are in flight. */
   B64: {
     ...calm,
     windows: [during(1_000, 1, { kind: 'transfer', server: 'leader' })],
     load: commands(980, 1_010, 1),
   },
-  /** The successor leads, is cut off, and follows; then comes once more what it was told before. */
+  /** The successor leads, is cut off and steps down. Then its old TimeoutNow is replayed. */
   B64b: {
     ...calm,
     windows: [
@@ -214,7 +216,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       during(1_100, 450, { kind: 'isolate', server: 'leader' }),
     ],
   },
-  /** What the leader's disk gets takes for ever. */
+  /** The leader's disk stalls. */
   B72: {
     ...calm,
     windows: [during(1_000, 1_500, { kind: 'stallDisk', server: 'leader' })],

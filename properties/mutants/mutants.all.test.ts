@@ -11,7 +11,7 @@ import { changeText } from './textChange.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** By the schedule that is made for it; else among the first schedules of the ordinary search. */
+/** Uses the pinned schedule if there is one, and otherwise a short random search. */
 function find(mutant: Mutant): Found | undefined {
   if (mutant.pinned !== undefined) return playPinned(mutant);
   const { machine } = mutant;
@@ -20,20 +20,20 @@ function find(mutant: Mutant): Found | undefined {
 }
 
 describe('known bugs are found', () => {
-  // Those that are texts need a process of their own: `npm run test:mutants`.
+  // Text mutants need a process of their own: `npm run test:mutants`.
   const mutants = allMutants.filter(({ text }) => text === undefined);
   for (const mutant of sampleOf(mutants, 10)) {
     const { id, bug, breaks } = mutant;
     it(`${id}: ${bug}`, () => {
       const found = find(mutant);
       expect(breaks).toContain(found?.violation.law);
-      // The same run without the bug breaks nothing: it is the bug that was found.
+      // The same run passes without the mutant, so the mutant caused the violation.
       expect(play(found!.case).violations).toEqual([]);
       expect(violationWith(mutant, found!.case)).toEqual(found!.violation);
     });
   }
 
-  it('and what was found is shrunk to the few faults that matter', () => {
+  it('and shrunk to the few faults that matter', () => {
     const machine = allMutants.find(({ id }) => id === 'B19')!.machine!;
     const { found } = search({
       forMs: 2_000,

@@ -1,6 +1,6 @@
 /**
- * The loader of mutants, a module hook of Node: serves other sources in place of some files. It
- * runs on the thread of the hooks; `register` gives it the sources, by the URLs of the files.
+ * A Node module hook that loads mutated sources in place of the real files. It runs on the hooks
+ * thread, and receives the sources from `register`, keyed by file URL.
  */
 import type { LoadHook } from 'node:module';
 

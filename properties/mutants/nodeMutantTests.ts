@@ -1,11 +1,11 @@
 /**
- * The configuration of vitest for the unit tests of a mutant: the sources read as it has them. Its
- * changes of text are in the environment, as JSON.
+ * The vitest configuration that runs unit tests against a mutant. It applies the text changes that
+ * an environment variable holds as JSON.
  */
 import process from 'node:process';
 import { changeText, type TextChange } from './textChange.js';
 
-/** The variable that holds the changes. */
+/** The name of that environment variable. */
 export const mutantVariable = 'RAFTCHART_MUTANT';
 
 const changes = JSON.parse(process.env[mutantVariable] ?? '[]') as readonly TextChange[];

@@ -1,14 +1,15 @@
 /**
- * Parts of the statecharts of roles that change nothing: `properties/removal.all.test.ts` takes
- * each part away, and asks that these, and no others, are missed by nobody.
+ * The redundant parts of the role statecharts (equivalent mutants).
+ * `properties/removal.all.test.ts` removes each part in turn, and checks that exactly these can be
+ * removed without failing a test.
  */
 import type { Role } from '../../machines/server.js';
 
-const ignored = 'an event without a line is ignored, too';
+const ignored = 'an event without a transition is ignored anyway';
 const followerKnows =
-  'the last line leads to the follower, which adopts the term as it reads again';
+  'the last transition leads to the follower, which adopts the term when it rereads the event';
 
-/** By role, the parts that may go without any case failing, and why. They are there to be read. */
+/** The redundant parts by role, each with the reason. They stay in the charts for readability. */
 export const notNeeded: Readonly<Record<Role, Readonly<Record<string, string>>>> = {
   follower: {},
   preCandidate: {

@@ -1,4 +1,4 @@
-/** Known bugs of linearizable reads and leases: each lets a read see less than it must. */
+/** Mutants of linearizable reads and leases. Each allows a stale read. */
 import { ReadQueue } from '../../actors/pending/readQueue.js';
 import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
@@ -10,21 +10,21 @@ import { mutantSchedules } from './mutantSchedules.js';
 export const readMutants: readonly Mutant[] = [
   {
     id: 'B34',
-    bug: 'A new leader answers reads before an entry of its term is committed.',
+    bug: 'A new leader serves reads before an entry of its term is committed.',
     breaks: ['Confirmed Reads', 'Fresh Reads'],
     pinned: mutantSchedules.B34!,
     machine: provide({ actions: { startReadRound: rule(readWithoutNoOp) } }),
   },
   {
     id: 'B36',
-    bug: 'A read is answered without asking anybody whether this is still the leader.',
+    bug: 'A leader serves a read without confirming that it still leads.',
     breaks: ['Confirmed Reads', 'Fresh Reads'],
     pinned: mutantSchedules.B36!,
     machine: provide({ actions: { startReadRound: rule(reading.confirmByLease) } }),
   },
   {
     id: 'B37',
-    bug: 'A confirmed read is answered before the state machine has got so far.',
+    bug: 'A confirmed read is served before the state machine has reached the read index.',
     breaks: ['Fresh Reads'],
     pinned: mutantSchedules.B34!,
     part: {
@@ -38,14 +38,14 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'B38',
-    bug: 'A lease counts from when an answer arrives, not from when it was asked for.',
+    bug: 'A lease counts from the arrival of a response, not the sending of the request.',
     breaks: ['Confirmed Reads', 'Fresh Reads'],
     machine: provide({ actions: { recordMatch: rule(leaseFromReceipt) } }),
     pinned: mutantSchedules.B38!,
   },
   {
     id: 'B39',
-    bug: 'A lease makes no allowance for clocks that run apart.',
+    bug: 'A lease ignores clock drift.',
     breaks: ['Fresh Reads'],
     pinned: mutantSchedules.B39!,
     text: [
@@ -59,14 +59,14 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'B40',
-    bug: 'A leader keeps its lease when it has told another server to stand for election at once.',
+    bug: 'A leader keeps its lease after sending TimeoutNow.',
     breaks: ['Confirmed Reads', 'Fresh Reads'],
     machine: provide({ guards: { holdsLease: keepsLease } }),
     pinned: mutantSchedules.B40!,
   },
   {
     id: 'read-refusal',
-    bug: 'A refusal confirms reads, though it may be about what the leader sent in an older term.',
+    bug: 'A rejection confirms reads, although it may refer to a message of an older term.',
     breaks: ['Confirmed Reads'],
     text: [
       {
@@ -79,7 +79,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'read-chunk',
-    bug: 'A follower that asks for the next piece of a snapshot confirms the latest reads.',
+    bug: 'A request for the next snapshot chunk confirms the latest reads.',
     breaks: ['Confirmed Reads'],
     text: [
       {
@@ -104,7 +104,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'read-snapshotting',
-    bug: 'Reads do not wait for followers that get a snapshot, and count them as if they agreed.',
+    bug: 'A follower that is receiving a snapshot counts as confirming every read.',
     breaks: ['Confirmed Reads'],
     text: [
       {
@@ -117,7 +117,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'lease-chunk',
-    bug: 'A piece of a snapshot renews the lease when its answer comes, however late that is.',
+    bug: 'The response to a snapshot chunk renews the lease, however late it arrives.',
     breaks: ['Confirmed Reads'],
     text: [
       {
@@ -130,7 +130,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'lease-given-up',
-    bug: 'When a leader gives up handing over, its lease holds again.',
+    bug: 'A lease becomes valid again when a transfer is aborted.',
     breaks: ['Confirmed Reads'],
     text: [
       {
@@ -143,7 +143,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'lease-transferring',
-    bug: 'A lease ends only for as long as a leader hands over.',
+    bug: 'A lease is suspended only while a transfer is in progress.',
     breaks: ['Confirmed Reads'],
     text: [
       {
@@ -156,7 +156,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'lease-told-late',
-    bug: 'A successor that has to catch up before it is told to stand does not end the lease.',
+    bug: 'A TimeoutNow that is sent after the successor catches up does not end the lease.',
     breaks: ['Confirmed Reads'],
     text: [
       {
@@ -168,7 +168,7 @@ export const readMutants: readonly Mutant[] = [
   },
   {
     id: 'lease-commit',
-    bug: 'After a transfer that was given up, the next commit brings the lease back.',
+    bug: 'After an aborted transfer, the next commit restores the lease.',
     breaks: ['Confirmed Reads'],
     text: [
       {

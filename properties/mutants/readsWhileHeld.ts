@@ -1,4 +1,4 @@
-/** For mutants: many read two groups all the time, while transactions change three. */
+/** A pinned schedule: clients keep reading two groups while transactions write to three. */
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { ListStep } from '../../sim/transactions/transaction.js';
 import { moveOrder } from '../shards/playShards.js';
@@ -9,12 +9,12 @@ const beginMs = 800;
 const begins = Array.from({ length: 12 }, (_, name) => beginMs + 100 * name);
 
 /**
- * One transaction after another, and beside each some that read what its lowest group holds and its
- * highest has changed.
+ * Sequential transactions, each with concurrent reads of a key that is still locked in the first
+ * participant and a key that the last participant has already changed.
  */
 export const readsWhileHeld: GroupsSchedule = {
   ...benignGroups(['east', 'north', 'west'], 3, 2_500),
-  // A server of the lowest group does not hear that it holds the shard.
+  // A follower of the first participant misses the entry that locks the shard.
   windows: begins.map((at) => ({
     at: at - 5,
     dur: 70,

@@ -1,4 +1,4 @@
-/** Known bugs of replication and commitment (§5.3, §5.4.2). */
+/** Mutants of replication and commitment (§5.3, §5.4.2). */
 import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
 import type { Effect } from '../../machines/effects.js';
 import { quorumValue } from '../../machines/quorum.js';
@@ -11,7 +11,7 @@ import { mutantSchedules } from './mutantSchedules.js';
 export const replicationMutants: readonly Mutant[] = [
   {
     id: 'B9b',
-    bug: 'What fewer than a majority hold is committed.',
+    bug: 'An entry is committed although fewer than a majority have it.',
     breaks: ['Durable Commits', 'Leader Completeness', 'State Machine Safety'],
     pinned: mutantSchedules.B9b!,
     text: [
@@ -31,13 +31,13 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B18',
-    bug: 'A follower takes whatever commit index it is told, also an older one.',
+    bug: 'A follower adopts any commit index that it receives, even a lower one.',
     breaks: ['Monotonic Indexes', 'State Machine Safety'],
     machine: provide({ actions: { acceptEntries: rule(commitAsTold) } }),
   },
   {
     id: 'B19',
-    bug: 'A follower drops what follows the entries that it gets, though those match.',
+    bug: 'A follower truncates its log after the received entries, even if they match.',
     breaks: [
       'Durable Commits',
       'Leader Completeness',
@@ -49,7 +49,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B21',
-    bug: 'What matches is taken from whichever answer came last, also from an older one.',
+    bug: 'matchIndex is taken from the last response to arrive, even a stale one.',
     breaks: ['True Progress'],
     unitTest: 'machines/progress.test.ts',
     text: [
@@ -62,7 +62,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B22',
-    bug: 'A late refusal takes back what is known to match.',
+    bug: 'A stale rejection moves nextIndex back below matchIndex.',
     breaks: ['True Progress'],
     unitTest: 'machines/progress.test.ts',
     text: [
@@ -80,7 +80,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B24',
-    bug: 'A leader counts itself among those who hold an entry before its own disk does.',
+    bug: 'A leader counts its own copy of an entry before it is durable.',
     breaks: ['True Progress', 'Durable Commits', 'Leader Completeness', 'State Machine Safety'],
     pinned: mutantSchedules.B24!,
     machine: provide({
@@ -92,7 +92,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B26',
-    bug: 'Of several writes that are durable at once only the first is counted.',
+    bug: 'If several writes become durable at once, only the first is counted.',
     breaks: ['True Progress'],
     unitTest: 'actors/durability/durabilityGate.test.ts',
     text: [
@@ -105,7 +105,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B26b',
-    bug: 'A write of an earlier term counts for a leader, though a truncation has undone it.',
+    bug: 'A leader counts a write of an earlier term that a truncation has undone.',
     breaks: [],
     unitTest: 'machines/commitment.test.ts',
     text: [
@@ -118,7 +118,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B27',
-    bug: 'A heartbeat is heard whatever its term.',
+    bug: 'A heartbeat is accepted regardless of its term.',
     breaks: ['Election Safety'],
     text: [
       {
@@ -131,7 +131,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B28',
-    bug: 'A follower commits what it is told to, though its log may differ there.',
+    bug: 'A follower commits up to leaderCommit, even where its log may differ.',
     breaks: ['Leader Completeness', 'State Machine Safety'],
     pinned: mutantSchedules.B28!,
     text: [
@@ -144,7 +144,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B29',
-    bug: 'Entries that a snapshot covers are taken for a conflict.',
+    bug: 'Entries that a snapshot covers are treated as a conflict.',
     breaks: ['Committed Entries Match'],
     unitTest: 'machines/following.test.ts',
     text: [
@@ -158,7 +158,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B30',
-    bug: 'An entry that is not in the log any more is sent as if nothing came before the rest.',
+    bug: 'Entries after a compacted prefix are sent as if they started the log.',
     breaks: ['Readable Messages'],
     unitTest: 'machines/sendingSnapshots.test.ts',
     text: [
@@ -182,7 +182,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B32',
-    bug: 'Bytes that wait to be committed are never given back.',
+    bug: 'The budget of uncommitted bytes is never released.',
     breaks: ['Progress'],
     unitTest: 'actors/serverActorOffice.test.ts',
     text: [
@@ -195,7 +195,7 @@ export const replicationMutants: readonly Mutant[] = [
   },
   {
     id: 'B33',
-    bug: 'A new leader appends nothing of its own term.',
+    bug: 'A new leader appends no no-op entry.',
     breaks: ['Progress'],
     unitTest: 'machines/commitment.test.ts',
     text: [

@@ -1,4 +1,4 @@
-/** Where mutants are hunted: what runs are drawn from, and how one is played. */
+/** Search spaces for mutants: a generator of schedules, and a function that plays one case. */
 import type { server as serverMachine } from '../../machines/server.js';
 import type { Run } from '../../sim/run.js';
 import type { Case } from '../search/campaign.js';
@@ -11,24 +11,24 @@ import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface HuntingGround {
   readonly schedules: Schedules;
-  /** Plays one case to its end, or to the first broken law, with this machine for the servers. */
+  /** Plays one case to its end or its first violation, with `machine` as the servers' machine. */
   play(one: Case, machine?: typeof serverMachine): Run;
 }
 
-/** The ordinary search: one cluster. */
+/** The default search space: a single cluster. */
 export const oneCluster: HuntingGround = {
   schedules: schedules(),
   play: (one, machine) => play(one, { machine }),
 };
 
-/** Groups between which shards move. */
+/** Several groups with shard moves. */
 export const movingShards: HuntingGround = {
-  // Their commands are no numbers, which matters to nobody who only plays and shrinks them.
+  // The cast is safe: playing and shrinking never inspect the commands.
   schedules: shardSchedules() as Schedules<unknown> as Schedules,
   play: (one, machine) => playShards(one as ShardsCase, { machine }),
 };
 
-/** Groups over which transactions go, and between which shards move. */
+/** Several groups with cross-group transactions and shard moves. */
 export const transactions: HuntingGround = {
   schedules: transactionSchedules() as Schedules<unknown> as Schedules,
   play: (one) => playTransactions(one as TransactionsCase),

@@ -1,7 +1,4 @@
-/**
- * Bugs of shards that move between groups: what goes wrong where a giver, a taker or a driver does
- * less than it has to, or more.
- */
+/** Mutants of shard moves: bugs in the source group, the destination group and the coordinator. */
 
 import type { Mutant } from './mutant.js';
 import { movingShards } from './searchSpace.js';
@@ -12,7 +9,7 @@ const arrivals = 'services/shards/shardArrivals.ts';
 const mover = 'services/shards/shardMover.ts';
 const machine = 'services/shards/sharded.ts';
 
-/** Where random runs meet a bug too seldom: every order of events. */
+/** An exhaustive test of all event orders, for bugs that random runs hit too rarely. */
 const everyOrder = 'properties/shards/everyOrder.all.test.ts';
 
 const oneOwner = 'One Owner';
@@ -21,7 +18,7 @@ const linearizability = 'Linearizability';
 
 const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'unitTest'>>> = {
   'taken-back': {
-    bug: 'A giver that hears nothing of the taker keeps the shards, and serves them again.',
+    bug: 'A source that gets no response from the destination serves the shards again.',
     breaks: [oneOwner],
     text: [
       {
@@ -32,7 +29,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'served-while-given': {
-    bug: 'A group serves shards that are on their way from it.',
+    bug: 'A source serves shards that are migrating.',
     breaks: [oneOwner],
     text: [
       {
@@ -43,13 +40,13 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   floor: {
-    bug: 'A taker forgets what it decided once that is over, and not that it is over.',
+    bug: 'A destination discards finished decisions without raising its low watermark.',
     breaks: [oneOwner],
     unitTest: everyOrder,
     text: [{ file: arrivals, find: 'source.floor = floor;', replace: '' }],
   },
   'floor-too-high': {
-    bug: 'A giver says that all its moves are over, though some are under way.',
+    bug: 'A source reports all its moves as finished while some are in progress.',
     breaks: [nobodyHolds],
     text: [
       {
@@ -60,7 +57,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   snapshots: {
-    bug: 'Snapshots do not hold which shards a group has.',
+    bug: 'Snapshots omit which shards a group owns.',
     breaks: [oneOwner, 'Equal State'],
     text: [
       {
@@ -71,7 +68,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'attempts-mixed': {
-    bug: 'Pieces of two attempts are put together, in the order in which they come.',
+    bug: 'Chunks of two attempts are combined in order of arrival.',
     breaks: [linearizability],
     unitTest: everyOrder,
     text: [
@@ -84,7 +81,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'attempts-alike': {
-    bug: 'Two leaders that drive one move number their attempts alike.',
+    bug: 'Two leaders that coordinate one move use the same attempt numbers.',
     breaks: [linearizability],
     unitTest: everyOrder,
     text: [
@@ -96,14 +93,14 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'begun-twice': {
-    bug: 'Shards that are on their way to one group begin to move to another.',
+    bug: 'Shards that are migrating to one group start to move to another.',
     breaks: [oneOwner],
     text: [
       { file: table, find: 'if (busy !== undefined) return', replace: 'if (first < 0) return' },
     ],
   },
   'taken-while-given': {
-    bug: 'A group takes shards back before it has ended giving them away.',
+    bug: 'A group accepts shards back before its move of them has ended.',
     breaks: [oneOwner, linearizability],
     text: [
       {
@@ -114,22 +111,22 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'decided-twice': {
-    bug: 'A taker does not remember that it has decided.',
+    bug: 'A destination does not record its decision.',
     breaks: [linearizability],
     text: [{ file: arrivals, find: 'source.decided.set(move, verdict);', replace: '' }],
   },
   'refusal-unheard': {
-    bug: 'A giver forgets what the taker has refused.',
+    bug: 'A source treats a rejection by the destination as acceptance.',
     breaks: [oneOwner],
     text: [{ file: chart, find: "event.type === 'taken'", replace: "event.type !== 'lost'" }],
   },
   'not-dropped': {
-    bug: 'A giver does not forget what the shards held that it gave away.',
+    bug: 'A source keeps the data of shards that it has moved away.',
     breaks: [linearizability],
     text: [{ file: table, find: 'this.#holder.drop(shards);', replace: '' }],
   },
   'reads-unguarded': {
-    bug: 'A group answers reads of shards that it has given away.',
+    bug: 'A group serves reads of shards that it has moved away.',
     breaks: [oneOwner],
     text: [
       {
@@ -140,7 +137,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'refused-and-done': {
-    bug: 'A group does what it refuses, for shards that are on their way from it.',
+    bug: 'A source executes commands that it rejects for migrating shards.',
     breaks: [linearizability],
     text: [
       {
@@ -151,7 +148,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'driver-forgets': {
-    bug: 'The next leader does not go on with the moves that its log has open.',
+    bug: 'A new leader does not resume the open moves in its log.',
     breaks: [nobodyHolds],
     unitTest: everyOrder,
     text: [
@@ -163,7 +160,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'no-second-try': {
-    bug: 'A driver that has had no answer does not ask again.',
+    bug: 'A coordinator does not retry after a missing response.',
     breaks: [nobodyHolds],
     text: [{ file: mover, find: "this.#send({ type: 'wake' })", replace: 'undefined' }],
   },

@@ -1,7 +1,4 @@
-/**
- * Known bugs of snapshots (§7): of taking one, of sending it in pieces, and of starting from one;
- * and defects of our own in the pieces.
- */
+/** Mutants of snapshots (§7): taking one, sending it in chunks, and starting from one. */
 import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
 import { Log } from '../../machines/log.js';
 import { rule } from '../../machines/rule.js';
@@ -12,14 +9,14 @@ import { mutantSchedules } from './mutantSchedules.js';
 export const snapshotMutants: readonly Mutant[] = [
   {
     id: 'B51',
-    bug: 'Behind an installed snapshot, entries stay that do not follow from it.',
+    bug: 'Entries that conflict with an installed snapshot are kept.',
     breaks: ['Log Matching', 'Leader Completeness', 'State Machine Safety'],
     machine: provide({ actions: { installSnapshot: rule(keepSuffix) } }),
     pinned: mutantSchedules.B51!,
   },
   {
     id: 'B53',
-    bug: 'A snapshot is installed over a state that is newer.',
+    bug: 'A snapshot is installed over a newer state.',
     breaks: ['Monotonic Indexes', 'State Machine Safety', 'Leader Completeness', 'Log Matching'],
     machine: provide({
       guards: { isCovered: () => false },
@@ -42,7 +39,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'B55',
-    bug: 'A follower that needs the entry where the log begins gets no snapshot.',
+    bug: 'A follower that needs the last compacted entry gets no snapshot.',
     breaks: ['Progress', 'Recovery'],
     text: [
       {
@@ -55,7 +52,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'B56',
-    bug: 'The log is cut before the snapshot that stands for it is in place.',
+    bug: 'The log is compacted before its snapshot is stored.',
     breaks: ['Recovery'],
     pinned: mutantSchedules.B56!,
     text: [
@@ -74,7 +71,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'B57',
-    bug: 'After a restart the last entry that a snapshot covers is applied once more.',
+    bug: 'After a restart, the last entry that a snapshot covers is applied again.',
     breaks: ['State Machine Safety', 'Exactly Once'],
     text: [
       {
@@ -86,7 +83,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'B60',
-    bug: 'What is applied while a snapshot is written does not count for the next one.',
+    bug: 'Entries applied while a snapshot is written do not count toward the next one.',
     breaks: [],
     text: [
       {
@@ -99,7 +96,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'chunk-order',
-    bug: 'A piece of a snapshot is taken wherever it begins.',
+    bug: 'A snapshot chunk is accepted at any offset.',
     breaks: ['Pieces In Order'],
     pinned: mutantSchedules['chunk-order']!,
     text: [
@@ -113,7 +110,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'chunk-older',
-    bug: 'An older snapshot takes the place of a newer one that is on its way in.',
+    bug: 'An older snapshot replaces a newer one that is being received.',
     breaks: [],
     text: [
       {
@@ -126,7 +123,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'chunk-end',
-    bug: 'The last piece but one is sent as the last.',
+    bug: 'The second-to-last chunk is marked as the last.',
     breaks: ['Progress'],
     text: [
       {
@@ -139,7 +136,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'chunk-unchecked',
-    bug: 'A snapshot that has lost its end is put in place.',
+    bug: 'A truncated snapshot is committed.',
     breaks: [],
     text: [
       {
@@ -152,7 +149,7 @@ export const snapshotMutants: readonly Mutant[] = [
   },
   {
     id: 'chunk-unstored',
-    bug: 'The end of a snapshot is answered before it is in place.',
+    bug: 'The last chunk is acknowledged before the snapshot is committed.',
     breaks: ['Recovery', 'Leader Completeness'],
     text: [
       {

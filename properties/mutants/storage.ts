@@ -1,4 +1,4 @@
-/** Defects of our own in the log store: what a crash leaves, and what recovery makes of it. */
+/** Mutants of the log store and its crash recovery. */
 import { diskSchedules } from './diskSchedules.js';
 import type { Mutant } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
@@ -6,7 +6,7 @@ import { mutantSchedules } from './mutantSchedules.js';
 export const storageMutants: readonly Mutant[] = [
   {
     id: 'B58',
-    bug: 'A batch that a crash has torn is read as if it were whole.',
+    bug: 'A torn batch is read as if it were complete.',
     breaks: ['Recovery'],
     text: [
       {
@@ -19,7 +19,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'B58b',
-    bug: 'Damage in the middle of the log is cut off with all that follows.',
+    bug: 'Corruption in the middle of the log is truncated, with everything after it.',
     breaks: ['Whole Recovery'],
     pinned: diskSchedules.B58b!,
     text: [
@@ -34,7 +34,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-unsynced',
-    bug: 'A batch counts as durable when it is written, and not yet synced.',
+    bug: 'A batch counts as durable before it is fsynced.',
     breaks: ['Whole Recovery', 'Durable Votes', 'Election Safety', 'Leader Completeness'],
     pinned: mutantSchedules.B1!,
     text: [
@@ -48,7 +48,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-tear',
-    bug: 'What a crash has torn is not zeroed before the log goes on there.',
+    bug: 'A torn tail is not zeroed before the log continues there.',
     breaks: [],
     text: [
       {
@@ -61,7 +61,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-replaced',
-    bug: 'Recovery keeps entries that were replaced.',
+    bug: 'Recovery keeps entries that were overwritten.',
     breaks: ['Log Matching'],
     pinned: mutantSchedules['store-replaced']!,
     text: [
@@ -76,7 +76,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-base',
-    bug: 'Recovery keeps entries from before a snapshot that has taken their place.',
+    bug: 'Recovery keeps entries that an installed snapshot has replaced.',
     breaks: ['Recovery'],
     text: [
       {
@@ -89,7 +89,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-checkpoint',
-    bug: 'The checkpoint of a segment forgets the vote.',
+    bug: 'The checkpoint of a segment omits the vote.',
     breaks: ['Recovery', 'Election Safety'],
     text: [
       {
@@ -102,7 +102,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-dropped',
-    bug: 'A segment goes though the snapshot covers only a part of it.',
+    bug: 'A segment is deleted although the snapshot covers only part of it.',
     breaks: ['Recovery', 'Leader Completeness'],
     text: [
       {
@@ -115,7 +115,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-begun',
-    bug: 'The oldest segment goes before a later one holds a checkpoint that is durable.',
+    bug: 'The oldest segment is deleted before a later one has a durable checkpoint.',
     breaks: ['Recovery'],
     pinned: {
       ...mutantSchedules.B56!,
@@ -133,7 +133,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'committed-replaced',
-    bug: 'A server that has started again lets a leader replace what was committed.',
+    bug: 'A restarted server lets a leader overwrite committed entries.',
     breaks: [],
     text: [
       {
@@ -146,7 +146,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'two-foundings',
-    bug: 'Servers that were founded as two clusters of one name let each other in.',
+    bug: 'Two clusters that were bootstrapped with the same name accept each other.',
     breaks: [],
     text: [
       {
@@ -159,7 +159,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-connect',
-    bug: 'A log that differs from the snapshot before it goes on behind it nevertheless.',
+    bug: 'Recovery keeps a log that conflicts with its snapshot.',
     breaks: ['Whole Recovery'],
     pinned: mutantSchedules['store-connect']!,
     text: [
@@ -173,7 +173,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-tally',
-    bug: 'After a restart a full segment counts as one without entries, and goes too early.',
+    bug: 'After a restart, a full segment counts as empty and is deleted too early.',
     breaks: ['Recovery', 'Whole Recovery'],
     text: [
       {
@@ -186,7 +186,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-full',
-    bug: 'After a restart the segment that is being written can go like those that are full.',
+    bug: 'After a restart, the active segment can be deleted like a full one.',
     breaks: ['Recovery', 'Whole Recovery'],
     text: [
       {
@@ -198,7 +198,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-spare',
-    bug: 'The next segment is created before anything in this one is durable.',
+    bug: 'The next segment is created before anything in the current one is durable.',
     breaks: ['Recovery', 'Whole Recovery'],
     text: [
       {
@@ -210,7 +210,7 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     id: 'store-summary',
-    bug: 'A segment begins with what the log comes to behind its first batch, and not before it.',
+    bug: 'The checkpoint of a segment has the state after its first batch, not before it.',
     breaks: ['Recovery', 'Whole Recovery'],
     text: [
       {

@@ -3,18 +3,18 @@ import { changeText } from './textChange.js';
 
 const file = 'machines/some.ts';
 
-describe('a change of text', () => {
-  it('puts other words where some stand exactly once', () => {
+describe('a text change', () => {
+  it('replaces text that occurs exactly once', () => {
     const changed = changeText('a + b; a + c;', { file, find: 'a + c', replace: 'c' });
     expect(changed).toBe('a + b; c;');
   });
 
-  it('fits however the lines are broken, as a compiler breaks them', () => {
+  it('ignores line breaks and indentation', () => {
     const change = { file, find: 'if (a) return b(c);', replace: 'x;' };
     expect(changeText('if (a)\n    return b(\n      c);', change)).toBe('x;');
   });
 
-  it('never takes two words for one', () => {
+  it('requires whitespace between two words', () => {
     const change = { file, find: 'return a', replace: '' };
     expect(() => changeText('returna', change)).toThrow(RangeError);
   });
@@ -22,13 +22,13 @@ describe('a change of text', () => {
   it.each([
     ['a;', 0],
     ['b; b;', 2],
-  ])('is refused unless it fits exactly once: in "%s"', (text, count) => {
+  ])('is rejected unless it matches exactly once: in "%s"', (text, count) => {
     const change = { file, find: 'b', replace: 'c' };
-    const message = `${file}: ${count} places read "b", and not exactly one`;
+    const message = `${file}: expected exactly one match of "b", found ${count}`;
     expect(() => changeText(text, change)).toThrow(message);
   });
 
-  it('takes what it puts there literally', () => {
+  it('inserts the replacement literally', () => {
     expect(changeText('a', { file, find: 'a', replace: '$& $1' })).toBe('$& $1');
   });
 });

@@ -1,27 +1,29 @@
 /**
- * A change of a few words in one file, as a mutant makes it: `find` must be there exactly once.
- * Blanks do not count, so that the same change fits a source and what the compiler makes of it.
+ * A mutant's search-and-replace in one file. `find` must occur exactly once. Whitespace is ignored,
+ * so the same change applies to the source and to the compiler's output.
  */
 
 export interface TextChange {
-  /** The source, such as `machines/quorum.ts`. */
+  /** The path of the source file, such as `machines/quorum.ts`. */
   readonly file: string;
-  /** What stands there; without types, which the compiler leaves out. */
+  /** The text to replace. It must not contain types, since the compiler removes them. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** `text` with the change; a RangeError that names the file, unless it fits exactly once. */
+/** Applies a change to `text`. Throws a RangeError unless `find` occurs exactly once. */
 export function changeText(text: string, { file, find, replace }: TextChange): string {
   const places = [...text.matchAll(patternOf(find))];
   const [place] = places;
   if (place === undefined || places.length > 1) {
-    throw new RangeError(`${file}: ${places.length} places read "${find}", and not exactly one`);
+    throw new RangeError(
+      `${file}: expected exactly one match of "${find}", found ${places.length}`,
+    );
   }
   return text.slice(0, place.index) + replace + text.slice(place.index + place[0].length);
 }
 
-/** The words and signs of `find`, with any blanks between them. */
+/** Builds a pattern that matches the tokens of `find` with any whitespace between them. */
 function patternOf(find: string): RegExp {
   const parts = find.match(/\w+|[^\w\s]/gu) ?? [];
   const pattern = parts.map((part, at) => {

@@ -1,7 +1,4 @@
-/**
- * Bugs of transactions over several groups: what goes wrong where a group forgets too much, or a
- * driver does less than it has to, or more.
- */
+/** Mutants of cross-group transactions: bugs in the participants and the coordinator. */
 import type { Schedule } from '../../sim/schedule.js';
 import type { Mutant } from './mutant.js';
 import { readsWhileHeld } from './readsWhileHeld.js';
@@ -15,7 +12,7 @@ const machine = 'services/transactions/shardTransactions.ts';
 const joint = 'services/transactions/jointTransactions.ts';
 const sharded = 'services/shards/sharded.ts';
 
-/** Every order of events: what random search seldom meets is found there. */
+/** An exhaustive test of all event orders, for bugs that random search rarely hits. */
 const unitTest = 'services/transactions/everyOrder.test.ts';
 
 function mutant(
@@ -27,13 +24,13 @@ function mutant(
   return { id: `transactions-${id}`, bug, breaks, text, ground: transactions, unitTest };
 }
 
-/** One that no order of events tells from what is right: it needs time, or more groups. */
+/** A mutant that the exhaustive test cannot detect, because it needs time or more groups. */
 function searched(...bug: Parameters<typeof mutant>): Mutant {
   const { unitTest: _none, ...rest } = mutant(...bug);
   return rest;
 }
 
-/** One of reads without the logs, of which every order is tried as well. */
+/** A mutant of read-only transactions, which have an exhaustive test of their own. */
 function reading(id: string, bug: string, text: TextChange): Mutant {
   const every = 'services/transactions/readTransaction.test.ts';
   return { ...mutant(id, bug, [serial], text), unitTest: every };
@@ -44,25 +41,25 @@ const whole = 'All or Nothing';
 const equal = 'Equal State';
 
 export const transactionMutants: readonly Mutant[] = [
-  mutant('served-while-held', 'A group serves shards that a transaction holds.', [serial], {
+  mutant('served-while-held', 'A group serves shards that a transaction has locked.', [serial], {
     file: machine,
     find: 'if (held.size === 0) return undefined;',
     replace: 'return undefined;',
   }),
-  searched('moved-while-held', 'Shards move that a transaction holds.', [serial, whole], {
+  searched('moved-while-held', 'Locked shards can be moved.', [serial, whole], {
     file: 'services/shards/shardMover.ts',
     find: 'if (place === 0 && isHeld(this.#move)) {',
     replace: 'if (place < 0) {',
   }),
   mutant(
     'floor',
-    'A group forgets what its lowest group has ended, and not that it is over.',
+    'A participant discards ended transactions without raising its low watermark.',
     [serial, whole],
     { file: table, find: 'source.floor = floor;', replace: '' },
   ),
   mutant(
     'floor-open',
-    'The lowest group says that all its transactions are over, though some are under way.',
+    'The first participant reports all its transactions as ended while some are open.',
     [serial, whole],
     {
       file: table,
@@ -72,7 +69,7 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   mutant(
     'end-forgotten',
-    'A group between forgets a transaction as soon as it has ended it.',
+    'A middle participant forgets a transaction as soon as it has ended it.',
     [serial, whole],
     {
       file: table,
@@ -82,7 +79,7 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   mutant(
     'decided-twice',
-    'The highest group does not remember what it has decided.',
+    'The last participant does not record its commit decision.',
     [serial, whole],
     {
       file: table,
@@ -92,7 +89,7 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   mutant(
     'refusal-final',
-    'Whoever drives lets go after a refusal, and asks nobody whether it was decided.',
+    'The coordinator aborts after a rejection without checking for a commit decision.',
     [whole, serial],
     {
       file: chart,
@@ -102,7 +99,7 @@ export const transactionMutants: readonly Mutant[] = [
   ),
   mutant(
     'closed-early',
-    'The lowest group forgets a transaction before the others have ended it.',
+    'The first participant forgets a transaction before the others have ended it.',
     [whole, serial],
     {
       file: chart,
@@ -110,14 +107,14 @@ export const transactionMutants: readonly Mutant[] = [
       replace: "always: { target: 'closing' }",
     },
   ),
-  mutant('snapshots', 'Snapshots do not hold what groups know of transactions.', [equal, whole], {
+  mutant('snapshots', 'Snapshots omit the state of transactions.', [equal, whole], {
     file: sharded,
     find: 'const transactions = this.#transactions.pack();',
     replace: 'const transactions = undefined;',
   }),
   searched(
     'left-open',
-    'The leader of the lowest group does not end what whoever asked has left.',
+    'The leader of the first participant does not finish abandoned transactions.',
     [whole],
     {
       file: successor,
@@ -125,14 +122,14 @@ export const transactionMutants: readonly Mutant[] = [
       replace: 'if (one === undefined)',
     },
   ),
-  searched('no-second-try', 'A driver that has had no answer does not ask again.', [whole], {
+  searched('no-second-try', 'A coordinator does not retry after a missing response.', [whole], {
     file: 'services/transactions/transactionDriver.ts',
     find: "this.#send({ type: 'wake' });",
     replace: '',
   }),
   searched(
     'unordered',
-    'Groups hold their shards in any order, and nobody gives up.',
+    'Locks are taken in any order, and waiting for them never times out.',
     [whole],
     {
       file: 'services/transactions/transact.ts',
@@ -143,25 +140,25 @@ export const transactionMutants: readonly Mutant[] = [
     { file: 'services/transactions/transactionDriver.ts', find: '> patienceMs', replace: '> 1e9' },
   ),
   {
-    ...searched('mixed', 'Of those that go together, each is given the answers of all.', [serial], {
+    ...searched('mixed', 'Each transaction of a batch gets the results of all.', [serial], {
       file: joint,
       find: 'all.slice(first, end)',
       replace: 'all',
     }),
     unitTest: 'services/transactions/jointTransactions.test.ts',
   },
-  reading('read-once', 'Who reads several groups does not ask whether that is still there.', {
+  reading('read-once', 'A read of several groups does not validate its results.', {
     file: 'services/transactions/readTransaction.ts',
     find: 'this.#ask(parts, all, ',
     replace: "((whole) => this.#done({ type: 'read', whole, isRepeated: false }))(",
   }),
   {
-    ...reading('read-while-held', 'Shards that a transaction holds count as unchanged.', {
+    ...reading('read-while-held', 'Locked shards count as unchanged.', {
       file: sharded,
       find: '&& !this.#objectionTo(reading.shards, true)',
       replace: '',
     }),
-    // Its commands are no numbers, which matters to nobody who only plays it.
+    // The cast is safe: playing a schedule never inspects the commands.
     pinned: readsWhileHeld as Schedule as Schedule<number>,
   },
   reading('read-restored', 'A restored state counts as unchanged.', {
@@ -169,7 +166,7 @@ export const transactionMutants: readonly Mutant[] = [
     find: '#since = Number.POSITIVE_INFINITY;',
     replace: '#since = 0;',
   }),
-  reading('read-returned', 'Shards that went and came back count as unchanged.', {
+  reading('read-returned', 'Shards that moved away and back count as unchanged.', {
     file: sharded,
     find: 'this.#changes?.noteRange(shards);',
     replace: '',

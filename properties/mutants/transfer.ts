@@ -1,4 +1,4 @@
-/** Known bugs of leadership that is handed over (thesis §3.10). */
+/** Mutants of leadership transfer (thesis §3.10). */
 import type { Outcome, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as transfer from '../../machines/rules/transfer.js';
@@ -8,7 +8,7 @@ import { mutantSchedules } from './mutantSchedules.js';
 export const transferMutants: readonly Mutant[] = [
   {
     id: 'B61',
-    bug: 'A leader goes on appending while it hands over.',
+    bug: 'A leader keeps appending during a transfer.',
     breaks: ['Successor Is Ready'],
     pinned: mutantSchedules.B61!,
     text: [
@@ -26,7 +26,7 @@ export const transferMutants: readonly Mutant[] = [
   },
   {
     id: 'B63',
-    bug: 'Who is told to stand for election at once asks for pre-votes first, and gets none.',
+    bug: 'A server that receives TimeoutNow starts a pre-vote, which fails.',
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64!,
     unitTest: 'machines/takingOver.test.ts',
@@ -40,14 +40,14 @@ export const transferMutants: readonly Mutant[] = [
   },
   {
     id: 'B64',
-    bug: 'A successor is told to stand for election before it has the whole log.',
+    bug: 'TimeoutNow is sent before the successor has the whole log.',
     breaks: ['Successor Is Ready'],
     machine: provide({ actions: { startTransfer: rule(tellAtOnce) } }),
     pinned: mutantSchedules.B64!,
   },
   {
     id: 'B64b',
-    bug: 'A server stands for election at the word of a leader of an older term.',
+    bug: 'A server obeys a TimeoutNow of an older term.',
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64b!,
     unitTest: 'machines/takingOver.test.ts',
@@ -61,7 +61,7 @@ export const transferMutants: readonly Mutant[] = [
   },
   {
     id: 'B72',
-    bug: 'A leader whose disk does not serve keeps its office.',
+    bug: 'A leader whose disk is not working keeps leading.',
     breaks: ['Fit Leaders'],
     pinned: mutantSchedules.B72!,
     text: [

@@ -1,4 +1,4 @@
-/** Known bugs of elections and votes (§5.2, §5.4.1, thesis §4.2.3 and §9.6). */
+/** Mutants of elections and votes (§5.2, §5.4.1, thesis §4.2.3 and §9.6). */
 import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as election from '../../machines/rules/election.js';
@@ -8,14 +8,14 @@ import { mutantSchedules } from './mutantSchedules.js';
 export const voteMutants: readonly Mutant[] = [
   {
     id: 'B1',
-    bug: 'A vote is answered before it is saved.',
+    bug: 'A vote is sent before it is saved.',
     breaks: ['Durable Votes', 'Election Safety', 'Leader Completeness', 'State Machine Safety'],
     pinned: mutantSchedules.B1!,
     machine: provide({ actions: { grantVote: rule(grantVoteUnsaved) } }),
   },
   {
     id: 'B2',
-    bug: 'A candidate counts its own vote, and asks for others, before its term is saved.',
+    bug: 'A candidate counts its own vote and requests others before its term is saved.',
     breaks: ['Durable Votes', 'Monotonic Term', 'Election Safety'],
     pinned: mutantSchedules.B2!,
     text: [
@@ -33,7 +33,7 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B3',
-    bug: 'Term and vote are two writes, and the first alone is answered for.',
+    bug: 'Term and vote are two writes, and the response waits only for the first.',
     breaks: ['Whole Recovery', 'Durable Votes', 'Election Safety', 'Leader Completeness'],
     pinned: mutantSchedules.B3!,
     text: [
@@ -51,7 +51,7 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B5',
-    bug: 'A candidate gives its vote to another one of its own term.',
+    bug: 'A candidate votes for another candidate of the same term.',
     breaks: ['Durable Votes', 'Election Safety'],
     text: [
       {
@@ -119,7 +119,7 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B10',
-    bug: 'Who asks for pre-votes does not follow the newer term that it is answered with.',
+    bug: 'A pre-candidate ignores a newer term in a pre-vote response.',
     breaks: ['Progress'],
     pinned: mutantSchedules.B10!,
     text: [
@@ -132,7 +132,7 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B11',
-    bug: 'Who grants a pre-vote takes the candidate for a leader that it has heard.',
+    bug: 'Granting a pre-vote counts as contact with a leader.',
     breaks: ['Progress'],
     text: [
       {
@@ -145,7 +145,7 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B12',
-    bug: 'A follower that refuses entries of its leader does not wait anew for it.',
+    bug: 'A follower that rejects entries does not reset its election timer.',
     breaks: ['Election Timeouts'],
     unitTest: 'machines/timers.test.ts',
     text: [
@@ -158,7 +158,7 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B13',
-    bug: 'A follower that hears its leader votes for others nevertheless.',
+    bug: 'A follower in contact with its leader still votes for other candidates.',
     breaks: ['Fresh Reads'],
     pinned: mutantSchedules.B13!,
     text: [
@@ -172,14 +172,14 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B14',
-    bug: 'A leader whom no quorum answers goes on, and its heartbeats keep others from election.',
+    bug: 'A leader without a quorum keeps leading, and its heartbeats block elections.',
     breaks: ['Progress'],
     pinned: mutantSchedules.B14!,
     machine: provide({ guards: { hasLostQuorum: () => false } }),
   },
   {
     id: 'slow-votes',
-    bug: 'A candidate does not wait longer where votes take long to save.',
+    bug: 'A candidate does not extend its timeout when votes are slow to save.',
     breaks: ['Progress'],
     pinned: mutantSchedules['slow-votes']!,
     text: [
@@ -197,7 +197,7 @@ export const voteMutants: readonly Mutant[] = [
   },
   {
     id: 'B15',
-    bug: 'All servers wait equally long before they stand for election.',
+    bug: 'Election timeouts are not randomized.',
     breaks: ['Election Timeouts'],
     unitTest: 'machines/timers.test.ts',
     text: [

@@ -1,11 +1,11 @@
 /**
- * What of a server decides how it goes on, as a text; everything else is said in relation to it. So
- * there are few enough servers to try everything with each.
+ * Abstracts a server's state to the properties that determine its behaviour, so that the state
+ * space is small enough to explore exhaustively.
  */
 import { changeState } from '../../machines/change.js';
 import type { ServerSnapshot } from '../../machines/server.js';
 
-/** Logs longer than `lengthMax` are all the same. */
+/** Returns the abstraction as text. Log lengths are capped at `lengthMax`. */
 export function abstractServer(snapshot: ServerSnapshot, lengthMax: number): string {
   const { log, leadership, ...context } = snapshot.context;
   const place = (index: number) =>

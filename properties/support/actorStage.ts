@@ -1,7 +1,6 @@
 /**
- * A server actor among servers that the test plays itself: they send it the messages of a script,
- * and what it sends is there to be looked at. The clock is wound by hand, and the network and the
- * store answer when it turns.
+ * A test harness for one server actor. The test plays the peers: it sends their messages and
+ * inspects what the actor sends. The network and the store run on a manual clock.
  */
 import type { BytesStateMachine } from '../../actors/applying/bytesStateMachine.js';
 import { found } from '../../actors/founding.js';
@@ -22,16 +21,16 @@ export const clusterId = 'proof';
 
 export interface ActorGiven extends Partial<ServerActorOptions> {
   readonly voters?: readonly ServerId[];
-  /** The one by which the given store answers. */
+  /** The clock that drives a custom `store`. */
   readonly clock?: ManualClock;
 }
 
-/** A state machine that does nothing, but for the given parts. */
+/** A state machine that does nothing, except for the methods in `overrides`. */
 export function stateMachineOf(parts: Partial<BytesStateMachine> = {}): BytesStateMachine {
   return { apply: () => undefined, snapshot: () => [], restore: () => {}, ...parts };
 }
 
-/** A state machine that keeps the first byte of each command, in order, also in its snapshots. */
+/** A state machine whose state is the list of the first byte of each command. */
 export function listStateMachine() {
   const state: number[] = [];
   const stateMachine = stateMachineOf({
@@ -50,13 +49,13 @@ export class ActorStage {
   readonly store: WatchedStore;
   readonly actor: ServerActor;
   readonly voters: readonly ServerId[];
-  /** What it sent, and to whom, so far. */
+  /** All messages that the actor has sent, with their recipients. */
   readonly sent: { readonly to: ServerId; readonly message: Message }[] = [];
   readonly applied: Entry[] = [];
-  /** What it told of itself, besides each change. */
+  /** All events that the actor has emitted, except `changed`. */
   readonly events: Exclude<RaftEvent, { type: 'changed' }>[] = [];
   readonly failures: Error[] = [];
-  /** How starting ended, once it did. */
+  /** The result of each completed start. */
   readonly started: (Error | undefined)[] = [];
   readonly #others = new Map<ServerId, Transport>();
 
@@ -94,9 +93,9 @@ export class ActorStage {
     this.#others.set(id, transport);
   }
 
-  // ---- what happens
+  // ---- inputs
 
-  /** Founds its store. */
+  /** Bootstraps the actor's store. */
   founded({ id = 'S1', cluster = clusterId } = {}): this {
     const servers = Object.fromEntries(this.voters.map((voter) => [voter, voter]));
     const founding = { clusterId: cluster, serverId: id, servers };
@@ -105,33 +104,33 @@ export class ActorStage {
     return this;
   }
 
-  /** Starts it, and waits for that. */
+  /** Starts the actor and waits for the start to complete. */
   starts(): this {
     this.actor.start((error) => this.started.push(error));
     this.clock.settle();
     return this;
   }
 
-  /** Sends it a message from `message.from`, and waits until nothing more follows from it. */
+  /** Delivers a message from `message.from`, and runs the clock's ticks until the actor is idle. */
   hears(message: Message): this {
     this.tell(message);
     this.clock.settle();
     return this;
   }
 
-  /** Sends it a message that arrives with the next turn. */
+  /** Sends the actor a message, which arrives in the next tick. */
   tell(message: Message): void {
     this.#others.get(message.from)!.send('S1', 0, message);
   }
 
-  // ---- how it comes to a role
+  // ---- shortcuts to a role
 
-  /** A server that was founded and has started. */
+  /** Bootstraps and starts the actor. */
   asFollower(): this {
     return this.founded().starts();
   }
 
-  /** It has won an election, and its no-op is not committed yet. */
+  /** Makes the actor win an election. Its no-op is not committed yet. */
   asLeader(): this {
     if (this.status.role === 'stopped') this.asFollower();
     this.clock.advance(400);
@@ -146,19 +145,19 @@ export class ActorStage {
     return this;
   }
 
-  /** It leads, and everything in its log is committed. */
+  /** Makes the actor a leader whose whole log is committed. */
   asServing(): this {
     return this.asLeader().isReplicated();
   }
 
-  /** S2 holds all of its log. */
+  /** Makes S2 acknowledge the actor's whole log. */
   isReplicated(): this {
     if (this.voters.length === 1) return this;
     const { term, lastIndex } = this.status;
     return this.hears(appended({ term, match: lastIndex, round: this.round }));
   }
 
-  // ---- what it is, and what it did
+  // ---- state and outputs
 
   get status() {
     return this.actor.status();
@@ -168,30 +167,30 @@ export class ActorStage {
     return this.actor.snapshot!.context.log;
   }
 
-  /** The latest round in which it asked whether it still leads. */
+  /** The latest leadership confirmation round that the actor has sent. */
   get round(): number {
     return this.sentOf('AppendEntriesRequest').at(-1)?.round ?? 0;
   }
 
-  /** What it told of a type, in order. */
+  /** Returns the emitted events of one type, in order. */
   eventsOf<T extends RaftEvent['type']>(type: T): readonly Extract<RaftEvent, { type: T }>[] {
     return this.events.filter((event) => event.type === type) as never;
   }
 
-  /** The messages of a type that it has sent to S2. */
+  /** Returns the messages of one type that were sent to S2. */
   sentOf<T extends MessageType>(type: T): readonly Extract<Message, { type: T }>[] {
     const messages = this.sent.filter(({ to }) => to === 'S2').map(({ message }) => message);
     return messages.filter((message) => message.type === type) as Extract<Message, { type: T }>[];
   }
 
-  /** Proposes a command, and notes how it ended; undefined if it was not taken. */
+  /** Proposes a command and collects its outcomes. Returns undefined if it is rejected. */
   proposes(...bytes: number[]) {
     const endings: EntryOutcome[] = [];
     const place = this.#propose(bytes, (outcome) => endings.push(outcome));
     return 'index' in place ? { ...place, endings } : undefined;
   }
 
-  /** Proposes a command, and answers why it was not taken; undefined if it was. */
+  /** Proposes a command. Returns the rejection, or undefined if it is accepted. */
   refusal(...bytes: number[]): Exclude<Place, { index: number }> | undefined {
     const place = this.#propose(bytes, () => {});
     return 'refusal' in place ? place : undefined;
@@ -201,7 +200,7 @@ export class ActorStage {
     return this.actor.propose(proposal('command', Uint8Array.from(bytes)), settle);
   }
 
-  /** Asks to read, and notes the answers: `ok`, or why not. */
+  /** Requests a read, and collects the results: `ok` or the reason for rejection. */
   reads(): string[] {
     const answers: string[] = [];
     this.actor.read((refusal) => answers.push(refusal ?? 'ok'));
@@ -209,7 +208,7 @@ export class ActorStage {
   }
 }
 
-/** A server whose state is the list of bytes that it was told, on a stage. */
+/** Creates a harness with a {@link listStateMachine}. */
 export function listStage(given: ActorGiven = {}) {
   const { state, stateMachine } = listStateMachine();
   return { s1: new ActorStage({ stateMachine, ...given }), state };

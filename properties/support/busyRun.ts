@@ -1,4 +1,4 @@
-/** A run in which not everything goes well, and how to play it, whole or step by step. */
+/** A sample schedule with load and faults, and helpers to run it at once or step by step. */
 import { fromReducer } from '../../actors/applying/fromReducer.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import type { Run } from '../../sim/run.js';
@@ -23,7 +23,7 @@ export const windows: readonly FaultWindow[] = [
   { at: 1_200, dur: 100, fault: { kind: 'delay', percent: 30, maxMs: 40 } },
 ];
 
-/** Two seconds of three servers. */
+/** Three servers for two seconds. */
 export const busy: Schedule<number> = { ...benign(3, 2_000), load, windows };
 
 export function play(schedule: Schedule<number>, seed = 1): Run {

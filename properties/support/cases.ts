@@ -1,21 +1,21 @@
 /**
- * Cases: what the paper says of a server, each a sentence and a script. They are kept apart from
- * the test runner, so that `properties/removal.all.test.ts` can play the same ones to machines that
- * lack a line.
+ * Protocol test cases: a sentence about a server, and a script that checks it. They are independent
+ * of the test runner, so that `properties/removal.all.test.ts` can run them against mutated
+ * machines.
  */
 import { describe, expect, it } from 'vitest';
 import { type Given, Stage, type Start } from './stage.js';
 
-/** Plays a script with servers that `start` makes; what it expects, it expects by itself. */
+/** A script with its own assertions. It creates its servers with `start`. */
 export type Case = (start: Start) => void;
 
-/** Cases by their sentences. */
+/** Cases by title. */
 export type Cases = Readonly<Record<string, Case>>;
 
-/** The server as it is. */
+/** Starts the unmodified server. */
 export const start: Start = (given?: Given) => new Stage(given);
 
-/** Makes tests of cases, in the file that is run, and not where another file imports that one. */
+/** Registers `cases` as tests, but only if `file` is being run rather than imported. */
 export function runCases(file: string, topic: string, cases: Cases): void {
   if (expect.getState().testPath !== file) return;
   describe(topic, () => {

@@ -1,4 +1,4 @@
-/** Servers whose members change, in virtual time: some are founded together, others come later. */
+/** A cluster on a manual clock for membership tests, with initial members and joining servers. */
 import { fromReducer } from '../../actors/applying/fromReducer.js';
 import {
   createServer,
@@ -16,14 +16,14 @@ const total = fromReducer({
   initial: 0,
   apply: (sum, add: number) => ({ state: sum + add, result: sum + add }),
 });
-/** Nothing is ever news. */
+/** A counter whose watches never fire. */
 const counter: typeof total = (id) => ({ ...total(id), watch: () => () => {} });
 
 export type Counter = Server<number, number, void, number>;
 
 /**
- * All run, and have one leader. Each is reached under its own id, and was founded elsewhere: at
- * `old a`.
+ * Starts all servers and waits for a leader. Each server's address is its id, but it was
+ * bootstrapped with another one, such as `old a`.
  */
 export async function changingCluster(founders: readonly string[], newcomers: readonly string[]) {
   const clock = new ManualClock();
@@ -33,7 +33,7 @@ export async function changingCluster(founders: readonly string[], newcomers: re
     Object.fromEntries(ids.map((id) => [id, `${place}${id}`]));
   const servers = new Map<string, Counter>();
 
-  /** Winds the clock until the promise is settled, for 20 s at most. */
+  /** Advances the clock until the promise settles, for at most 20 s. */
   async function wait<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
     const settle = () => {
@@ -71,10 +71,10 @@ export async function changingCluster(founders: readonly string[], newcomers: re
       if (leads !== undefined) return leads;
       clock.advance(50);
     }
-    throw new Error('nobody leads after 5 s');
+    throw new Error('no leader after 5 s');
   }
 
-  /** What a server answers to a request, as its clients send it. */
+  /** Sends a raw client request to a server, and returns the response. */
   function asks(id: string, kind: ForwardRequest['kind'], what?: unknown): Promise<ForwardAnswer> {
     const bytes = new TextEncoder().encode(typeof what === 'string' ? what : JSON.stringify(what));
     const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };

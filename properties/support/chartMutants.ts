@@ -1,10 +1,10 @@
 /**
- * Charts that lack something: a line, its guard, an action, the change of state, what is done on
- * entry and on exit. A test of a chart is good if it misses each of them.
+ * Generates mutants of a statechart that each lack one part: a transition, a guard, an action, a
+ * target, or an entry or exit action. A good test suite fails for each of them.
  */
 import { dropStale, updateTerm } from '../../machines/raft.js';
 
-/** A line of a table. */
+/** The configuration of one transition. */
 export interface Line {
   readonly guard?: string;
   readonly target?: string;
@@ -12,7 +12,7 @@ export interface Line {
   readonly actions?: string | readonly string[];
 }
 
-/** What the tables of the roles are made of. */
+/** The subset of XState's state configuration that the role charts use. */
 export interface State {
   readonly entry?: string;
   readonly exit?: string;
@@ -22,14 +22,14 @@ export interface State {
   readonly states?: Readonly<Record<string, State>>;
 }
 
-/** A table that lacks something. */
+/** A chart, or a part of one, with one element removed. */
 export interface Mutant<T> {
-  /** What is missing. */
+  /** A description of the removed element. */
   readonly lacks: string;
   readonly rest: T;
 }
 
-/** Every chart that lacks one part of this one. */
+/** Yields every variant of a chart that lacks one part. */
 export function* withoutOnePart(state: State, path = ''): Generator<Mutant<State>> {
   const { entry, exit, always = [], on = {}, states = {} } = state;
   if (entry !== undefined) {
@@ -58,14 +58,16 @@ function* withoutOneLine(lines: readonly Line[]): Generator<Mutant<readonly Line
     const number = `line ${i + 1}`;
     yield { lacks: `${number} (${summary(line)})`, rest: lines.toSpliced(i, 1) };
     for (const { lacks, rest } of withoutOneWord(line)) {
-      // What a shared line does besides is asked of all the roles at once, below.
+      // The target and actions of a shared transition are tested once, for all roles together.
       if (isShared(line) && rest.guard === line.guard) continue;
       yield { lacks: `${number}, ${lacks}`, rest: lines.toSpliced(i, 1, rest) };
     }
   }
 }
 
-/** Every line that lacks one word of this one. */
+/**
+ * Yields every variant of a transition that lacks its guard, its target, `reenter` or an action.
+ */
 export function* withoutOneWord(line: Line): Generator<Mutant<Line>> {
   const actions = [line.actions ?? []].flat() as string[];
   if (line.guard !== undefined) {
@@ -78,7 +80,7 @@ export function* withoutOneWord(line: Line): Generator<Mutant<Line>> {
     yield { lacks: 'reenter', rest: { ...line, reenter: undefined } };
   }
   for (const [i, action] of actions.entries()) {
-    if (action === 'ignore') continue; // To do nothing is as good as no action.
+    if (action === 'ignore') continue; // Removing `ignore` changes nothing.
     yield { lacks: `action ${action}`, rest: { ...line, actions: actions.toSpliced(i, 1) } };
   }
 }
@@ -87,7 +89,7 @@ function isShared(line: unknown): boolean {
   return line === updateTerm || line === dropStale;
 }
 
-/** The lines of a table for one event, however few they are written as. */
+/** Normalizes the transitions for one event to an array. */
 export function linesOf(lines: string | Line | readonly Line[]): readonly Line[] {
   if (typeof lines === 'string') return [{ target: lines }];
   return [lines].flat() as Line[];

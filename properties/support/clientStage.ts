@@ -1,4 +1,4 @@
-/** A client on a stage: a test asks, answers, and lets time pass, and sees what the client does. */
+/** A test harness for the client machine. The test sends requests, responds, and advances time. */
 import type {
   CallAnswer,
   ClientContext,
@@ -8,7 +8,7 @@ import type {
 } from '../../machines/client/clientContext.js';
 import { type ClientState, createClientStepper } from '../../machines/client/clientStepper.js';
 
-/** Told of each event, with where the client was and where it is. */
+/** Called after each step, with the event and the client's states before and after. */
 export type Heard = (
   before: ClientState,
   context: ClientContext,
@@ -19,7 +19,7 @@ export type Heard = (
 export type Send = Extract<ClientEffect, { type: 'send' }>;
 
 export const noBytes: Uint8Array = new Uint8Array(0);
-/** Answers, by their type. */
+/** Builders of responses. */
 export const done = (index: number): CallAnswer => ({ type: 'done', index, bytes: noBytes });
 export const threw: CallAnswer = { type: 'threw', message: 'no such account' };
 export const refused = (
@@ -30,7 +30,7 @@ export const refused = (
   reason,
 });
 
-/** A client, its clock, and what it did; calls are told apart by their place among all calls. */
+/** Creates a client with a manual clock, and records its calls and outcomes. */
 export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard = () => {}) {
   const stepper = createClientStepper({ retryMinMs: 20, retryMaxMs: 80, ...settings });
   const sends: Send[] = [];
@@ -66,12 +66,12 @@ export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard
     tell,
     command: (timeoutMs = 1_000, bytes = noBytes) => ask('command', timeoutMs, bytes),
     query: (timeoutMs = 1_000, bytes = noBytes) => ask('query', timeoutMs, bytes),
-    /** Answers the call at this place, from the end where it is negative. */
+    /** Responds to the call at `index` in `sends`. A negative index counts from the end. */
     answer: (place: number, answer: CallAnswer) => {
       const send = sends.at(place)!;
       tell({ type: 'answered', number: send.number, attempt: send.attempt, answer });
     },
-    /** Lets time pass, and wakes the client when it asked for it. */
+    /** Advances time, and wakes the client at the times that it requested. */
     advance: (ms: number) => {
       const endMs = atMs + ms;
       for (let turns = 0; wakeMs <= endMs && turns < 1_000; turns++) {
@@ -81,7 +81,7 @@ export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard
       }
       atMs = endMs;
     },
-    /** What was sent since the last call of this, as text. */
+    /** Returns the calls sent since the last use of this function, as text. */
     sent: () => sends.splice(0).map(({ call }) => textOf(call)),
     hasStopped: () => hasStopped,
     wakeMs: () => wakeMs,
@@ -95,7 +95,7 @@ function textOf({ kind, sessionId, sequence, firstUnacknowledged }: Send['call']
   return `${kind} ${sessionId === 0 ? '' : `${sessionId}/`}${place}`.trim();
 }
 
-/** A client whose session 10 is open, and that has sent nothing in it. */
+/** Creates a harness whose client has opened session 10 and has no request pending. */
 export function openedStage(settings: Partial<ClientSettings> = {}) {
   const stage = clientStage(settings);
   stage.command();

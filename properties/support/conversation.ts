@@ -1,7 +1,4 @@
-/**
- * A conversation: servers that talk to each other over a network that loses nothing, with disks
- * that never wait.
- */
+/** Connects server harnesses through a lossless network and instant disks. */
 
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
@@ -10,9 +7,9 @@ import type { Stage } from './stage.js';
 const messagesMax = 10_000;
 
 /**
- * Delivers what the servers have just said, and what they say to that, until nobody says anything
- * more. What they write is durable at once; a message to a server that is not among them is lost.
- * Answers all that was delivered.
+ * Delivers the servers' latest messages, and all that follow from them, until none is left. Writes
+ * are durable immediately, and messages to other servers are dropped. Returns the delivered
+ * messages.
  */
 export function converse(...servers: readonly Stage[]): readonly Message[] {
   const underWay: { to: ServerId; message: Message }[] = [];
@@ -23,7 +20,7 @@ export function converse(...servers: readonly Stage[]): readonly Message[] {
   servers.forEach(listen);
   const delivered: Message[] = [];
   for (let next = 0; next < underWay.length; next++) {
-    if (delivered.length === messagesMax) throw new Error('the conversation has no end');
+    if (delivered.length === messagesMax) throw new Error('the servers never stop sending');
     const { to, message } = underWay[next]!;
     const server = servers.find(({ context }) => context.id === to);
     if (server === undefined) continue;

@@ -1,18 +1,15 @@
-/** Waits in real time, for tests of real processes, sockets and files. */
+/** Waiting in real time, for tests of real processes, sockets and files. */
 import { vi } from 'vitest';
 
-/**
- * There only to end a test that hangs, with what it waited for: no machine is so busy that anything
- * takes so long, ms.
- */
+/** Timeout that only ends a hung test, in ms. It is far longer than even a busy machine needs. */
 export const patienceMs = 240_000;
 
-/** Asks until it answers without throwing; gives up with what it threw last. */
+/** Retries `attempt` until it does not throw. On timeout, rejects with its last error. */
 export function eventually<T>(ask: () => T | Promise<T>): Promise<T> {
   return vi.waitFor(ask, { timeout: patienceMs, interval: 20 });
 }
 
-/** Lets the world go on for a moment, between two attempts: nothing may depend on how long. */
+/** Sleeps briefly between two attempts. Tests must not depend on the duration. */
 export function aMoment(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 10));
 }

@@ -1,7 +1,4 @@
-/**
- * For tests of the network: weather without a cluster (of three servers, unless told otherwise),
- * and faults that change it.
- */
+/** For network tests: a set of active faults without a cluster, for three servers by default. */
 import type { Fault } from '../../sim/faults/fault.js';
 import { begin } from '../../sim/faults/faults.js';
 import type { Heal } from '../../sim/faults/heal.js';
@@ -10,9 +7,9 @@ import type { VirtualClock } from '../../sim/time/virtualClock.js';
 
 export interface FaultyWeather {
   readonly weather: Weather;
-  /** Begins a fault, at this server if it is about one; answers how it ends. */
+  /** Starts a fault, at `server` if the fault has a target. Returns the function that ends it. */
   readonly begin: (fault: Fault, server?: number) => Heal;
-  /** How often any of them made a difference. */
+  /** Returns how often any fault has had an effect. */
   readonly mattered: () => number;
 }
 

@@ -1,11 +1,10 @@
 /**
- * A server as Figure 2 of the paper has it, written down as plainly as possible and for no purpose
- * but to be compared with: no effects, no windows. Of what Figure 2 leaves out it has the pre-vote
- * (thesis §9.6), stickiness (thesis §4.2.3), check-quorum (thesis §6.2), that a leader may tell it
- * to stand and appends nothing while it hands over (thesis §3.10), that the own vote and the own
- * entries count when they are durable, and that it shuns office while its disk does not serve. Of
- * snapshots it knows who sends and who has them, and nothing of their pieces; its log is never
- * compacted. Keep it free of whatever it is compared with.
+ * A reference model of a server: Figure 2 of the Raft paper, written as plainly as possible,
+ * without effects or flow control. It adds pre-vote (thesis §9.6), leader stickiness (thesis
+ * §4.2.3), check-quorum (thesis §6.2) and leadership transfer (thesis §3.10). Its own vote and
+ * entries count only once they are durable, and it avoids leading while its disk is not working. It
+ * knows snapshot messages but not chunks, and never compacts its log. It must share no logic with
+ * the implementation that it checks.
  */
 import type { EventOf, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -17,9 +16,9 @@ export interface Start {
   /** The terms of the log's entries. */
   readonly log: readonly number[];
   readonly voters: readonly ServerId[];
-  /** For how long a leader that was heard from counts as live, ms. */
+  /** How long a leader counts as live after its last message, in ms. */
   readonly electionTimeoutMinMs: number;
-  /** For how long a leader goes on without a majority, ms. */
+  /** How long a leader continues without contact to a majority, in ms. */
   readonly electionTimeoutMaxMs: number;
 }
 
@@ -27,20 +26,20 @@ const me = 'S1';
 
 export class Figure2 {
   role: Role;
-  /** The roles that the last event made it enter, one after another. */
+  /** The roles entered during the last event, in order. */
   entered: Role[] = [];
   currentTerm: number;
   votedFor: ServerId | undefined;
   commitIndex = 0;
-  /** Whether the last request was granted or succeeded; undefined if it was not answered. */
+  /** Whether the last request was granted or succeeded. Undefined if it got no response. */
   answer: boolean | undefined;
   log: number[];
   readonly #start: Start;
-  /** When a leader was last heard, of whatever term. */
+  /** The time of the last message from a leader of any term. */
   #leaderMs = -Infinity;
-  /** When each follower of this leader was last heard. */
+  /** The time of the last response from each follower. */
   #heardMs = new Map<ServerId, number>();
-  /** Since when this leader has been handing over; undefined: it is not. */
+  /** The start time of the current leadership transfer, if there is one. */
   #handingOverMs: number | undefined;
   #disk: EventOf<'diskChanged'>['disk'] = 'ok';
   #granted = new Set<ServerId>();
@@ -115,7 +114,7 @@ export class Figure2 {
     return this.#disk === 'ok' && this.#start.voters.includes(me);
   }
 
-  /** Without a quorum it steps down, whatever else it would do now. */
+  /** Handles the heartbeat timer. Stepping down without a quorum takes priority. */
   #beat({ atMs }: { readonly atMs: number }): void {
     if (this.role !== 'leader') return;
     const { electionTimeoutMaxMs } = this.#start;
@@ -127,7 +126,7 @@ export class Figure2 {
     }
   }
 
-  /** Once an entry of its term is committed; to the server that is named, or any that answers. */
+  /** Starts a transfer to `to` or any responsive voter, once an entry of this term is committed. */
   #handOver(to: ServerId | undefined, atMs: number): void {
     const isEstablished = this.log[this.commitIndex - 1] === this.currentTerm;
     if (this.role !== 'leader' || !isEstablished || this.#handingOverMs !== undefined) return;
@@ -187,7 +186,7 @@ export class Figure2 {
   }
 
   #becomeLeaderIfElected(): void {
-    // A candidate that enough servers refused waits for its timer, whatever it still hears.
+    // A candidate that can no longer win waits for its timer, and ignores later votes.
     if (!this.#isMajority((id) => !this.#refused.has(id))) return;
     if (this.#isMajority((id) => this.#granted.has(id))) this.#enter('leader');
   }
@@ -212,7 +211,7 @@ export class Figure2 {
     this.answer = true;
   }
 
-  /** Whether this is the leader of its term, whom it follows from then on. */
+  /** Follows the sender if it is the leader of the current term. Returns whether it is. */
   #followLeader({ term, atMs }: { readonly term: number; readonly atMs: number }): boolean {
     if (term < this.currentTerm || this.role === 'leader') return false;
     this.#enter('follower');

@@ -1,6 +1,7 @@
 /**
- * Random things that happen to a server, said in relation to what the server is by then: most terms
- * and indexes are those that matter to it, so that a random history leads through all the roles.
+ * Generates random event histories for one server. Each event is built relative to the server's
+ * current state, so that terms and indexes are mostly relevant and a history passes through all
+ * roles.
  */
 import * as fc from 'fast-check';
 import type { DiskCondition, ServerContext, ServerEvent } from '../../machines/context.js';
@@ -22,20 +23,20 @@ import {
   vote,
 } from './script.js';
 
-/** What happens, once it is known to whom. */
+/** Builds an event from the state of the server that receives it. */
 export type Happening = (snapshot: ServerSnapshot) => ServerEvent;
 
-/** The choices behind a message; each kind of message makes something of them. */
+/** The random parameters of a message. Each message type interprets them in its own way. */
 interface Choice {
   readonly from: ServerId;
-  /** The server's own term, mostly; or the one before, or the one after. */
+  /** Usually the server's own term, sometimes one lower or higher. */
   readonly term: number;
   readonly isYes: boolean;
   readonly count: number;
   readonly atMs: number;
 }
 
-/** At once, within the shortest election timeout, and after the longest. */
+/** Event times: zero, within the shortest election timeout, and after the longest. */
 const atMs = fc.constantFrom(0, 0, 150, 1_000);
 
 const choice = fc.record({
@@ -46,7 +47,7 @@ const choice = fc.record({
   atMs,
 });
 
-/** A message of one kind, as often as `weight` says. */
+/** A generator for one message type, with its weight. */
 function said(weight: number, message: (choice: Choice, context: ServerContext) => Message) {
   const arbitrary = choice.map(
     ({ newer, ...chosen }): Happening =>
@@ -82,13 +83,13 @@ const appends = [
   }),
 ];
 
-/** In a term nobody else leads (Election Safety), */
+/** Each term has one fixed leader (Election Safety). */
 const leaderOf = (term: number): ServerId => (term % 2 === 0 ? 'S2' : 'S3');
-/** nor in one that this server leads. */
+/** Avoids the term that this server leads, in which no other leader can exist. */
 const ledTerm = (term: number, { leadership, currentTerm }: ServerContext): number =>
   leadership !== undefined && term === currentTerm ? term - 1 : term;
 
-/** They continue, overwrite, repeat or leave a gap; but what is committed is never overwritten. */
+/** AppendEntries that extend, overwrite, repeat or leave a gap, but keep committed entries. */
 function someEntries({ term: wanted, isYes, count }: Choice, context: ServerContext): Message {
   const { log, commitIndex } = context;
   const term = ledTerm(wanted, context);
@@ -134,7 +135,7 @@ const ownDisk = fc.constant<Happening>(({ context }) => ({
   atMs: 0,
 }));
 
-/** What its disk says of snapshots; what is committed has been applied. */
+/** Snapshot events from the server's disk. Committed entries are assumed to be applied. */
 const ownSnapshots = fc.nat(4).chain((count) =>
   fc.constantFrom<Happening>(
     ({ context: { log, commitIndex, configuration } }) => {
@@ -174,7 +175,7 @@ const clients = fc.integer({ min: 1, max: 3 }).chain((count) =>
   ),
 );
 
-/** A history of S1, one of three servers. */
+/** Generates an event history for S1, one of three servers. */
 export const happenings: fc.Arbitrary<Happening[]> = fc.array(
   fc.oneof(
     ...elections,

@@ -1,9 +1,9 @@
-/** The rows of a scenario table that a test plays, and on which seeds. */
+/** Selects the rows of a scenario table that a test plays, and the seeds. */
 import { triesAll } from './extent.js';
 
 /**
- * `npm test` plays a sample on seed 1, and `npm run test:all` all rows on the first seeds, so many.
- * On others with `SEEDS=2-9`, and only some rows with `ROWS=R17,S6`.
+ * `npm test` plays `sample` with seed 1. `npm run test:all` plays all rows with the first
+ * `fullSeedCount` seeds. Override with the environment, as in `SEEDS=2-9` and `ROWS=R17,S6`.
  */
 export function playedRows<T extends { readonly row: string }>(
   all: readonly T[],

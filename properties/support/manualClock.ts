@@ -1,7 +1,4 @@
-/**
- * A clock that a test winds by hand: nothing runs but when it says so, and what is left is there to
- * be counted.
- */
+/** A fake clock for tests. Timers and deferred callbacks run only when the test advances it. */
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 
 interface Timer {
@@ -11,9 +8,9 @@ interface Timer {
 
 export class ManualClock implements Clock {
   #nowMs = 0;
-  /** How far the wall clock is ahead of the monotonic one, ms. */
+  /** The offset of the wall clock from the monotonic clock, in ms. */
   wallAheadMs = 0;
-  /** How often a timer was asked for, ever. */
+  /** The total number of timers ever scheduled. */
   scheduled = 0;
   readonly #timers = new Set<Timer>();
   #deferred: (() => void)[] = [];
@@ -37,35 +34,32 @@ export class ManualClock implements Clock {
     this.#deferred.push(run);
   }
 
-  /** How many timers are set. */
+  /** The number of pending timers. */
   get timers(): number {
     return this.#timers.size;
   }
 
-  /** How many wait for the next turn. */
+  /** The number of callbacks that wait for the next tick. */
   get deferred(): number {
     return this.#deferred.length;
   }
 
-  /** Runs what waits for the next turn, and not what is put off during it. */
+  /** Runs one event-loop tick. Callbacks deferred during it wait for the next. */
   turn(): void {
     for (const run of this.#deferred.splice(0)) run();
   }
 
-  /** Runs turns until nothing is put off any more. */
+  /** Runs ticks until no deferred callback is left. */
   settle(): void {
     while (this.#deferred.length > 0) this.turn();
   }
 
-  /** Lets time pass while nothing can run, as when a process is stopped. */
+  /** Advances time without running anything, as in a suspended process. */
   stall(ms: number): void {
     this.#nowMs += ms;
   }
 
-  /**
-   * Runs the timers that are due, the earliest first, as an event loop does before it reads its
-   * input.
-   */
+  /** Runs the timers that are due, earliest first, as an event loop does before polling for I/O. */
   wake(): void {
     const due = [...this.#timers].filter(({ atMs }) => atMs <= this.#nowMs);
     for (const timer of due.toSorted((a, b) => a.atMs - b.atMs)) {
@@ -73,7 +67,7 @@ export class ManualClock implements Clock {
     }
   }
 
-  /** Lets time pass, with all that happens in it. */
+  /** Advances time, and runs all timers and deferred callbacks on the way. */
   advance(ms: number): void {
     const endMs = this.#nowMs + ms;
     for (;;) {

@@ -1,7 +1,4 @@
-/**
- * A role's chart, mounted alone, so that it can be explored; it keeps a tally of the lines that
- * were taken.
- */
+/** Runs the chart of a single role for exploration, and records the transitions that it takes. */
 import {
   type ActorLogic,
   type AnyActorScope,
@@ -17,7 +14,7 @@ import { onLinesTaken } from '../../machines/xstateInternals.js';
 
 type StateNode = AnyStateMachine['root'];
 
-/** Where the chart is, and what the step that led there made it do. */
+/** A snapshot of the chart, with the effects of the step that led to it. */
 export type Situation = Snapshot<unknown> & {
   readonly snapshot: ServerSnapshot;
   readonly effects: readonly Effect[];
@@ -25,7 +22,7 @@ export type Situation = Snapshot<unknown> & {
 
 export interface RoleChart {
   readonly logic: ActorLogic<Situation, ServerEvent, ServerInput>;
-  /** The lines of the role's table that were not taken so far. */
+  /** Returns the role's transitions that have not been taken yet. */
   untaken(): readonly string[];
 }
 
@@ -62,7 +59,7 @@ export function roleChart(role: Role, input: ServerInput): RoleChart {
   return { logic, untaken };
 }
 
-/** A role that is mounted alone is entered by no event, and so a leader does not know when. */
+/** Sets a leader's contact times, which it lacks because no event made it enter the role. */
 function begun(snapshot: ServerSnapshot, contactMs: number): ServerSnapshot {
   const { context } = snapshot;
   if (context.leadership === undefined) return snapshot;
@@ -72,10 +69,7 @@ function begun(snapshot: ServerSnapshot, contactMs: number): ServerSnapshot {
   return { ...snapshot, context: { ...context, leadership } } as ServerSnapshot;
 }
 
-/**
- * An actor that is never started; it tells of every line that a step takes, also of those without
- * an event.
- */
+/** Creates an actor that is never started. It reports all transitions, even eventless ones. */
 function inertActor(
   machine: AnyStateMachine,
   input: ServerInput,
@@ -86,7 +80,7 @@ function inertActor(
   return { self, system: self.system };
 }
 
-/** The lines of a state's table and of those within it, by their place. */
+/** Names the transitions of a state and its descendants. */
 function linesOf(state: StateNode): Map<AnyTransitionDefinition, string> {
   const lines = new Map<AnyTransitionDefinition, string>();
   for (const [event, candidates] of [

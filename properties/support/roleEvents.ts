@@ -1,7 +1,7 @@
 /**
- * What may happen to a server: a few of each kind of event, in older, equal and newer terms, said
- * in relation to what the server is by then, so that a finite abstraction of its state is enough to
- * know what they do.
+ * The events with which a role is explored: a few of each type, in older, equal and newer terms.
+ * They are built relative to the server's state, so that a finite abstraction of the state
+ * determines their effect.
  */
 import type { ServerContext, ServerEvent } from '../../machines/context.js';
 import { proposal, type ServerId } from '../../machines/entry.js';
@@ -21,7 +21,7 @@ import {
   vote,
 } from './script.js';
 
-/** Within the shortest election timeout of all that was heard, and long after it. */
+/** Event times: within the shortest election timeout of all earlier contact, and long after it. */
 const soonMs = 0;
 const lateMs = 1_000;
 
@@ -63,7 +63,7 @@ function timersAndClients(context: ServerContext): ServerEvent[] {
       ifIndex: undefined,
       atMs,
     },
-    // Number 0 stands for a write of before this role.
+    // Number 0 stands for a write from before this role.
     { type: 'persisted', number: 0, lastIndex: 1, atMs },
     { type: 'persisted', number: writeNumber, lastIndex: log.lastIndex, atMs },
     { type: 'ClientRequest', proposals: [proposal('command')], wallMs: 0, atMs },
@@ -101,12 +101,12 @@ function votes({ currentTerm }: ServerContext, term: number): ServerEvent[] {
   );
 }
 
-/** In a term that it leads nobody else does (Election Safety). */
+/** Whether this server leads `term`, in which case no other does (Election Safety). */
 function isLedBy({ leadership, currentTerm }: ServerContext, term: number): boolean {
   return leadership !== undefined && term === currentTerm;
 }
 
-/** In a term nobody else leads (Election Safety). */
+/** Returns the servers that may lead `term`: only the known leader, if there is one. */
 function leadersOf(
   { id, currentTerm, leaderId }: ServerContext,
   term: number,
@@ -152,7 +152,7 @@ function answers({ log, leadership }: ServerContext, term: number): ServerEvent[
   });
 }
 
-/** Pieces that are wanted, are not, or are not needed; and what is said of such pieces. */
+/** Snapshot chunks that are expected, out of order or redundant, and responses to chunks. */
 function snapshots(context: ServerContext, term: number): ServerEvent[] {
   const { log, commitIndex, leadership } = context;
   const [from] = leadersOf(context, term);
@@ -165,7 +165,7 @@ function snapshots(context: ServerContext, term: number): ServerEvent[] {
   ];
   const stored = { type: 'snapshotStored', snapshot, atMs: soonMs } as const;
   return [
-    // Whoever does not lead begins anew behind it, which the paper's figure leaves out.
+    // Only for a leader: other roles would reset their log, which the reference model omits.
     ...(leadership === undefined ? [] : [stored]),
     ...(isLedBy(context, term) ? [] : pieces),
     installed({ term, index: 1 }),

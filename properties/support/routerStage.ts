@@ -1,4 +1,4 @@
-/** A router on a stage: its server, its streams and their answers are the test's. */
+/** A test harness for a router, with a fake server and fake streams that the test controls. */
 import { Subject } from 'rxjs';
 import type { BytesStateMachine } from '../../actors/applying/bytesStateMachine.js';
 import type { EntryOutcome, Settle } from '../../actors/outcome.js';
@@ -23,7 +23,7 @@ export const done = (index = 1): ForwardAnswer => ({ type: 'done', index, bytes:
 export const refused: ForwardAnswer = { type: 'notDone', reason: 'does not lead' };
 export const lost: ForwardAnswer = { type: 'unknown', reason: 'the connection ended' };
 
-/** A request that was sent, to `a` itself or over a stream, and how to answer it. */
+/** A request that the router sent, to `a` itself or over a stream, and a way to respond. */
 export interface Sent {
   readonly to: string;
   readonly kind: Kind;
@@ -32,21 +32,21 @@ export interface Sent {
   answer(answer: ForwardAnswer): void;
 }
 
-/** What is asked of a leader, under a name. */
+/** Builds a request whose payload is the single byte `name`. */
 export function requested(kind: Kind, name: number): ForwardRequest {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes: Uint8Array.of(name) };
 }
 
 export interface StageOptions {
   readonly encodeValue?: (value: unknown) => Uint8Array;
-  /** That of the state machine, if it has watches. */
+  /** The state machine's `watch`, if it has one. */
   readonly watch?: BytesStateMachine['watch'];
   readonly isNewer?: BytesStateMachine['isNewer'];
-  /** What the other servers' releases know. */
+  /** The feature levels of the other servers. */
   readonly featureLevels?: Transport['featureLevels'];
 }
 
-/** A router at server `a`, among servers that the test plays. */
+/** Starts a router at server `a`. The test plays all servers. */
 export function startRouter({
   encodeValue = (value) => value as Uint8Array,
   watch,
@@ -63,7 +63,7 @@ export function startRouter({
   const sent: Sent[] = [];
   const streams: { to: string; term: number; isOpen: boolean }[] = [];
   const nameOf = (bytes: Uint8Array) => `${bytes[0]}`;
-  /** What leaders answer at once; by default they answer when the test does. */
+  /** If set, leaders respond immediately with this. Otherwise the test responds. */
   const atOnce: { answer: ForwardAnswer | undefined } = { answer: undefined };
 
   const actor = {
@@ -130,7 +130,7 @@ export function startRouter({
     Object.assign(now, { leaderId, term });
     events$.next({ type: 'changed' });
   };
-  /** An entry without a session is applied at `a`, whose state machine answers `value`. */
+  /** Applies a sessionless entry at `a`, with the result `value`. */
   const apply = ({ index, sequence }: Pick<Entry, 'index' | 'sequence'>, value: unknown) => {
     const entry = { ...proposal('command'), index, term: now.term, stampMs: 0, sequence };
     applied$.next({ entry, outcome: { type: 'done', index, value } });

@@ -1,6 +1,6 @@
 /**
- * The script of a protocol test: logs written as the paper draws them, by the terms of their
- * entries, and messages with no more said than matters to the test.
+ * Builders for protocol tests: logs written as in the paper's figures, by the terms of their
+ * entries, and messages with defaults for every field that a test does not care about.
  */
 import { configuration, encodeConfiguration, type Member } from '../../machines/configuration.js';
 import type { Snapshot } from '../../machines/context.js';
@@ -21,10 +21,7 @@ import type {
 export const threeServers: readonly ServerId[] = ['S1', 'S2', 'S3'];
 export const fiveServers: readonly ServerId[] = ['S1', 'S2', 'S3', 'S4', 'S5'];
 
-/**
- * An entry whose bytes tell where it is from; every server that is given the same place and term
- * gets the same.
- */
+/** Builds an entry. Its default payload is derived from its index and term. */
 export function entry(
   index: number,
   term: number,
@@ -45,7 +42,7 @@ export function members(voters: readonly ServerId[], learners: readonly ServerId
   return [...voters.map(member('voter')), ...learners.map(member('learner'))];
 }
 
-/** An entry that holds a configuration; with `outgoing`, a joint one (§6). */
+/** Builds a configuration entry. With `outgoing`, the configuration is joint (§6). */
 export function configurationEntry(
   index: number,
   term: number,
@@ -56,8 +53,8 @@ export function configurationEntry(
 }
 
 /**
- * A log as the paper draws it. Its first entry is the configuration that the cluster was founded
- * with; its last may be another one.
+ * Builds a log from the terms of its entries. The first entry is the bootstrap configuration. If
+ * `last` is given, the last entry is a configuration too.
  */
 export function logOfTerms(
   terms: readonly number[],
@@ -71,17 +68,17 @@ export function logOfTerms(
   });
 }
 
-/** Entries of these terms, the first just after `prevIndex`. */
+/** Builds entries with these terms, starting after `prevIndex`. */
 export function entriesAfter(prevIndex: number, terms: readonly number[]): Entry[] {
   return terms.map((term, i) => entry(prevIndex + 1 + i, term));
 }
 
-/** The place of the entry of that index and term in a log, which a snapshot covers. */
+/** Builds the log position at which a snapshot ends. */
 export function logBase(index: number, term: number): LogBase {
   return { index, term, stampMs: index };
 }
 
-/** A snapshot up to the entry of that index and term, and these voters. */
+/** Builds a snapshot that ends at `index` and `term`. */
 export function snapshotAt(
   index: number,
   term: number,
@@ -100,7 +97,6 @@ interface Candidacy extends Sender {
   readonly lastTerm?: number;
 }
 
-/** The sender, unless a test names another. */
 const somebody: ServerId = 'S2';
 
 /** By default from S2, whose log is longer than any in these tests. */
@@ -143,7 +139,7 @@ export function preVote(said: Sender & { forTerm: number; granted: boolean }): P
 interface Appending extends Sender {
   readonly prevIndex?: number;
   readonly prevTerm?: number;
-  /** The entries by their terms, or themselves. */
+  /** The entries, given either by their terms or in full. */
   readonly terms?: readonly number[];
   readonly entries?: readonly Entry[];
   readonly commit?: number;
@@ -151,7 +147,7 @@ interface Appending extends Sender {
   readonly sentMs?: number;
 }
 
-/** By default from S2, from the log's very beginning, empty, and committing nothing. */
+/** By default a heartbeat from S2, at the start of the log, with commit index 0. */
 export function appendEntries(said: Appending): AppendEntriesRequest {
   const { from = somebody, term, prevIndex = 0, prevTerm = 0, terms = [], commit = 0 } = said;
   return {
@@ -168,7 +164,7 @@ export function appendEntries(said: Appending): AppendEntriesRequest {
   };
 }
 
-/** A success: the sender holds what the leader holds, up to `match`. */
+/** A successful response: the sender's log matches the leader's up to `match`. */
 export function appended(
   said: Sender & { match: number; round?: number; sentMs?: number },
 ): AppendEntriesResponse {
@@ -182,7 +178,7 @@ interface Refusing extends Sender {
   readonly round?: number;
 }
 
-/** A refusal: at `prevIndex` the sender has an entry of `conflictTerm`, or none (0). */
+/** A rejection: at `prevIndex` the sender has an entry of `conflictTerm`, or none (0). */
 export function conflicted(said: Refusing): AppendEntriesResponse {
   const { prevIndex, conflictTerm, conflictIndex } = said;
   return { ...answerTo(said), success: false, matchIndex: prevIndex, conflictTerm, conflictIndex };
@@ -210,13 +206,13 @@ interface Installing extends Sender {
   readonly index: number;
   readonly entryTerm?: number;
   readonly offset?: number;
-  /** How many bytes it carries. */
+  /** The size of the chunk, in bytes. */
   readonly length?: number;
   readonly isLast?: boolean;
   readonly sentMs?: number;
 }
 
-/** A piece of a snapshot; by default of ten bytes, the first, and not the last. */
+/** A snapshot chunk. By default it is the first, has ten bytes, and is not the last. */
 export function installSnapshot(said: Installing): InstallSnapshotRequest {
   const { from = somebody, term, index, entryTerm = 1, offset = 0, length = 10 } = said;
   return {
@@ -232,7 +228,7 @@ export function installSnapshot(said: Installing): InstallSnapshotRequest {
   };
 }
 
-/** The sender wants the bytes from `offset` on; or, without one, has all that is covered. */
+/** A request for the chunk at `offset` or, without `offset`, a report of success. */
 export function installed(
   said: Sender & { index: number; offset?: number; sentMs?: number },
 ): InstallSnapshotResponse {

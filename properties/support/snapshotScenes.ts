@@ -1,16 +1,13 @@
-/** Scenes with snapshots: a leader that has one, and a follower that needs it (§7). */
+/** Fixtures for snapshot tests: a leader that has a snapshot, and a follower that needs it (§7). */
 import type { ServerId } from '../../machines/entry.js';
 import type { Progress } from '../../machines/progress.js';
 import { conflicted, installSnapshot, threeServers } from './script.js';
 import type { Given, Stage, Start } from './stage.js';
 
-/** Nothing stays behind a snapshot. */
+/** Settings with which compaction keeps no entries that the snapshot covers. */
 export const nothingTrails = { trailingEntriesMax: 0 };
 
-/**
- * A leader of term 2 that serves, with a log of ten entries, all of them on its disk and on a
- * majority; of S2 and S4 it has not heard yet.
- */
+/** A serving leader of term 2 with ten committed entries. S2 and S4 have not responded yet. */
 export function leaderOfTen(
   start: Start,
   settings: Given['settings'] = nothingTrails,
@@ -20,7 +17,7 @@ export function leaderOfTen(
   return s1.isReplicated(voters.filter((id) => id === 'S3' || id === 'S5'));
 }
 
-/** The same, whose S2 lacks all but the first entry, and gets the snapshot up to `index`. */
+/** That leader, sending S2 a snapshot up to `index`, since S2 has only the first entry. */
 export function sendingTo2(
   start: Start,
   index = 6,
@@ -32,13 +29,13 @@ export function sendingTo2(
 
 export const progressOf2 = (s1: Stage): Progress => s1.context.leadership!.progress.S2!;
 
-/** Which snapshots the pieces are of that go to a server now, and where in them they begin. */
+/** Returns the snapshot index and the offset of each chunk that the last step sent to `id`. */
 export function chunksTo(s1: Stage, id: ServerId = 'S2'): readonly (readonly [number, number])[] {
   const sent = s1.chunks.filter(({ to }) => to === id);
   return sent.map(({ message }) => [message.base.index, message.offset]);
 }
 
-/** The entries that go to S2 now, one list of indexes for each message. */
+/** Returns the indexes of the entries that the last step sent to S2, one list per message. */
 export function entriesTo2(s1: Stage): readonly (readonly number[])[] {
   const sent = s1.sent('AppendEntriesRequest').filter(({ to }) => to === 'S2');
   const indexes = sent.map(({ message }) => message.entries.map(({ index }) => index));
@@ -52,11 +49,11 @@ export const followerOfThree = (start: Start): Stage => start({ log: [1, 1, 1], 
 export const piece = (said: Partial<Parameters<typeof installSnapshot>[0]> = {}) =>
   installSnapshot({ term: 2, index: 9, entryTerm: 2, ...said });
 
-/** The whole of it has arrived, in one piece, and is about to be put in place. */
+/** Delivers a whole snapshot in one chunk. The server has not stored it yet. */
 export const completing = (server: Stage, index = 9): Stage =>
   server.receives(piece({ index, isLast: true }));
 
-/** What goes to the disk of a snapshot: its base, the offset, how many bytes, if they are last. */
+/** Returns each chunk write of the last step as snapshot index, offset, length and last flag. */
 export function put(server: Stage): readonly (readonly [number, number, number, boolean])[] {
   const stored = server.effects.filter((effect) => effect.type === 'storeChunk');
   return stored.map(({ base, offset, bytes, isLast }) => [
@@ -67,7 +64,7 @@ export function put(server: Stage): readonly (readonly [number, number, number, 
   ]);
 }
 
-/** Which piece it says it wants, of which snapshot. */
+/** Returns the snapshot index and the offset that each response of the last step requests. */
 export function wants(server: Stage): readonly (readonly [number, number])[] {
   const answers = server.sent('InstallSnapshotResponse');
   return answers.map(({ message }) => [message.baseIndex, message.offset]);

@@ -1,6 +1,6 @@
 /**
- * What a server does with snapshots, on a stage without the server: a state, a store and a clock
- * that a test winds, and what was posted and told.
+ * A test harness for a server's snapshot handling, without the server. It provides a state machine,
+ * a store and a manual clock, and records all events.
  */
 import { Applier } from '../../actors/applying/applier.js';
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
@@ -16,7 +16,7 @@ import { listStateMachine } from './actorStage.js';
 import { ManualClock } from './manualClock.js';
 import { WatchedStore } from './watchedStore.js';
 
-/** The snapshots of a server whose state is the list of bytes that it was told. */
+/** Creates the harness, with a list of bytes as the state. */
 export function startSnapshots(settings: Partial<Settings> = {}) {
   const clock = new ManualClock();
   const store = new WatchedStore(memoryStore({ defer: (run) => clock.defer(run) }));
@@ -44,7 +44,7 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
     failed: ({ message }) => happened.push(`failed: ${message}`),
   });
   let log = Log.empty();
-  /** Applies commands of these bytes, each by itself, as a server does. */
+  /** Appends and applies these commands one by one, as a server does. */
   const apply = (...commands: readonly Uint8Array[]) => {
     for (const bytes of commands) {
       const index = log.lastIndex + 1;
@@ -54,7 +54,7 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
       snapshots.takeWhenDue();
     }
   };
-  /** Puts a snapshot in place whose state is these bytes. */
+  /** Stores a snapshot whose state is `bytes`. */
   const put = (base: LogBase, bytes: readonly number[]) => {
     const configuration = { ...noConfiguration, index: 1 };
     const content = {

@@ -1,7 +1,6 @@
 /**
- * One server on a stage: a stepper, things that happen to it by the words of the paper, and what it
- * does about them. No clock runs and no disk turns here: a test says when time passes and when a
- * write is durable.
+ * A test harness for one server's statechart. The test feeds it events and inspects the effects.
+ * There is no clock and no disk: the test decides when time passes and when a write is durable.
  */
 import {
   type DiskCondition,
@@ -35,30 +34,29 @@ import {
 } from './script.js';
 
 /**
- * What a server starts from. What is not said: S1 of three servers, whose log holds their
- * configuration only.
+ * A server's starting state. The default is S1 of three, with only the configuration in its log.
  */
 export interface Given {
   readonly id?: ServerId;
   readonly voters?: readonly ServerId[];
   readonly learners?: readonly ServerId[];
-  /** The terms of its log's entries; the first holds the configuration. */
+  /** The terms of the log's entries. The first entry holds the configuration. */
   readonly log?: readonly number[];
-  /** The entries themselves, in place of `log`. */
+  /** The full entries, instead of `log`. */
   readonly entries?: readonly Entry[];
   readonly base?: LogBase;
-  /** By default one that covers what is before the log. */
+  /** By default a snapshot that ends at `base`. */
   readonly snapshot?: Snapshot;
-  /** Its current term; by default the last one of its log. */
+  /** The current term. By default the term of the last entry. */
   readonly term?: number;
   readonly votedFor?: ServerId;
   readonly settings?: Partial<Settings>;
 }
 
-/** Puts a server on the stage. */
+/** Creates a server harness. */
 export type Start = (given?: Given) => Stage;
 
-/** A message on its way: whereto, and the write that it waits for. */
+/** An outgoing message, with its recipient and the number of the write that it waits for. */
 export interface Sent<M> {
   readonly to: ServerId;
   readonly message: M;
@@ -66,9 +64,9 @@ export interface Sent<M> {
 }
 
 export class Stage {
-  /** What the last thing that happened made the server do, in order. */
+  /** The effects of the last step, in order. */
   effects: readonly Effect[];
-  /** Its monotonic clock, ms. */
+  /** The server's monotonic clock, in ms. */
   nowMs = 0;
   readonly #stepper: Stepper;
   readonly #writes: Persist[] = [];
@@ -93,13 +91,13 @@ export class Stage {
     this.effects = effects;
   }
 
-  // ---- what happens
+  // ---- inputs
 
   step(event: ServerEvent): this {
     this.effects = this.#stepper.step(event);
     this.#writes.push(...this.writes);
     const isForged = ({ message }: Send) => message.from !== this.context.id;
-    if (this.sends.some(isForged)) throw new Error('it does not send under its own name');
+    if (this.sends.some(isForged)) throw new Error('a message has the wrong sender id');
     return this;
   }
 
@@ -107,39 +105,39 @@ export class Stage {
     return this.step({ ...message, atMs: this.nowMs });
   }
 
-  /** Its election timer fires. */
+  /** Fires the election timer. */
   timesOut(): this {
     return this.step({ type: 'timer.election', atMs: this.nowMs });
   }
 
-  /** Its heartbeat timer fires. */
+  /** Fires the heartbeat timer. */
   beats(): this {
     return this.step({ type: 'timer.heartbeat', atMs: this.nowMs });
   }
 
-  /** Its disk has finished every write up to `number`; by default, all of them. */
+  /** Reports all writes up to `number` as durable (default: all). */
   saves(number = this.context.writeNumber): this {
     const lastIndex = this.#writes.findLast((write) => write.number <= number)?.lastIndex ?? 0;
     return this.step({ type: 'persisted', number, lastIndex, atMs: this.nowMs });
   }
 
-  /** Clients want commands of these lengths appended. */
+  /** Proposes commands with payloads of these lengths. */
   isAsked(...lengths: readonly number[]): this {
     const proposals = lengths.map((length) => proposal('command', new Uint8Array(length)));
     return this.step({ type: 'ClientRequest', proposals, wallMs: 0, atMs: this.nowMs });
   }
 
-  /** A client wants to read. */
+  /** Requests a read. */
   isRead(batch: number): this {
     return this.step({ type: 'ReadRequest', batch, atMs: this.nowMs });
   }
 
-  /** Somebody wants another server to lead: the one named, or any. */
+  /** Requests a leadership transfer to `to`, or to any server. */
   isToHandOver(to?: ServerId): this {
     return this.step({ type: 'TransferLeadership', to, atMs: this.nowMs });
   }
 
-  /** Somebody wants these servers to be the voters; they are where their ids say. */
+  /** Requests a membership change to the voters `wanted`. Addresses are the lowercase ids. */
   isToChangeTo(wanted: readonly ServerId[], ifIndex?: number): this {
     const known = members([...new Set([...wanted, this.context.id, ...this.others])]).map((m) => ({
       ...m,
@@ -149,7 +147,7 @@ export class Stage {
     return this.step({ type: 'ChangeMembers', wanted, known, founding: 'f', ifIndex, atMs });
   }
 
-  /** It has made a snapshot of what it applied up to `index`. */
+  /** Reports that a snapshot up to `index` was taken. */
   takesSnapshot(index: number): this {
     const { log, configuration } = this.context;
     const { term, stampMs } = log.entryAt(index)!;
@@ -157,18 +155,18 @@ export class Stage {
     return this.step({ type: 'snapshotTaken', snapshot, atMs: this.nowMs });
   }
 
-  /** The piece of a snapshot that it received last is put aside. */
+  /** Reports that the last received chunk is stored. */
   storesChunk(): this {
     const { base, offset } = this.context.installation!;
     return this.step({ type: 'chunkStored', base, offset, atMs: this.nowMs });
   }
 
-  /** The snapshot that it received is in place. */
+  /** Reports that the received snapshot is committed. */
   storesSnapshot(snapshot: Snapshot): this {
     return this.step({ type: 'snapshotStored', snapshot, atMs: this.nowMs });
   }
 
-  /** Its disk cannot take the snapshot of `base`. */
+  /** Reports that the snapshot at `base` could not be stored. */
   failsToStore(base: LogBase): this {
     return this.step({ type: 'snapshotFailed', base, atMs: this.nowMs });
   }
@@ -177,18 +175,18 @@ export class Stage {
     return this.step({ type: 'diskChanged', disk, atMs: this.nowMs });
   }
 
-  /** Its writes take so long, and it comes so late to what is due. */
+  /** Reports the measured fsync latency, event-loop pause and CPU contention, in ms. */
   isSlow(syncMs: number, pauseMs = 0, crowdMs = 0): this {
     return this.step({ type: 'paceMeasured', syncMs, pauseMs, crowdMs, atMs: this.nowMs });
   }
 
-  // ---- how it comes to a role
+  // ---- shortcuts to a role
 
   asPreCandidate(): this {
     return this.timesOut();
   }
 
-  /** Everybody would vote for it. */
+  /** Times out and wins the pre-vote. */
   asCandidate(): this {
     this.asPreCandidate();
     const { currentTerm: term } = this.context;
@@ -199,7 +197,7 @@ export class Stage {
     return this;
   }
 
-  /** It votes for itself, then the others do, as many as it takes. */
+  /** Wins an election. */
   asLeader(): this {
     this.asCandidate().saves();
     for (const from of this.others) {
@@ -209,12 +207,12 @@ export class Stage {
     return this;
   }
 
-  /** Its log is on its own disk and on everybody's, and so its no-op is committed. */
+  /** Wins an election and replicates the whole log, which commits the no-op. */
   asServing(): this {
     return this.asLeader().isReplicated();
   }
 
-  /** Its log is on its own disk, and on these servers' as well. */
+  /** Makes the whole log durable on this server and on the servers `to`. */
   isReplicated(to: readonly ServerId[] = this.others): this {
     this.saves();
     const { currentTerm: term, log } = this.context;
@@ -222,7 +220,7 @@ export class Stage {
     return this;
   }
 
-  // ---- what it is
+  // ---- state
 
   get snapshot(): ServerSnapshot {
     return this.#stepper.snapshot;
@@ -240,7 +238,7 @@ export class Stage {
     return roleOf(this.snapshot);
   }
 
-  /** Its log as the paper draws it: the terms of its entries. */
+  /** The terms of the log's entries. */
   get logTerms(): readonly number[] {
     const { log } = this.context;
     return log.slice(log.firstIndex, log.length).map((held) => held.term);
@@ -252,29 +250,29 @@ export class Stage {
     return [...new Set(known)].filter((other) => other !== id);
   }
 
-  // ---- what it does
+  // ---- effects of the last step
 
-  /** The messages of a type that it sends. */
+  /** Returns the sent messages of one type. */
   sent<T extends MessageType>(type: T): readonly Sent<Extract<Message, { type: T }>>[] {
     const isOfType = (effect: Effect): effect is Send =>
       effect.type === 'send' && effect.message.type === type;
     return this.effects.filter(isOfType) as Sent<any>[];
   }
 
-  /** The pieces of a snapshot that it has sent, to be filled in by whoever performs it. */
+  /** The snapshot chunks to send. They have no bytes yet: the actor reads those from disk. */
   get chunks(): readonly SendChunk[] {
     return this.effects.filter((effect) => effect.type === 'sendChunk');
   }
 
-  /** All that it sends. */
+  /** All sent messages. */
   get sends(): readonly Send[] {
     return this.effects.filter((effect) => effect.type === 'send');
   }
 
-  /** What it answers: the one message that it sends. */
+  /** The only sent message. Throws unless there is exactly one. */
   get answer(): Message {
     const { sends } = this;
-    if (sends.length !== 1) throw new Error(`one answer was expected, there are ${sends.length}`);
+    if (sends.length !== 1) throw new Error(`expected one response, but got ${sends.length}`);
     return sends[0]!.message;
   }
 

@@ -1,4 +1,4 @@
-/** A run that a test makes up, step by step, for a law to watch. */
+/** A scripted run for testing an invariant: the test sets each server's state directly. */
 import type { Applied, Step } from '../../actors/serverActor.js';
 import { initialContext, type ServerContext } from '../../machines/context.js';
 import type { Persist } from '../../machines/effects.js';
@@ -9,13 +9,13 @@ import { defaultSettings } from '../../machines/settings.js';
 import type { Law, Watch } from '../../sim/law.js';
 import { entriesAfter, snapshotAt } from './script.js';
 
-/** What of a server a law may look at; a log is written by the terms of its entries. */
+/** The server state that an invariant can inspect. The log is given by the terms of its entries. */
 interface Scene {
   readonly role: Role;
   readonly term: number;
   readonly log: readonly number[];
   readonly commitIndex: number;
-  /** Where its log begins: a snapshot covers what is before. */
+  /** The position before the first entry. A snapshot covers everything up to it. */
   readonly base: LogBase;
 }
 
@@ -39,7 +39,7 @@ function sceneOf({ role, term, log, commitIndex, base }: Scene): ServerSnapshot 
   } as unknown as ServerSnapshot;
 }
 
-/** Servers that do as they are told, watched by one law. */
+/** Scripted servers, observed by one invariant. The methods return the violation, if any. */
 export class ToldRun {
   readonly watch: Watch;
   readonly #servers = new Map<ServerId, { scene: Scene; snapshot: ServerSnapshot }>();
@@ -48,7 +48,7 @@ export class ToldRun {
     this.watch = law.watch();
   }
 
-  /** A server starts from this; what is not said is a follower's of term 1, without a log. */
+  /** Starts a server. The default is a follower of term 1 with an empty log. */
   starts(id: ServerId, given: Partial<Scene> = {}): string | undefined {
     const nothing = { log: [], commitIndex: 0, base: logStart };
     const scene: Scene = { role: 'follower', term: 1, ...nothing, ...given };
@@ -57,7 +57,7 @@ export class ToldRun {
     return this.watch.started?.(id, { event: undefined, before: undefined, after, effects: [] });
   }
 
-  /** A server becomes this; what is not said stays as it is. */
+  /** Steps a server to a new state. Omitted fields keep their values. */
   becomes(id: ServerId, given: Partial<Scene>, effects: Step['effects'] = []): string | undefined {
     if (!this.#servers.has(id)) this.starts(id);
     const { scene: was, snapshot: before } = this.#servers.get(id)!;
@@ -70,14 +70,14 @@ export class ToldRun {
     return this.watch.step?.(id, { event: undefined, before, after, effects });
   }
 
-  /** A server installs a snapshot up to `base`; its log is discarded. */
+  /** Installs a snapshot up to `base` on a server, and discards its log. */
   installs(id: ServerId, base: LogBase): string | undefined {
     return this.becomes(id, { base, log: [], commitIndex: base.index }, [
       { type: 'restore', base },
     ]);
   }
 
-  /** A server writes this log; its entries from `from` on are new. */
+  /** Sets a server's log, with a write of the entries from index `from` on. */
   writes(id: ServerId, log: readonly number[], from: number, entries = entriesAfter(0, log)) {
     const write: Persist = {
       type: 'persist',
@@ -91,7 +91,7 @@ export class ToldRun {
     return this.becomes(id, { log }, [write]);
   }
 
-  /** A server applies an entry; what is not said answers it with nothing. */
+  /** Applies an entry on a server. The default result is undefined. */
   applies(
     id: ServerId,
     entry: Entry,

@@ -1,7 +1,4 @@
-/**
- * A store that counts what it is asked for, and that fails when it is told to: for tests of what a
- * server does with its store.
- */
+/** A spy that wraps a log store: it records calls and injects failures. */
 import type {
   LogStore,
   SnapshotReader,
@@ -12,28 +9,28 @@ import type {
 import type { ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 
-/** What can be made to fail. */
+/** The calls that a test can make fail. */
 export type FailingCall = 'createSnapshot' | 'write' | 'commit' | 'openSnapshot' | 'read';
 
-/** What a snapshot call that fails answers in place of what was asked for. */
+/** The result that a failed snapshot call passes to its callback. */
 const nothing = undefined as never;
 
 export class WatchedStore implements LogStore {
   readonly writes: Write[] = [];
-  /** The servers that were met, by their stores. */
+  /** The arguments of each `remember` call: server id and store id. */
   readonly remembered: [ServerId, string][] = [];
-  /** The indexes up to which it might forget entries. */
+  /** The index of each `compact` call. */
   readonly compacted: number[] = [];
-  /** Pieces of snapshots that were written. */
+  /** Number of snapshot chunks written. */
   pieces = 0;
-  /** Snapshots that are open now, for writing or for reading. */
+  /** Number of snapshot readers and writers that are open. */
   openSnapshots = 0;
-  /** How often it was asked to look for room. */
+  /** Number of checks for free disk space. */
   searches = 0;
   closed = 0;
-  /** These fail from now on, with an error that names them. */
+  /** Calls in this set fail with an error that names them. */
   readonly failing = new Set<FailingCall>();
-  /** The latest write that was made durable while nobody was to know; undefined: all is told. */
+  /** While writes hang, the number of the last unreported durable write. Otherwise undefined. */
   #untold: number | undefined;
   #listener: StoreListener | undefined;
   readonly #store: LogStore;
@@ -99,33 +96,33 @@ export class WatchedStore implements LogStore {
     this.#store.close(done);
   }
 
-  // ---- what befalls it
+  // ---- fault injection
 
-  /** It cannot be trusted any more. */
+  /** Reports a fatal error to the listener. */
   fail(message: string): void {
     this.#listener?.failed(new Error(message));
   }
 
-  /** Its writes hang from now on. */
+  /** Stops reporting writes as durable. */
   hang(): void {
     this.#untold = 0;
   }
 
-  /** Its writes are done again, and those that hung are. */
+  /** Resumes reporting, starting with the writes that hung. */
   answer(): void {
     const number = this.#untold ?? 0;
     this.#untold = undefined;
     if (number > 0) this.#listener?.persisted(number);
   }
 
-  /** Its disk has room, or has none. */
+  /** Reports whether the disk has free space. */
   tellRoom(hasRoom: boolean): void {
     this.#listener?.room(hasRoom);
   }
 
-  // ---- what is in it
+  // ---- content
 
-  /** Puts a snapshot in place, whose answers come by `settle`. */
+  /** Stores a snapshot. `settle` must run the store's pending callbacks. */
   putSnapshot(base: LogBase, pieces: Iterable<Uint8Array>, settle: () => void): void {
     this.#store.createSnapshot(base, (_, writer) => {
       for (const piece of pieces) writer.write(piece, () => {});
@@ -134,7 +131,7 @@ export class WatchedStore implements LogStore {
     settle();
   }
 
-  /** The bytes of a snapshot in place; undefined if there is none. */
+  /** Returns the bytes of a stored snapshot, or undefined if there is none. */
   readSnapshot(base: LogBase, settle: () => void): Uint8Array | undefined {
     let content: Uint8Array | undefined;
     this.#store.openSnapshot(base, (_, reader) => {
@@ -151,7 +148,7 @@ export class WatchedStore implements LogStore {
     return this.failing.has(call) ? new Error(`${call} failed`) : undefined;
   }
 
-  /** Counts it as open until it is committed, abandoned, or has failed. */
+  /** Wraps a writer. It counts as open until it is committed or abandoned, or fails. */
   #watchedWriter(writer: SnapshotWriter): SnapshotWriter {
     const end = this.#opened();
     const answer = (call: FailingCall, done: (error: Error | undefined) => void) => {
@@ -190,7 +187,7 @@ export class WatchedStore implements LogStore {
     };
   }
 
-  /** Counts something as open; answers how to end that. */
+  /** Counts a reader or writer as open. Returns the function that counts it as closed. */
   #opened(): () => void {
     let isOpen = true;
     this.openSnapshots++;

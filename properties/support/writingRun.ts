@@ -1,4 +1,4 @@
-/** A run that a test makes up, write by write, for a law about disks to watch. */
+/** A scripted run for testing an invariant, with control over writes, events and effects. */
 import type { Step } from '../../actors/serverActor.js';
 import { configuration } from '../../machines/configuration.js';
 import { initialContext, type ServerContext, type ServerEvent } from '../../machines/context.js';
@@ -10,22 +10,22 @@ import { defaultSettings } from '../../machines/settings.js';
 import type { Law, Watch } from '../../sim/law.js';
 import { entriesAfter, entry, members, snapshotAt } from './script.js';
 
-/** What a server finds on its disk. */
+/** The state that a server recovers from its disk. */
 interface Found {
   readonly term?: number;
   readonly votedFor?: ServerId;
-  /** By the terms of its entries. */
+  /** The terms of the log's entries. */
   readonly log?: readonly number[];
   readonly base?: LogBase;
-  /** The entry that its snapshot ends with, if that is another one. */
+  /** The end of the snapshot, if it differs from `base`. */
   readonly snapshot?: LogBase;
 }
 
-/** One write: term and vote as they are then, and entries. */
+/** One write: the current term and vote, and optional entries. */
 interface Writing {
   readonly term?: number;
   readonly votedFor?: ServerId;
-  /** The first of these terms is that of the entry at `from` (behind the end). */
+  /** The entries or their terms. Terms start at index `from` (default: the end of the log). */
   readonly entries?: readonly number[] | readonly Entry[];
   readonly from?: number;
   readonly base?: LogBase;
@@ -36,7 +36,7 @@ const voters = configuration(0, members(['a', 'b', 'c']));
 export class WritingRun {
   readonly watch: Watch;
   readonly #contexts = new Map<ServerId, ServerContext>();
-  /** The role of each that does not lead, as it is, and as it will be with the next step. */
+  /** The current role of each server that does not lead, and its role after the next step. */
   readonly #role = new Map<ServerId, Role | undefined>();
   readonly #next = new Map<ServerId, Role>();
 
@@ -64,7 +64,7 @@ export class WritingRun {
     return this.watch.started?.(id, { event: undefined, before: undefined, after, effects: [] });
   }
 
-  /** A server writes, and has not heard so far that it is durable. */
+  /** Issues a write that is not durable yet. */
   writes(id: ServerId, writing: Writing): string | undefined {
     const was = this.#of(id);
     const { term = was.currentTerm, votedFor, base, from = was.log.lastIndex + 1 } = writing;
@@ -89,7 +89,7 @@ export class WritingRun {
     ]);
   }
 
-  /** The disk of a server reports everything up to this write as durable; all, if not given. */
+  /** Reports all writes up to `number` as durable (default: all). */
   persisted(
     id: ServerId,
     number = this.#of(id).writeNumber,
@@ -98,14 +98,14 @@ export class WritingRun {
     return this.steps(id, patch, { type: 'persisted', number, lastIndex: 0, atMs: 0 });
   }
 
-  /** A server is in this role from its next step on. */
+  /** Sets the role that a server has after its next step. */
   becomes(id: ServerId, role: Role): this {
     this.#of(id);
     this.#next.set(id, role);
     return this;
   }
 
-  /** A server takes a step that leaves it so. */
+  /** Steps a server, and applies `patch` to its context. */
   steps(
     id: ServerId,
     patch: Partial<ServerContext>,

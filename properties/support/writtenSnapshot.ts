@@ -1,4 +1,4 @@
-/** A snapshot to write and to read, for tests. */
+/** A sample snapshot, and helpers to encode and decode it. */
 import type { Session } from '../../actors/applying/sessions.js';
 import { SnapshotDecoder } from '../../actors/snapshots/snapshotDecoder.js';
 import {
@@ -24,11 +24,11 @@ export const head: SnapshotHead = {
 };
 
 export const content = (...state: readonly Uint8Array[]): SnapshotContent => ({ ...head, state });
-/** One array of its own: what `slice` takes of a Buffer would be a view. */
+/** Concatenates into a plain Uint8Array, because `slice` on a Buffer would return a view. */
 export const joined = (parts: Iterable<Uint8Array>) => new Uint8Array(Buffer.concat([...parts]));
 export const written = (what: SnapshotContent) => joined(encodeSnapshot(what));
 
-/** Reads a snapshot from pieces of `pieceBytes`. */
+/** Decodes a snapshot, fed in chunks of `chunkBytes`. */
 export function read(bytes: Uint8Array, pieceBytes = Math.max(1, bytes.length)) {
   const heads: SnapshotHead[] = [];
   const chunks: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-/** A client of a golden script: the client's statechart, whose calls go where the script says. */
+/** A client in a golden script: the client statechart, with calls that the script routes. */
 import { createActor } from 'xstate';
 import type { EntryOutcome } from '../../../actors/outcome.js';
 import type { clientMachine } from '../../../machines/client/client.js';
@@ -10,7 +10,7 @@ import type {
 } from '../../../machines/client/clientContext.js';
 import type { Time } from './goldenServer.js';
 
-/** A call, or the answer to one. */
+/** A client's call, or the response to one. */
 export type ClientPacket = {
   readonly number: number;
   readonly attempt: number;
@@ -50,7 +50,7 @@ export class GoldenClient {
     this.#actor.start();
   }
 
-  /** Somebody wants this command executed, and waits for two hours. */
+  /** Submits a command, with a timeout of two hours. */
   asks(command: string): void {
     const number = this.#commands.push(command);
     const bytes = new TextEncoder().encode(command);
@@ -61,7 +61,7 @@ export class GoldenClient {
     if (packet.type === 'answer') this.#happens({ ...packet, type: 'answered' });
   }
 
-  /** Wakes, if it wanted to by now. */
+  /** Wakes the client if its requested wake-up time has come. */
   wakes(): void {
     if (this.#around.time.nowMs < this.#wakeMs) return;
     this.#wakeMs = Number.POSITIVE_INFINITY;
@@ -77,7 +77,7 @@ export class GoldenClient {
     this.#effects = [];
     this.#actor.send({ ...event, atMs: this.#around.time.nowMs } as ClientEvent);
     const { status } = this.#actor.getSnapshot();
-    if (status === 'error') throw new Error(`${this.id} cannot go on`);
+    if (status === 'error') throw new Error(`${this.id} has failed`);
     if (this.#state !== before) this.#around.announce(`${this.id}: ${this.#state}`);
     for (const effect of this.#effects) this.#does(effect);
   }
@@ -117,7 +117,7 @@ export class GoldenClient {
   }
 }
 
-/** What a client hears of how its call ended. */
+/** Converts the outcome of an entry to the response that a client receives. */
 export function answerOf(outcome: EntryOutcome): CallAnswer {
   switch (outcome.type) {
     case 'done':

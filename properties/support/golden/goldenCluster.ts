@@ -1,4 +1,4 @@
-/** The cluster of a golden script: servers and clients, and what becomes of their messages. */
+/** The cluster of a golden script: its servers, clients and message delivery. */
 import type { SnapshotContent } from '../../../actors/snapshots/snapshotFormat.js';
 import type { clientMachine } from '../../../machines/client/client.js';
 import type { Call } from '../../../machines/client/clientContext.js';
@@ -13,13 +13,13 @@ import { GoldenNetwork, type Packet, type Which } from './goldenNetwork.js';
 import { GoldenServer, type Surroundings, type Time } from './goldenServer.js';
 import { changes } from './goldenWords.js';
 
-/** The charts that a script is played with. */
+/** The machines that a script runs on. */
 export interface Machines {
   readonly server: typeof serverMachine;
   readonly client: typeof clientMachine;
 }
 
-/** So many messages settle whatever a script has begun. */
+/** Maximum number of steps for `settle`. */
 const messagesMax = 2_000;
 
 export class GoldenCluster {
@@ -37,12 +37,12 @@ export class GoldenCluster {
     this.machines = machines;
   }
 
-  /** What there is to say since the last call of this. */
+  /** Returns the trace lines since the last call. */
   takeTrace(): readonly string[] {
     return this.#trace.splice(0);
   }
 
-  // ---- who is there
+  // ---- servers and clients
 
   founds(count: number, settings: Partial<Settings>): void {
     this.#settings = { trailingEntriesMax: 0, ...settings };
@@ -50,13 +50,13 @@ export class GoldenCluster {
     for (const id of ids) this.servers.set(id, this.#serverOf(id, ids, { term: 1, log: [1] }));
   }
 
-  /** One that starts with such a log, term and vote. */
+  /** Replaces a server with one that starts from this log, term and vote. */
   gives(id: ServerId, given: Given & { readonly log: readonly number[] }): void {
     this.server(id);
     this.servers.set(id, this.#serverOf(id, [...this.servers.keys()], given));
   }
 
-  /** One whose log is empty: it can be added. */
+  /** Creates a server with an empty log, which can be added to the cluster. */
   joins(id: ServerId): void {
     const nothing = { term: 0, log: [], snapshot: noSnapshot };
     this.servers.set(id, this.#serverOf(id, [], nothing));
@@ -88,24 +88,24 @@ export class GoldenCluster {
     server.restarts();
   }
 
-  // ---- what becomes of messages
+  // ---- messages
 
-  /** Delivers what is under way from one to another, or to anybody. */
+  /** Delivers the messages in flight from `from` to `to`, or to any recipient. */
   delivers(from: string, to: string | undefined, which: Which): void {
     for (const packet of this.#network.take(from, to, which)) this.#delivers(packet, to);
   }
 
-  /** All that is under way now, and not what follows from it. */
+  /** Delivers all messages that are in flight now, but not those that they cause. */
   deliversAll(): void {
     for (const packet of this.#network.takeAll()) this.#delivers(packet);
   }
 
-  /** What was delivered last comes a second time. */
+  /** Delivers the last delivered message of a link again. */
   deliversAgain(from: string, to: string): void {
     this.#delivers(this.#network.lastDelivery(from, to), to);
   }
 
-  /** What is under way from one to another comes a second time, later. */
+  /** Duplicates the messages in flight on a link. */
   doubles(from: string, to: string): void {
     this.#network.double(from, to);
   }
@@ -121,8 +121,8 @@ export class GoldenCluster {
   }
 
   /**
-   * These talk to each other, and their disks save, until nothing more follows; what they say to
-   * other servers is lost. The trace has what became of each.
+   * Delivers messages and completes writes among these servers until nothing is left. Their
+   * messages to other servers are lost. The trace shows only each server's net change.
    */
   settles(ids: readonly ServerId[]): void {
     this.#quietly(() => {
@@ -132,7 +132,7 @@ export class GoldenCluster {
     });
   }
 
-  /** The first of these is elected by them, and they all know what it commits. */
+  /** Elects the first of these servers, and lets all of them learn its commit index. */
   elects(ids: readonly ServerId[]): void {
     this.#quietly(() => {
       const first = this.server(ids[0]!);
@@ -143,7 +143,7 @@ export class GoldenCluster {
     });
   }
 
-  // ---- the parts of it
+  // ---- internals
 
   #serverOf(
     id: ServerId,
@@ -165,7 +165,7 @@ export class GoldenCluster {
     return new GoldenServer({ id, voters, settings: this.#settings, ...given, entries }, around);
   }
 
-  /** Something that these have begun goes on. False if nothing is left. */
+  /** Completes one write or delivers one message among these servers. False if none is left. */
   #goesOn(ids: readonly ServerId[]): boolean {
     const servers = ids.map((id) => this.server(id));
     const writer = servers.find(({ disk }) => disk.waiting.length > 0);
@@ -207,7 +207,7 @@ export class GoldenCluster {
     });
   }
 
-  /** Says of each server what has become of it, and nothing in between. */
+  /** Runs `run`, and traces only each server's net change. */
   #quietly(run: () => void): void {
     if (this.#isQuiet) return run();
     const before = [...this.servers.values()].map((server) => [server, server.view] as const);

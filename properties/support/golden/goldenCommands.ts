@@ -1,4 +1,4 @@
-/** The commands of golden scripts, by their first word, and what each does. */
+/** The interpreter of golden scripts. */
 import type { Settings } from '../../../machines/settings.js';
 import { GoldenCluster, type Machines } from './goldenCluster.js';
 import type { Which } from './goldenNetwork.js';
@@ -8,27 +8,27 @@ type Command = (cluster: GoldenCluster, words: readonly string[]) => void;
 
 const at = ({ time }: GoldenCluster) => ({ atMs: time.nowMs });
 
-/** Each with the words that follow it. */
+/** The commands by name. Each receives the words that follow its name. */
 const commands: Readonly<Record<string, Command>> = {
-  // ---- who is there
+  // ---- servers
 
-  /** `cluster 3 leaseReads`: so many servers, S1 first, whose log holds their configuration. */
+  /** `cluster 3 leaseReads`: creates S1 to S3, each with the configuration in its log. */
   cluster: (cluster, [count, ...settings]) => cluster.founds(Number(count), settingsOf(settings)),
-  /** `server S1 log 1 1 4 term 6 votedFor S2`: what it starts with. */
+  /** `server S1 log 1 1 4 term 6 votedFor S2`: sets a server's starting state. */
   server: (cluster, [id, ...given]) => cluster.gives(id!, givenOf(given)),
 
   /** `newcomer S4`: a server with an empty log, which can be added. */
   newcomer: (cluster, [id]) => cluster.joins(id!),
 
-  // ---- what happens to a server
+  // ---- events at a server
 
   timeout: (cluster, [id]) =>
     void cluster.server(id!).happens({ type: 'timer.election', ...at(cluster) }),
   heartbeat: (cluster, [id]) =>
     void cluster.server(id!).happens({ type: 'timer.heartbeat', ...at(cluster) }),
-  /** Its disk has finished every write. */
+  /** Completes all of the server's writes. */
   persist: (cluster, [id]) => cluster.server(id!).saves(),
-  /** The piece of a snapshot that it received is put aside. */
+  /** Stores the snapshot chunk that the server received. */
   store: (cluster, [id]) => cluster.server(id!).stores(),
   request: (cluster, [id, ...names]) => {
     for (const name of names) {
@@ -40,7 +40,7 @@ const commands: Readonly<Record<string, Command>> = {
   read: (cluster, [id]) => cluster.server(id!).isRead(),
   transfer: (cluster, [id, to]) =>
     void cluster.server(id!).happens({ type: 'TransferLeadership', to, ...at(cluster) }),
-  /** `change S1 to S1 S2 S4`: S1 is asked for these members. */
+  /** `change S1 to S1 S2 S4`: asks S1 for a change to these members. */
   change: (cluster, [id, _to, ...wanted]) => cluster.server(id!).isToChangeTo(wanted),
   snapshot: (cluster, [id]) => cluster.server(id!).takesSnapshot(),
   /** `disk S1 full`, or `stalled`, or `ok`. */
@@ -51,9 +51,9 @@ const commands: Readonly<Record<string, Command>> = {
   crash: (cluster, [id]) => cluster.server(id!).crashes(),
   restart: (cluster, [id]) => cluster.restarts(id!),
 
-  // ---- what becomes of messages, and of time
+  // ---- messages and time
 
-  /** `deliver S1 S2`, also `oldest`, `newest`, `again`; `deliver S1` to anybody; `deliver all`. */
+  /** `deliver S1 S2 [oldest|newest|again]`, `deliver S1` (to any recipient), or `deliver all`. */
   deliver: (cluster, [from, to, which]) => {
     if (from === 'all') cluster.deliversAll();
     else if (which === 'again') cluster.deliversAgain(from!, to!);
@@ -64,12 +64,12 @@ const commands: Readonly<Record<string, Command>> = {
     if (from === 'all') cluster.dropsAll();
     else cluster.drops(from!, to, whichOf(which));
   },
-  /** `settle S1 S2`, or all that are up. */
+  /** `settle S1 S2`. Without ids, all running servers. */
   settle: (cluster, ids) => {
     const up = [...cluster.servers.values()].filter(({ isUp }) => isUp).map(({ id }) => id);
     cluster.settles(ids.length > 0 ? ids : up);
   },
-  /** `elect S1 S2 S3`: the first, by all of these. */
+  /** `elect S1 S2 S3`: these servers elect the first. */
   elect: (cluster, ids) => cluster.elects(ids),
   /** `wait 200 ms`, `wait 2 hours` */
   wait: (cluster, [count, unit]) => {
@@ -87,7 +87,7 @@ const commands: Readonly<Record<string, Command>> = {
   stop: (cluster, [id]) => cluster.client(id!).stops(),
 };
 
-/** Plays a script to its end, or to the first command that cannot be played. */
+/** Runs a script to its end, or to the first command that fails. */
 export function play(script: GoldenScript, machines: Machines): Played {
   const cluster = new GoldenCluster(machines);
   const traces: (readonly string[])[] = [];
@@ -112,7 +112,7 @@ function whichOf(word: string | undefined): Which {
   throw new Error(`${word} is none of oldest, newest, again`);
 }
 
-/** `leaseReads` is on; `messagesInFlightMax=1` is a number. */
+/** Parses settings: `leaseReads` is a flag, and `messagesInFlightMax=1` a number. */
 function settingsOf(words: readonly string[]): Partial<Settings> {
   const pairs = words.map((word) => {
     const [name, value] = word.split('=');
@@ -121,7 +121,7 @@ function settingsOf(words: readonly string[]): Partial<Settings> {
   return Object.fromEntries(pairs) as Partial<Settings>;
 }
 
-/** `log 1 1 4 term 6 votedFor S2`; the term is by default that of the last entry. */
+/** Parses `log 1 1 4 term 6 votedFor S2`. The default term is that of the last entry. */
 function givenOf(words: readonly string[]) {
   const text = words.join(' ');
   const log = /log ([\d ]+)/u.exec(text)?.[1]?.trim().split(' ').map(Number) ?? [1];

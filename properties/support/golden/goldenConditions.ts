@@ -1,6 +1,6 @@
 /**
- * Conditions within the guards and rules of the charts, and of the parts beside them, by the names
- * that golden scripts have for them: each is one thing that a guard asks or a rule heeds.
+ * Mutants for golden scripts that each remove one condition from a guard, an action or a method. A
+ * script refers to them by name in its `removes:` line.
  */
 import { Applier } from '../../../actors/applying/applier.js';
 import { Sessions } from '../../../actors/applying/sessions.js';
@@ -36,10 +36,10 @@ const action = (name: string, step: (context: ServerContext, event: never) => Ou
   machine: provide({ actions: { [name]: rule(step) } }),
 });
 
-/** What a known bug of real implementations lacks. */
+/** Reuses a mutant from `properties/mutants`. */
 const knownBug = (id: string): Lack => mutants.find((mutant) => mutant.id === id)!;
 
-/** The charts, or a part beside them, without each of these. */
+/** The mutant for each condition, by name. */
 export const withoutCondition: Readonly<Record<string, Lack>> = {
   'isVoteFree in mayGrantVote': guard('mayGrantVote', ({ context, event }) =>
     election.isUpToDate(context, event),

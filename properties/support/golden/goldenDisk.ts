@@ -1,6 +1,4 @@
-/**
- * The disk of a server in a golden script: it has what was saved, and what still waits to be.
- */
+/** A server's disk in a golden script: its durable state and its pending writes. */
 import type { Snapshot } from '../../../machines/context.js';
 import type { Persist, StoreChunk } from '../../../machines/effects.js';
 import type { Entry } from '../../../machines/entry.js';
@@ -8,11 +6,11 @@ import { type LogBase, logStart } from '../../../machines/log.js';
 import type { Given } from '../stage.js';
 
 export class GoldenDisk {
-  /** The number of the last write that is durable. */
+  /** The number of the last durable write. */
   saved = 0;
-  /** Writes that wait, in order. */
+  /** The pending writes, in order. */
   waiting: readonly Persist[] = [];
-  /** A piece of a snapshot that waits. */
+  /** A snapshot chunk that is not stored yet. */
   chunk: StoreChunk | undefined;
   #kept: Given;
 
@@ -20,7 +18,7 @@ export class GoldenDisk {
     this.#kept = { base: logStart, ...given };
   }
 
-  /** What a server starts from that finds this disk. */
+  /** The state that a server recovers from this disk. */
   get kept(): Given {
     const { snapshot, entries = [] } = this.#kept;
     const base = snapshot?.base ?? logStart;
@@ -28,25 +26,25 @@ export class GoldenDisk {
     return isBehind ? { ...this.#kept, base, entries: [] } : this.#kept;
   }
 
-  /** Everything that waited becomes durable. */
+  /** Makes all pending writes durable. */
   save(): void {
     for (const write of this.waiting) this.#save(write);
     this.waiting = [];
   }
 
-  /** A snapshot is in place. */
+  /** Stores a snapshot. */
   keep(snapshot: Snapshot): void {
     this.#kept = { ...this.#kept, snapshot };
   }
 
-  /** What waited is gone; a server that starts again numbers its writes anew. */
+  /** Drops the pending writes. A restarted server numbers its writes from the start. */
   crash(): void {
     this.waiting = [];
     this.chunk = undefined;
     this.saved = 0;
   }
 
-  /** The log may begin behind `index`, once what waits is saved. */
+  /** Drops the entries up to `index`, if that entry is durable. */
   compact(index: number): void {
     const entries = this.#kept.entries ?? [];
     const last = entries.find((entry) => entry.index === index);

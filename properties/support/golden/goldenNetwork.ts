@@ -1,58 +1,58 @@
-/** The network of a golden script: it holds a message until the script says what becomes of it. */
+/** The network of a golden script. It holds each message until the script delivers or drops it. */
 import type { Message } from '../../../machines/messages.js';
 import type { ClientPacket } from './goldenClient.js';
 
-/** A message under way. A client's call goes to whomever the script says. */
+/** A message in flight. A client's call has no recipient until the script names one. */
 export interface Packet {
   readonly from: string;
   readonly to: string | undefined;
   readonly content: Message | ClientPacket;
 }
 
-/** Which of the messages of a link: all, or the one sent first or last. */
+/** Selects all messages of a link, or only the oldest or the newest. */
 export type Which = 'all' | 'oldest' | 'newest';
 
 export class GoldenNetwork {
   #underWay: readonly Packet[] = [];
-  /** What was delivered last, from one to another. */
+  /** The last delivered message of each link. */
   readonly #delivered = new Map<string, Packet>();
 
   send(packet: Packet): void {
     this.#underWay = [...this.#underWay, packet];
   }
 
-  /** Takes messages off the network, in the order of sending. Throws if there are none. */
+  /** Removes and returns the selected messages, in sending order. Throws if there are none. */
   take(from: string, to: string | undefined, which: Which): readonly Packet[] {
     const isMeant = (packet: Packet) =>
       packet.from === from && (to === undefined || (packet.to ?? to) === to);
     const all = this.#underWay.filter(isMeant);
     const some = { all, oldest: all.slice(0, 1), newest: all.slice(-1) }[which];
     if (some.length === 0) {
-      throw new Error(`nothing is under way from ${from} to ${to ?? 'anybody'}`);
+      throw new Error(`no message in flight from ${from} to ${to ?? 'any server'}`);
     }
     return this.#taken(some);
   }
 
-  /** Takes all that has an address. Throws if nothing has. */
+  /** Removes and returns all messages that have a recipient. Throws if there are none. */
   takeAll(): readonly Packet[] {
     const all = this.#underWay.filter(({ to }) => to !== undefined);
-    if (all.length === 0) throw new Error('nothing is under way');
+    if (all.length === 0) throw new Error('no message in flight');
     return this.#taken(all);
   }
 
-  /** Takes the oldest message for which `isMeant` holds, if there is one. */
+  /** Removes and returns the oldest message that `matches`, if any. */
   takeOldest(isMeant: (packet: Packet) => boolean): Packet | undefined {
     const oldest = this.#underWay.find(isMeant);
     return oldest && this.#taken([oldest])[0];
   }
 
-  /** What is under way from one to another comes a second time, later. */
+  /** Duplicates the messages in flight on a link. */
   double(from: string, to: string): void {
     const packets = this.take(from, to, 'all');
     for (const packet of [...packets, ...packets]) this.send({ ...packet });
   }
 
-  /** Whatever is under way is lost. */
+  /** Drops all messages in flight. */
   loseAll(): void {
     this.#underWay = [];
   }
@@ -61,7 +61,7 @@ export class GoldenNetwork {
     this.#delivered.set(`${packet.from} ${to}`, packet);
   }
 
-  /** What was delivered last on a link. Throws if nothing was. */
+  /** Returns the last delivered message of a link. Throws if there is none. */
   lastDelivery(from: string, to: string): Packet {
     const packet = this.#delivered.get(`${from} ${to}`);
     if (packet === undefined) throw new Error(`nothing came from ${from} to ${to} before`);

@@ -1,7 +1,7 @@
 /**
- * What a golden script says that it needs: a part of a chart's table (`follower RequestVoteRequest
- * line 3, guard mayGrantVote`), or a condition within a guard or rule (`isUpToDate in
- * mayGrantVote`). Removing it is to change the script's trace.
+ * Builds the machines without the part that a golden script names in its `removes:` line: a part of
+ * a chart (`follower RequestVoteRequest line 3, guard mayGrantVote`) or a condition (`isUpToDate in
+ * mayGrantVote`). The removal must change the script's trace.
  */
 import { createMachine } from 'xstate';
 import { candidate } from '../../../machines/candidate.js';
@@ -17,16 +17,16 @@ import { type State, withoutOnePart } from '../chartMutants.js';
 import type { Machines } from './goldenCluster.js';
 import { withoutCondition } from './goldenConditions.js';
 
-/** Charts that lack something, or a part beside them that does. */
+/** Machines with one part removed, or with a method replaced. */
 export type Removal = Machines & Pick<Mutant, 'part'>;
 
-/** The charts as they ship. */
+/** The unmodified machines. */
 export const whole: Machines = { server, client: clientMachine };
 
 const roles: Readonly<Record<string, State>> = { follower, preCandidate, candidate, leader };
 const everyRole = 'every role';
 
-/** The charts without what is named. Throws where nothing has that name, and says what has. */
+/** Returns the machines without the named part. For an unknown name, throws with the known ones. */
 export function without(name: string): Removal {
   const condition = withoutCondition[name];
   if (condition !== undefined) {

@@ -1,4 +1,4 @@
-/** Golden scripts as text: what is kept when one is written anew, and what is refused. */
+/** Tests of parsing, printing and running golden scripts. */
 import { describe, expect, it } from 'vitest';
 import { play } from './goldenCommands.js';
 import { whole, without } from './goldenRemoval.js';
@@ -9,7 +9,7 @@ const head = `Votes make a leader (§5.2).\nremoves: ${removes}\n`;
 const played = (commands: string) => play(parseScript(head + commands), whole);
 
 describe('A golden script', () => {
-  it('keeps its sentence, its remarks and its blank lines when its traces are written anew', () => {
+  it('keeps its sentence, comments and blank lines when its traces are regenerated', () => {
     const text = `${head}\n> cluster 3\nS9: something else\n\n# Time passes.\n> wait 1 ms\n`;
     const script = parseScript(text);
     const now = play(script, whole);
@@ -21,7 +21,7 @@ describe('A golden script', () => {
     expect(printScript(parseScript(printed), now, { traces: [['S1: follower']] })).toBe(printed);
   });
 
-  it('says where another story comes of it: another line, a missing one, or a failure', () => {
+  it('reports the first difference: a changed line, a missing line, or a failure', () => {
     const script = parseScript(`${head}> timeout S1\n> persist S1\n`);
     const now = { traces: [['a', 'b'], ['c']] };
     const mark = (other: Parameters<typeof printScript>[2]) =>
@@ -33,26 +33,26 @@ describe('A golden script', () => {
     expect(mark(now)).toBe('without: it makes no difference');
   });
 
-  it('without commands, a sentence, or what it needs, is none', () => {
+  it('is rejected without commands, a cited sentence, or a removes line', () => {
     expect(() => parseScript(head)).toThrow('a script has commands');
     expect(() => parseScript('A leader (§5.2).\n> cluster 3\n')).toThrow('removes: ');
     expect(() => parseScript(`A leader.\nremoves: ${removes}\n> cluster 3\n`)).toThrow('(§5.2)');
   });
 
-  it('that needs something unknown is told what there is', () => {
+  it('that removes an unknown part fails with the list of known parts', () => {
     expect(() => without('follower line 9')).toThrow('follower entry restartElectionTimer');
     expect(() => without('isMoon in mayGrantVote')).toThrow('isUpToDate in mayGrantVote');
   });
 
-  it('with a command that cannot be meant fails there', () => {
+  it('fails at a command that cannot be executed', () => {
     expect(() => played('> elevate S1\n')).toThrow('line 3: elevate is none of cluster, server');
     expect(played('> cluster 3\n> deliver S1 S2\n').failure).toBe(
-      'nothing is under way from S1 to S2',
+      'no message in flight from S1 to S2',
     );
     expect(played('> cluster 3\n> timeout S4\n').failure).toBe('there is no server S4');
     expect(played('> cluster 3\n> crash S1\n> timeout S1\n').failure).toBe('S1 is down');
     expect(played('> cluster 3\n> persist S1\n').failure).toBe('S1 has nothing to save');
-    expect(played('> cluster 3\n> store S1\n').failure).toContain('no piece of a snapshot');
+    expect(played('no snapshot chunk').failure).toContain('no piece of a snapshot');
     expect(played('> wait 3 days\n').failure).toContain('ms, seconds, hours');
   });
 });

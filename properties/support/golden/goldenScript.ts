@@ -1,41 +1,40 @@
 /**
- * The text of a golden script: a sentence of the paper; the part of a chart without which another
- * story would come of it, and where; and commands (`> deliver S1 S2`), each with what the servers
- * then did. Lines that begin with `#` are remarks; they and blank lines stay where they are when a
- * script is written anew.
+ * Parses and prints golden scripts. A script consists of a sentence from the paper, the part of a
+ * chart that the sentence depends on, and commands (`> deliver S1 S2`), each followed by its trace.
+ * Comments (`#`) and blank lines are preserved when a script is regenerated.
  */
 
-/** A command, with the lines that follow it. */
+/** A command of a script. */
 export interface ScriptCommand {
   readonly words: readonly string[];
-  /** Remarks and blank lines before the next command. */
+  /** The comments and blank lines before the next command. */
   readonly remarks: readonly string[];
-  /** Where it stands in the file, from 1. */
+  /** The line number in the file, from 1. */
   readonly line: number;
 }
 
 export interface GoldenScript {
-  /** What stands before the line `removes`. */
+  /** The lines before `removes:`. */
   readonly head: readonly string[];
-  /** The part that the script shows to be needed. */
+  /** The part of a chart that the script proves necessary. */
   readonly removes: string;
-  /** What stands between that and the first command. */
+  /** The lines between `removes:` and the first command. */
   readonly preface: readonly string[];
   readonly commands: readonly ScriptCommand[];
 }
 
-/** What came of a script. */
+/** The result of running a script. */
 export interface Played {
-  /** What followed each command. */
+  /** The trace lines of each command. */
   readonly traces: readonly (readonly string[])[];
-  /** Why the command after these could not be played, if one could not. */
+  /** The error of the command after the last trace, if it failed. */
   readonly failure?: string;
 }
 
 const removesMark = 'removes: ';
 const withoutMark = 'without:';
 
-/** Throws where the text is no script, and says what is missing. */
+/** Parses a script. Throws an error that names any missing element. */
 export function parseScript(text: string): GoldenScript {
   const lines = text.trimEnd().split('\n');
   const first = lines.findIndex(isCommand);
@@ -57,7 +56,7 @@ export function parseScript(text: string): GoldenScript {
   };
 }
 
-/** The script as a file, with what came of it, and what comes of it without what it needs. */
+/** Prints a script with its traces, and with the first difference that the removal causes. */
 export function printScript(script: GoldenScript, now: Played, without: Played): string {
   const lines = script.commands.flatMap(({ words, remarks }, at) => [
     `> ${words.join(' ')}`,
@@ -70,7 +69,7 @@ export function printScript(script: GoldenScript, now: Played, without: Played):
   return `${[...head, ...marks, ...preface, ...lines].join('\n')}\n`;
 }
 
-/** Where what came of a script is first another. Undefined if it is the same throughout. */
+/** Describes the first difference between two results. Undefined if they are equal. */
 export function firstDifference(
   { commands }: GoldenScript,
   now: Played,

@@ -1,6 +1,5 @@
 /**
- * A server of a golden script: its statechart on a stage, and a disk and a network that do nothing
- * by themselves.
+ * A server in a golden script: its statechart, with a disk and a network that the script drives.
  */
 import { notDone, type Settle } from '../../../actors/outcome.js';
 import type { SnapshotContent } from '../../../actors/snapshots/snapshotFormat.js';
@@ -18,26 +17,26 @@ import { GoldenDisk } from './goldenDisk.js';
 import { GoldenState } from './goldenState.js';
 import { changes, place, type View, viewOf, wordsOf } from './goldenWords.js';
 
-/** The time on every clock, ms. */
+/** The time that all clocks share, in ms. */
 export interface Time {
   nowMs: number;
 }
 
-/** What a server finds around it. */
+/** The services that the cluster provides to a server. */
 export interface Surroundings {
   readonly machine: typeof serverMachine;
   readonly time: Time;
-  /** What snapshots hold, by their last index: the same on every server. */
+  /** The content of all snapshots by last index, shared by all servers. */
   readonly snapshots: Map<number, SnapshotContent>;
-  /** The message is under way. */
+  /** Puts a message on the network. */
   send(to: ServerId, message: Message): void;
-  /** A line of the trace that is left out where only the outcome matters. */
+  /** Adds a trace line that `settle` and `elect` suppress. */
   tell(line: string): void;
-  /** One that never is. */
+  /** Adds a trace line that is never suppressed. */
   announce(line: string): void;
 }
 
-/** A snapshot crosses in two pieces. */
+/** Every snapshot is sent in two chunks. */
 const pieceBytes = 10;
 const piecesOfSnapshot = 2;
 
@@ -51,7 +50,7 @@ export class GoldenServer {
   /** Messages that wait for a write. */
   #held: Send[] = [];
   #reads = 0;
-  /** What clients are to be told when all else was said. */
+  /** Responses to clients, delayed until the step's other trace lines are written. */
   readonly #answers: (() => void)[] = [];
 
   constructor(given: Given & { id: ServerId; entries: readonly Entry[] }, around: Surroundings) {
@@ -65,7 +64,7 @@ export class GoldenServer {
     return viewOf(this.stage, this.#state.commands);
   }
 
-  // ---- what happens
+  // ---- inputs
 
   receives(message: Message): void {
     const { context } = this.stage;
@@ -78,7 +77,7 @@ export class GoldenServer {
     this.#around.tell(`${this.id}: ${how} ${message.type} from ${message.from}`);
   }
 
-  /** Answers how many lines there are to say of it. */
+  /** Steps the server and performs the effects. Returns the number of trace lines. */
   happens(event: ServerEvent): number {
     const before = this.view;
     this.stage.nowMs = this.#around.time.nowMs;
@@ -95,7 +94,7 @@ export class GoldenServer {
     return lines;
   }
 
-  /** Every write is durable, and what waited for that may go. */
+  /** Makes all writes durable, and sends the messages that waited for them. */
   saves(): void {
     const last = this.disk.waiting.at(-1);
     if (last === undefined) throw new Error(`${this.id} has nothing to save`);
@@ -114,10 +113,10 @@ export class GoldenServer {
     this.happens({ type: 'persisted', number, lastIndex, atMs: this.#around.time.nowMs });
   }
 
-  /** The piece of a snapshot that it received is put aside; the last one puts it in place. */
+  /** Stores the received snapshot chunk. The last chunk commits the snapshot. */
   stores(): void {
     const { chunk } = this.disk;
-    if (chunk === undefined) throw new Error(`${this.id} has no piece of a snapshot to store`);
+    if (chunk === undefined) throw new Error(`${this.id} has no snapshot chunk to store`);
     const { base, offset, bytes, isLast } = chunk;
     this.disk.chunk = undefined;
     const atMs = this.#around.time.nowMs;
@@ -133,7 +132,7 @@ export class GoldenServer {
     this.happens({ type: 'snapshotStored', snapshot, atMs });
   }
 
-  /** A client wants this appended; `settle` is told how it ended. */
+  /** Proposes an entry. `settle` receives the outcome. */
   isAsked(proposal: Proposal, settle: Settle = () => {}): void {
     const { nowMs: atMs } = this.#around.time;
     const { lastIndex } = this.stage.context.log;
@@ -145,14 +144,14 @@ export class GoldenServer {
     });
   }
 
-  /** A client wants to read. */
+  /** Requests a read. */
   isRead(): void {
     const { nowMs: atMs } = this.#around.time;
     this.#reads++;
     this.happens({ type: 'ReadRequest', batch: this.#reads, atMs });
   }
 
-  /** Somebody wants these to be the members; where that cannot be, it says why. */
+  /** Requests a membership change, and traces the reason if it is rejected. */
   isToChangeTo(wanted: readonly ServerId[]): void {
     const { nowMs: atMs } = this.#around.time;
     const known = members([
@@ -166,7 +165,7 @@ export class GoldenServer {
     this.#around.tell(`${this.id}: ${objection ?? 'changes no members'}`);
   }
 
-  /** It makes a snapshot of all that it has applied. */
+  /** Takes a snapshot of everything applied. */
   takesSnapshot(): void {
     const content = this.#state.freeze();
     this.#around.snapshots.set(content.base.index, content);
@@ -175,7 +174,7 @@ export class GoldenServer {
     this.happens({ type: 'snapshotTaken', snapshot, atMs: this.#around.time.nowMs });
   }
 
-  /** What was not saved is gone, and what was not sent. */
+  /** Loses all pending writes, and the messages that wait for them. */
   crashes(): void {
     const numbers = this.disk.waiting.map(({ number }) => number);
     if (numbers.length > 0) this.#around.tell(`${this.id}: write ${numbers.join(', ')} is lost`);
@@ -184,7 +183,7 @@ export class GoldenServer {
     this.isUp = false;
   }
 
-  /** It begins anew, with what its disk has kept. */
+  /** Restarts from the durable state. */
   restarts(): void {
     this.isUp = true;
     this.stage = new Stage(this.disk.kept, this.#around.machine);
@@ -194,7 +193,7 @@ export class GoldenServer {
     this.#around.announce(`${this.id}: ${changes(undefined, this.view)}`);
   }
 
-  // ---- what it does
+  // ---- effects
 
   #becomes({ index }: LogBase): void {
     this.#state.become(this.#around.snapshots.get(index)!);
@@ -207,7 +206,7 @@ export class GoldenServer {
     if (effect.type === 'apply') this.#state.apply(this.stage.context.log, effect.commitIndex);
   }
 
-  /** Sends, and says so: the same to several servers in one line. Answers how many lines. */
+  /** Sends and traces messages, one line per distinct message. Returns the number of lines. */
   #says(effects: readonly Effect[]): number {
     const said: [string, ServerId][] = [];
     let confirmed = 0;
@@ -234,7 +233,7 @@ export class GoldenServer {
   }
 }
 
-/** To whom each is said. */
+/** Groups the recipients by message text. */
 function grouped(said: readonly (readonly [string, ServerId])[]): Map<string, ServerId[]> {
   const groups = new Map<string, ServerId[]>();
   for (const [words, to] of said) groups.set(words, [...(groups.get(words) ?? []), to]);

@@ -1,6 +1,5 @@
 /**
- * What a server of a golden script has applied: a list of commands, fed by the applier that ships,
- * and what clients wait for.
+ * A server's applied state in a golden script: a list of commands, fed by the production applier.
  */
 import { Applier } from '../../../actors/applying/applier.js';
 import type { Settle } from '../../../actors/outcome.js';
@@ -13,14 +12,14 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export class GoldenState {
-  /** The commands, in the order in which they were applied. */
+  /** The applied commands, in order. */
   commands: readonly string[] = [];
-  /** No time passes for those that wait: a script says how long a client does. */
+  /** Proposals never time out here; the script controls the client's timeouts. */
   readonly #pending = new PendingProposals(new ManualClock(), Number.POSITIVE_INFINITY);
   readonly #applier = new Applier({
     stateMachine: {
       apply: (bytes) => {
-        // What a script starts with has no names, and is not told of.
+        // The entries of a script's initial log are empty, and are not traced.
         if (bytes.length > 0) this.commands = [...this.commands, decoder.decode(bytes)];
         return this.commands.length;
       },
@@ -32,7 +31,7 @@ export class GoldenState {
     monotonicMs: () => 0,
   });
 
-  /** `settle` is told what becomes of the entry of that index and term. */
+  /** Registers `settle` for the outcome of the entry at this index and term. */
   await(index: number, term: number, settle: Settle): void {
     this.#pending.add(index, term, settle);
   }
@@ -41,12 +40,12 @@ export class GoldenState {
     this.#applier.apply(log, commitIndex);
   }
 
-  /** All of it, as a snapshot. */
+  /** Returns the state as a snapshot. */
   freeze(): SnapshotContent {
     return this.#applier.freeze();
   }
 
-  /** What the snapshot holds takes its place. */
+  /** Replaces the state with that of a snapshot. */
   become(content: SnapshotContent): void {
     this.#applier.become(content);
     this.#pending.covered(content.base.index);

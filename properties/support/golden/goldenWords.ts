@@ -1,6 +1,6 @@
 /**
- * The words of a golden script's trace: what has changed of a server, and what it says, in the
- * terms of Figure 2. `3:1` is the entry at index 3, of term 1.
+ * Formats the trace of a golden script: state changes and messages, in the terms of Figure 2. `3:1`
+ * is the entry at index 3 with term 1.
  */
 import type { Configuration } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -8,21 +8,21 @@ import type { LogBase } from '../../../machines/log.js';
 import type { Message } from '../../../machines/messages.js';
 import type { Stage } from '../stage.js';
 
-/** What a script shows of a server. */
+/** The part of a server's state that a trace shows. */
 export interface View {
   readonly role: string;
   readonly term: number;
   readonly votedFor: ServerId | undefined;
-  /** The terms of its entries; `[3]` stands for a snapshot of those up to 3. */
+  /** The terms of the log's entries. `[3]` stands for a snapshot up to index 3. */
   readonly log: string;
   readonly commit: number;
-  /** Who belongs to the cluster, once that has changed; empty before. */
+  /** The members, or empty while they have never changed. */
   readonly members: string;
-  /** The commands that its state machine was fed, all of them. */
+  /** All commands that the state machine has applied. */
   readonly applied: readonly string[];
 }
 
-/** Roles as a reader calls them. */
+/** Display names of the roles. */
 const roleNames: Readonly<Record<string, string>> = {
   preCandidate: 'pre-candidate',
   'candidate campaigning': 'candidate',
@@ -47,7 +47,7 @@ export function viewOf(stage: Stage, applied: readonly string[]): View {
   };
 }
 
-/** `members S1 S2`; with learners, while these catch up; with both sets while both decide. */
+/** Formats the voters, the learners and, in a joint configuration, the outgoing voters. */
 function membersOf({ voters, members }: Configuration): string {
   const learners = members.filter(({ role }) => role === 'learner').map(({ id }) => id);
   const [present = [], outgoing] = voters;
@@ -56,7 +56,7 @@ function membersOf({ voters, members }: Configuration): string {
   return `members ${present.join(' ')}${more}${both}`;
 }
 
-/** What is another now, in one line; empty if nothing is. */
+/** Describes the differences between two views in one line. Empty if there are none. */
 export function changes(before: View | undefined, after: View): string {
   const { role, term, votedFor, log, commit, members, applied } = after;
   const said: string[] = [];
@@ -74,12 +74,12 @@ export function changes(before: View | undefined, after: View): string {
   return said.join(', ');
 }
 
-/** A place in the log. */
+/** Formats a log position as `index:term`. */
 export function place({ index, term }: Pick<LogBase, 'index' | 'term'>): string {
   return `${index}:${term}`;
 }
 
-/** A message, with what matters of it. */
+/** Formats a message with its relevant fields. */
 export function wordsOf(message: Message): string {
   return `${message.type} ${[`term ${message.term}`, ...details(message)].join(', ')}`;
 }
