@@ -68,21 +68,21 @@ const courier = setup({
   },
 });
 
-interface Run {
+interface Execution {
   readonly server: ServerId;
   readonly parcel: Parcel;
   readonly token: number;
 }
 
 /** Records the activity executions and the servers' state machines of one simulation. */
-class Scene {
-  readonly works: Run[] = [];
+class Recorder {
+  readonly executions: Execution[] = [];
   readonly instances = new Map<ServerId, Instances>();
 
   readonly machines = (id: ServerId) => {
     const doWork: DoWork = (_, { input, token, signal }, done, clock) => {
       const parcel = input as Parcel;
-      this.works.push({ server: id, parcel, token });
+      this.executions.push({ server: id, parcel, token });
       // Durations vary, and some executions fail.
       clock.schedule(5 + ((token * 37) % 120), () => {
         if (signal.aborted) return;
@@ -91,13 +91,13 @@ class Scene {
       });
     };
     const options = { traps: true, compareEveryMs: 200, [doingWork]: doWork };
-    const made = replicate({ courier }, options)(id);
-    this.instances.set(id, made as unknown as Instances);
-    return made;
+    const stateMachine = replicate({ courier }, options)(id);
+    this.instances.set(id, stateMachine as unknown as Instances);
+    return stateMachine;
   };
 }
 
-let scene = new Scene();
+let recorder = new Recorder();
 
 interface Parcels {
   readonly asked: number;
@@ -112,7 +112,7 @@ function parcelsOf(instances: Instances, key: string): Parcels {
   return (snapshot?.context as Parcels | undefined) ?? none;
 }
 
-function counted(count: number): readonly number[] {
+function oneTo(count: number): readonly number[] {
   return Array.from({ length: count }, (_, number) => number + 1);
 }
 
@@ -120,7 +120,7 @@ const oneOutcome: Law = {
   name: 'One Outcome',
   sentence: 'Exactly one outcome of each activity counts, across leader changes and crashes.',
   watch() {
-    scene = new Scene();
+    recorder = new Recorder();
     return new CourierWatch();
   },
 };
@@ -144,13 +144,15 @@ class CourierWatch implements Watch {
 
   stillWaiting(): string | undefined {
     if (this.#latest === undefined) return undefined;
-    const instances = scene.instances.get(this.#latest.server)!;
-    return ['a', 'b'].map((key) => this.#flaw(key, parcelsOf(instances, key))).find(Boolean);
+    const instances = recorder.instances.get(this.#latest.server)!;
+    return ['a', 'b']
+      .map((key) => this.#checkParcels(key, parcelsOf(instances, key)))
+      .find(Boolean);
   }
 
-  #flaw(key: string, { asked, waiting, delivered }: Parcels): string | undefined {
+  #checkParcels(key: string, { asked, waiting, delivered }: Parcels): string | undefined {
     const all = [...delivered, ...waiting.map(({ number }) => number)].toSorted((a, b) => a - b);
-    if (all.join() !== counted(asked).join()) {
+    if (all.join() !== oneTo(asked).join()) {
       return `${key} has ${asked} parcels, but delivered or waiting are: ${all.join()}`;
     }
     if (asked > 0 && waiting.length === 0) this.sometimes['all were delivered']++;
@@ -158,14 +160,14 @@ class CourierWatch implements Watch {
   }
 
   ended(): undefined {
-    const seen = new Map<string, Run>();
-    for (const work of scene.works) {
-      const name = `${work.parcel.number}/${work.parcel.tries}`;
+    const seen = new Map<string, Execution>();
+    for (const execution of recorder.executions) {
+      const name = `${execution.parcel.number}/${execution.parcel.tries}`;
       const before = seen.get(name);
-      seen.set(name, work);
+      seen.set(name, execution);
       if (before === undefined) continue;
       this.sometimes['an activity was done twice']++;
-      if (before.server !== work.server) this.sometimes['another server has done it again']++;
+      if (before.server !== execution.server) this.sometimes['another server has done it again']++;
     }
   }
 }
@@ -196,33 +198,33 @@ const windows: Readonly<Record<string, readonly FaultWindow[]>> = {
 describe('activities of replicated statecharts', () => {
   it('have exactly one outcome that counts, under any faults', () => {
     const { sometimes } = assertLaws({
-      stateMachine: (id: ServerId) => scene.machines(id),
+      stateMachine: (id: ServerId) => recorder.machines(id),
       command,
       query: fc.constant({ machine: 'courier' as const, key: 'a' }),
       laws: [...lawsFor(), oneOutcome],
       runs: 8,
       seed: 1,
     });
-    const never = Object.keys(new CourierWatch().sometimes).filter(
-      (what) => !((sometimes[what] ?? 0) > 0),
+    const missed = Object.keys(new CourierWatch().sometimes).filter(
+      (name) => !((sometimes[name] ?? 0) > 0),
     );
-    expect(never).toEqual([]);
+    expect(missed).toEqual([]);
   });
 
-  it.each(Object.keys(windows))('all complete eventually, although %s', (what) => {
-    const load = counted(15).map((n) => {
+  it.each(Object.keys(windows))('all complete eventually, although %s', (name) => {
+    const load = oneTo(15).map((n) => {
       const command = { machine: 'courier' as const, key: 'a', event: { type: 'send' as const } };
       return { at: 600 + 40 * n, client: 5, command };
     });
-    const schedule = { ...benign(3, 10_000), load, windows: windows[what]! };
+    const schedule = { ...benign(3, 10_000), load, windows: windows[name]! };
     for (const seed of [1, 2, 3]) {
-      scene = new Scene();
-      const simulation = new Simulation({ schedule, seed, stateMachine: scene.machines });
+      recorder = new Recorder();
+      const simulation = new Simulation({ schedule, seed, stateMachine: recorder.machines });
       simulation.runUntil(30_000);
-      for (const instances of scene.instances.values()) {
+      for (const instances of recorder.instances.values()) {
         const { waiting, delivered } = parcelsOf(instances, 'a');
         expect(waiting).toEqual([]);
-        expect(delivered.toSorted((a, b) => a - b)).toEqual(counted(15));
+        expect(delivered.toSorted((a, b) => a - b)).toEqual(oneTo(15));
       }
       simulation.end();
     }

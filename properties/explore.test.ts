@@ -18,12 +18,13 @@ function machineOf(id: string): typeof server {
 }
 
 /** B5: a leader or candidate grants a vote to another server in its own term. */
-const grantsBesideItsOwn = provide({ actions: { refuseVote: rule(grantBesideItsOwn) } });
+const doubleVotingMachine = provide({ actions: { refuseVote: rule(grantSecondVote) } });
 
-function grantBesideItsOwn(c: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
-  const isOwnTerm = event.term === c.currentTerm && c.votedFor === c.id;
-  if (!isOwnTerm || !election.isUpToDate(c, event)) return election.refuseVote(c, event);
-  return election.grantVote({ ...c, votedFor: event.from }, event);
+function grantSecondVote(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
+  const isOwnTerm = event.term === context.currentTerm && context.votedFor === context.id;
+  if (!isOwnTerm || !election.isUpToDate(context, event))
+    return election.refuseVote(context, event);
+  return election.grantVote({ ...context, votedFor: event.from }, event);
 }
 
 /** The actions by which `voter` elects `candidate`, without involving other servers. */
@@ -48,7 +49,7 @@ interface Scenario extends ExploreOptions {
 const scenarios: readonly Scenario[] = [
   {
     bug: 'B5, two candidates that vote for each other',
-    mutant: grantsBesideItsOwn,
+    mutant: doubleVotingMachine,
     breaks: 'Election Safety',
     prefix: [
       'Timeout S1',
@@ -137,18 +138,18 @@ describe('from a prefix that leads up to a known bug', () => {
 
 describe('from the state of a simulation', () => {
   /** Runs until all servers are up and one leads. Returns that state, with the roles. */
-  function momentOf(simulation: ReturnType<typeof start>, fromMs: number) {
+  function stableState(simulation: ReturnType<typeof start>, fromMs: number) {
     simulation.runUntil(fromMs);
-    const leads = () => simulation.view().some(({ snapshot }) => snapshot?.context.leadership);
-    const isWhole = () => simulation.view().every(({ isUp }) => isUp) && leads();
-    while (!isWhole() && simulation.step());
+    const hasLeader = () => simulation.view().some(({ snapshot }) => snapshot?.context.leadership);
+    const isStable = () => simulation.view().every(({ isUp }) => isUp) && hasLeader();
+    while (!isStable() && simulation.step());
     const from = simulation.view();
     const leader = from.find(({ snapshot }) => snapshot?.context.leadership)!.id;
     return { from, others: from.map(({ id }) => id).filter((id) => id !== leader), leader };
   }
 
   it('continues the run: its leader commits, and another is elected', () => {
-    const { from, others } = momentOf(start({ ...busy, servers: 3 }), 1_500);
+    const { from, others } = stableState(start({ ...busy, servers: 3 }), 1_500);
     const [a = '', b = ''] = others;
     const prefix = electionOf(a, b);
     const { violation, sometimes } = explore({
@@ -162,21 +163,21 @@ describe('from the state of a simulation', () => {
   });
 
   it('does not depend on the virtual time at which it starts', () => {
-    const { from } = momentOf(start(benign(3, 2_000)), 1_000);
-    const later = momentOf(start(benign(3, 2_000)), 1_777).from;
+    const { from } = stableState(start(benign(3, 2_000)), 1_000);
+    const later = stableState(start(benign(3, 2_000)), 1_777).from;
     const bounds = { newTerms: 1, depth: 6 };
     expect(explore({ from: later, bounds })).toEqual(explore({ from, bounds }));
   });
 
   it('finds a bug from that state', () => {
-    const { from, others, leader } = momentOf(start(benign(3, 2_000)), 1_000);
+    const { from, others, leader } = stableState(start(benign(3, 2_000)), 1_000);
     const [a = '', b = ''] = others;
     const prefix = [a, b].flatMap((candidate) => [
       `Timeout ${candidate}`,
       `Receive ${candidate} -> ${leader} PreVoteRequest`,
       `Receive ${leader} -> ${candidate} PreVoteResponse`,
     ]);
-    const machine = grantsBesideItsOwn;
+    const machine = doubleVotingMachine;
     const { violation } = explore({ from, prefix, machine, bounds: { newTerms: 0, depth: 4 } });
     expect(violation).toMatchObject({ law: 'Election Safety' });
     expect(violation!.trace).toHaveLength(4);

@@ -9,7 +9,7 @@ import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
 import { allLaws } from './laws/allLaws.js';
 import { required, requiredOfLongCampaigns } from './laws/required.js';
-import { calm, commands, during } from './mutants/calmSchedule.js';
+import { commandsEvery, faultAt, faultFree } from './mutants/calmSchedule.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 import { mutantSchedules } from './mutants/mutantSchedules.js';
 import { type Campaign, campaign } from './search/campaign.js';
@@ -18,7 +18,7 @@ import { faultKinds, type Schedules, schedules } from './search/schedules.js';
 import { sampleOf, triesAll } from './support/extent.js';
 
 /** The kinds that cause no such situation in a short campaign, each with the reason. */
-const otherwise: Partial<Readonly<Record<FaultKind, string>>> = {
+const exceptions: Partial<Readonly<Record<FaultKind, string>>> = {
   clockJump: 'servers mostly ignore it; it shows only on a busy leader, see below',
   strobe: 'servers mostly ignore it; it shows only on a busy leader, see below',
   drift: 'it exposes a lease that ignores drift, see below',
@@ -28,7 +28,7 @@ const otherwise: Partial<Readonly<Record<FaultKind, string>>> = {
 };
 
 /** Required situations that never occur without faults. */
-const sought = [
+const faultSituations = [
   'a vote was refused for an older log',
   'two leaders were at work in different terms',
   'a leader of an older term was rejected',
@@ -46,7 +46,7 @@ const sought = [
   'a leader whose wall clock was behind kept to log time',
 ] as const;
 
-function last(steps: Generator<Campaign, Campaign, void>): Campaign {
+function finalResult(steps: Generator<Campaign, Campaign, void>): Campaign {
   for (;;) {
     const { value, done } = steps.next();
     if (done === true) return value;
@@ -56,18 +56,18 @@ function last(steps: Generator<Campaign, Campaign, void>): Campaign {
 /**
  * Makes all disks fast. Slow disks disturb elections by themselves, which would mask the faults.
  */
-const onQuickDisks = (drawn: Schedules): Schedules =>
-  drawn.map((schedule) => ({ ...schedule, slowDisksMs: [] }));
+const withFastDisks = (arbitrary: Schedules): Schedules =>
+  arbitrary.map((schedule) => ({ ...schedule, slowDisksMs: [] }));
 
 /** With this seed, most kinds need one or two runs, and none more than twenty. */
 const seed = 1;
 
 /** Returns the first of those situations that `kind` causes on its own. */
-function broughtAbout(kind: FaultKind): string | undefined {
-  const alone = onQuickDisks(schedules({ faults: [kind] }));
-  const runs = otherwise[kind] === undefined ? 80 : 12;
-  for (const { sometimes } of campaign({ schedules: alone, play, runs, seed })) {
-    const seen = sought.find((what) => (sometimes[what] ?? 0) > 0);
+function situationCausedBy(kind: FaultKind): string | undefined {
+  const singleKind = withFastDisks(schedules({ faults: [kind] }));
+  const runs = exceptions[kind] === undefined ? 80 : 12;
+  for (const { sometimes } of campaign({ schedules: singleKind, play, runs, seed })) {
+    const seen = faultSituations.find((situation) => (sometimes[situation] ?? 0) > 0);
     if (seen !== undefined) return seen;
   }
   return undefined;
@@ -75,64 +75,66 @@ function broughtAbout(kind: FaultKind): string | undefined {
 
 describe('a kind of fault', () => {
   it('causes a situation on its own that never occurs without faults', () => {
-    const faultless = onQuickDisks(schedules()).map((one) => ({ ...one, windows: [] }));
-    const { sometimes } = last(
+    const faultless = withFastDisks(schedules()).map((schedule) => ({ ...schedule, windows: [] }));
+    const { sometimes } = finalResult(
       campaign({ schedules: faultless, play, runs: triesAll ? 80 : 20, seed }),
     );
-    for (const what of sought) expect(sometimes[what], what).toBe(0);
-    expect([...required, ...requiredOfLongCampaigns]).toEqual(expect.arrayContaining([...sought]));
+    for (const situation of faultSituations) expect(sometimes[situation], situation).toBe(0);
+    expect([...required, ...requiredOfLongCampaigns]).toEqual(
+      expect.arrayContaining([...faultSituations]),
+    );
     const kinds = sampleOf(faultKinds, 8);
-    const idle = kinds.filter((kind) => broughtAbout(kind) === undefined);
-    expect(idle).toEqual(kinds.filter((kind) => otherwise[kind] !== undefined));
+    const ineffective = kinds.filter((kind) => situationCausedBy(kind) === undefined);
+    expect(ineffective).toEqual(kinds.filter((kind) => exceptions[kind] !== undefined));
   });
 
   it.each([
     { kind: 'clockJump', server: 'leader', ms: 5_000 },
     { kind: 'strobe', server: 'leader', ms: 5_000, everyMs: 100 },
   ] as const)('has an effect if a busy leader’s wall clock is set back: $kind', (fault) => {
-    const busy = { ...calm, load: commands(1_000, 2_000, 2) };
+    const busy = { ...faultFree, load: commandsEvery(1_000, 2_000, 2) };
     const keptToLogTime = (windows: Schedule['windows']) =>
       play({ schedule: { ...busy, windows }, seed }).sometimes[
         'a leader whose wall clock was behind kept to log time'
       ];
     expect(keptToLogTime([])).toBe(0);
-    expect(keptToLogTime([during(1_100, 300, fault)])).toBeGreaterThan(0);
+    expect(keptToLogTime([faultAt(1_100, 300, fault)])).toBeGreaterThan(0);
   });
 
   it('exposes a bug: a slow clock breaks a lease that ignores drift', () => {
-    const trusting = (args: {
+    const ignoresDrift = (args: {
       context: Parameters<typeof reading.holdsLease>[0];
       event: never;
     }) => {
       const settings = { ...args.context.settings, clockDriftPercentMax: 0 };
       return reading.holdsLease({ ...args.context, settings }, args.event);
     };
-    const machine = provide({ guards: { holdsLease: trusting } });
+    const machine = provide({ guards: { holdsLease: ignoresDrift } });
     const schedule = mutantSchedules.B39!;
     const windows = schedule.windows.filter(({ fault }) => fault.kind !== 'drift');
     // That invariant detects the bug even without drift.
     const laws = allLaws.filter(({ name }) => name !== 'Confirmed Reads');
-    const breaks = (one: typeof schedule) =>
+    const breaks = (candidate: typeof schedule) =>
       Array.from(
         { length: 12 },
-        (_, seed) => play({ schedule: one, seed }, { machine, laws }).ok,
+        (_, seed) => play({ schedule: candidate, seed }, { machine, laws }).ok,
       ).includes(false);
     expect([breaks(schedule), breaks({ ...schedule, windows })]).toEqual([true, false]);
   });
 
   it('exposes a bug: a second process breaks a folder without a lock', () => {
-    const unclaimed: Pick<Mutant, 'part'> = {
+    const withoutFolderLock: Pick<Mutant, 'part'> = {
       part: {
-        of: SectorDisk.prototype,
+        target: SectorDisk.prototype,
         method: 'prepare',
-        by: () => (done) => done(undefined, (released: () => void) => released()),
+        wrap: () => (done) => done(undefined, (released: () => void) => released()),
       },
     };
     const fault = { kind: 'secondProcess', server: 1 } as const;
     const schedule = { servers: 3, forMs: 600, windows: [{ at: 500, dur: 1, fault }] };
-    const one = { schedule: { ...schedule, load: [], deviations: [] }, seed: 1 };
-    const [violation] = withMutant(unclaimed, () => play(one)).violations;
+    const testCase = { schedule: { ...schedule, load: [], deviations: [] }, seed: 1 };
+    const [violation] = withMutant(withoutFolderLock, () => play(testCase)).violations;
     expect(violation?.law).toBe('Recovery');
-    expect(play(one).violations).toEqual([]);
+    expect(play(testCase).violations).toEqual([]);
   });
 });

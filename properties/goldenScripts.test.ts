@@ -8,14 +8,14 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { withMutant } from './mutants/mutant.js';
-import { play } from './support/golden/goldenCommands.js';
-import { type Removal, whole, without } from './support/golden/goldenRemoval.js';
+import { runScript } from './support/golden/goldenCommands.js';
+import { intactMachines, machinesWithout, type Removal } from './support/golden/goldenRemoval.js';
 import {
   firstDifference,
   type GoldenScript,
-  type Played,
   parseScript,
   printScript,
+  type ScriptResult,
 } from './support/golden/goldenScript.js';
 
 const folder = fileURLToPath(new URL('scripts', import.meta.url));
@@ -33,8 +33,8 @@ const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.txt'))
   .sort();
 
-function playWith(script: GoldenScript, { part, ...machines }: Removal): Played {
-  return withMutant({ ...(part && { part }) }, () => play(script, machines));
+function playWith(script: GoldenScript, { part, ...machines }: Removal): ScriptResult {
+  return withMutant({ ...(part && { part }) }, () => runScript(script, machines));
 }
 
 /** Returns the sentence that opens a script. */
@@ -50,14 +50,14 @@ describe.each(topics)('%s', (topic) => {
     const path = join(folder, topic, `${name}.txt`);
     const text = readFileSync(path, 'utf8');
     const script = parseScript(text);
-    const now = playWith(script, whole);
-    const line = script.commands[now.traces.length]?.line;
-    expect(now.failure, `line ${line} cannot be played`).toBeUndefined();
-    const other = playWith(script, without(script.removes));
-    if (process.env.UPDATE === '1') writeFileSync(path, printScript(script, now, other));
-    else expect(printScript(script, now, other)).toBe(text);
+    const intact = playWith(script, intactMachines);
+    const line = script.commands[intact.traces.length]?.line;
+    expect(intact.failure, `line ${line} cannot be played`).toBeUndefined();
+    const mutated = playWith(script, machinesWithout(script.removes));
+    if (process.env.UPDATE === '1') writeFileSync(path, printScript(script, intact, mutated));
+    else expect(printScript(script, intact, mutated)).toBe(text);
     expect(
-      firstDifference(script, now, other),
+      firstDifference(script, intact, mutated),
       `removal has no effect: ${script.removes}`,
     ).toBeDefined();
   });

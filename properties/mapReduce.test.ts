@@ -19,7 +19,7 @@ const reduceTasks = 3;
 
 const at = fc.nat(6_000);
 const worker = fc.nat(2);
-const mishap: fc.Arbitrary<Mishap> = fc.oneof(
+const workerFault: fc.Arbitrary<Mishap> = fc.oneof(
   fc.record({ kind: fc.constant('dies' as const), worker, at }),
   fc.record({ kind: fc.constant('stands' as const), worker, at, dur: fc.nat(5_000) }),
   fc.record({ kind: fc.constant('repeats' as const), worker, at }),
@@ -35,28 +35,28 @@ const crash = fc.record({
 /** A crash of all servers at once. */
 const blackout = fc
   .record({ at, dur: fc.integer({ min: 100, max: 1_000 }) })
-  .map((when): FaultWindow[] => [{ ...when, fault: { kind: 'crashAll', everyMs: 0 } }]);
+  .map((timing): FaultWindow[] => [{ ...timing, fault: { kind: 'crashAll', everyMs: 0 } }]);
 const schedule: fc.Arbitrary<JobSchedule> = fc.record({
   seed: fc.noShrink(fc.nat(1_000)),
   windows: fc
     .tuple(fc.array(crash, { maxLength: 4 }), fc.option(blackout, { nil: [] }))
-    .map(([some, all]) => [...some, ...all]),
-  mishaps: fc.array(mishap, { maxLength: 8, size: 'max' }),
+    .map(([crashes, blackouts]) => [...crashes, ...blackouts]),
+  mishaps: fc.array(workerFault, { maxLength: 8, size: 'max' }),
   // A task times out after 1,000 ms.
   workMs: fc.array(fc.integer({ min: 10, max: 2_500 }), { minLength: 3, maxLength: 12 }),
 });
 const kind = fc.constantFrom<BadRecord['kind']>('throws', 'ends', 'throwsOnce');
 /** Schedules whose input has records that make the map function fail. */
-const spoilt: fc.Arbitrary<JobSchedule> = fc
+const withBadRecords: fc.Arbitrary<JobSchedule> = fc
   .record({
     places: fc.shuffledSubarray([...inputPlaces], { minLength: 1, maxLength: 3 }),
     kinds: fc.tuple(kind, kind, kind),
     isSkipping: fc.boolean(),
     one: schedule,
   })
-  .map(({ places, kinds, isSkipping, one }) => {
-    const bad = places.map((place, number) => ({ ...place, kind: kinds[number]! }));
-    return { ...one, isSkipping, bad };
+  .map(({ places: positions, kinds, isSkipping, one: jobSchedule }) => {
+    const bad = positions.map((position, number) => ({ ...position, kind: kinds[number]! }));
+    return { ...jobSchedule, isSkipping, bad };
   });
 
 function isLeaderKilled(fault: Fault): boolean {
@@ -64,7 +64,7 @@ function isLeaderKilled(fault: Fault): boolean {
 }
 
 /** Returns the job's phase at time `ms`. */
-function stageAt({ since }: SimulatedEnd, ms: number): string | undefined {
+function phaseAt({ since }: SimulatedEnd, ms: number): string | undefined {
   return since.findLast(([, begin]) => begin <= ms)?.[0];
 }
 
@@ -73,15 +73,17 @@ describe('a job', () => {
 
   it('finishes with the output of the sequential program, under any faults', async () => {
     await fc.assert(
-      fc.asyncProperty(schedule, async (one) => {
-        const end = await simulateJob(one);
+      fc.asyncProperty(schedule, async (jobSchedule) => {
+        const end = await simulateJob(jobSchedule);
         expect(jobFlaw(end)).toBeUndefined();
         const { context, done } = end;
         seen.reissued += context.reissues;
         seen.doneTwice += done.mapping - mapTasks + done.reducing - reduceTasks;
-        const met = one.windows.filter(({ at: begin }) => stageAt(end, begin) !== 'done');
-        seen.leaderDied += met.filter(({ fault }) => isLeaderKilled(fault)).length;
-        seen.allDied += met.filter(({ fault }) => fault.kind === 'crashAll').length;
+        const effective = jobSchedule.windows.filter(
+          ({ at: begin }) => phaseAt(end, begin) !== 'done',
+        );
+        seen.leaderDied += effective.filter(({ fault }) => isLeaderKilled(fault)).length;
+        seen.allDied += effective.filter(({ fault }) => fault.kind === 'crashAll').length;
       }),
       { seed: 1, numRuns: 20 },
     );
@@ -89,9 +91,9 @@ describe('a job', () => {
 
   it('skips exactly the bad records, or fails if skipping is off', async () => {
     await fc.assert(
-      fc.asyncProperty(spoilt, async (one) => {
-        const end = await simulateJob(one, { untilMs: 120_000 });
-        expect(jobFlaw(end, one)).toBeUndefined();
+      fc.asyncProperty(withBadRecords, async (jobSchedule) => {
+        const end = await simulateJob(jobSchedule, { untilMs: 120_000 });
+        expect(jobFlaw(end, jobSchedule)).toBeUndefined();
         seen.leftOut += end.context.skipped.length;
         seen.failed += Number(end.state === 'failed');
       }),
@@ -100,26 +102,27 @@ describe('a job', () => {
   });
 
   it('has exercised every situation in the tests above', () => {
-    for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(0);
+    for (const [situation, count] of Object.entries(seen))
+      expect(count, situation).toBeGreaterThan(0);
   });
 
   describe('whose leader crashes, and then its whole cluster', () => {
-    const calm = { seed: 1, windows: [], mishaps: [], workMs: [900] };
+    const faultFree = { seed: 1, windows: [], mishaps: [], workMs: [900] };
 
     it.each<[string, 'mapping' | 'reducing', number]>([
       ['while it maps', 'mapping', 200],
       ['between its maps and its reduces', 'reducing', 0],
       ['while it reduces', 'reducing', 300],
-    ])('%s, still finishes', async (_, stage, afterMs) => {
+    ])('%s, still finishes', async (_, phase, afterMs) => {
       // Both runs are identical until the first fault.
-      const begins = new Map((await simulateJob(calm)).since);
-      const at = begins.get(stage)! + afterMs;
-      const dark = { at: at + 300, dur: 800, fault: { kind: 'crashAll', everyMs: 0 } } as const;
+      const phaseStarts = new Map((await simulateJob(faultFree)).since);
+      const at = phaseStarts.get(phase)! + afterMs;
+      const outage = { at: at + 300, dur: 800, fault: { kind: 'crashAll', everyMs: 0 } } as const;
       const leader = { at, dur: 200, fault: { kind: 'crash', server: 'leader' } } as const;
-      const end = await simulateJob({ ...calm, windows: [leader, dark] });
+      const end = await simulateJob({ ...faultFree, windows: [leader, outage] });
       expect(jobFlaw(end)).toBeUndefined();
-      const times = [at, dark.at, dark.at + dark.dur];
-      expect(times.map((ms) => stageAt(end, ms))).toEqual([stage, stage, stage]);
+      const times = [at, outage.at, outage.at + outage.dur];
+      expect(times.map((ms) => phaseAt(end, ms))).toEqual([phase, phase, phase]);
     });
   });
 });

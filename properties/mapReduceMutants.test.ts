@@ -9,7 +9,7 @@ import {
 } from '../services/mapReduce/simulatedJob.fixture.js';
 
 /** Short jobs whose workers crash, stall and send duplicate reports. */
-const troubled: readonly JobSchedule[] = [1, 2].map((seed) => ({
+const withWorkerFaults: readonly JobSchedule[] = [1, 2].map((seed) => ({
   seed,
   windows: [{ at: 2_600, dur: 500, fault: { kind: 'crash', server: 'leader' } }],
   mishaps: [
@@ -30,7 +30,7 @@ const bad: JobSchedule['bad'] = [
   { file: 3, line: 1, kind: 'ends' },
   { file: 1, line: 0, kind: 'throwsOnce' },
 ];
-const spoilt: readonly JobSchedule[] = [true, false].map((isSkipping) => ({
+const withBadRecords: readonly JobSchedule[] = [true, false].map((isSkipping) => ({
   seed: 3,
   windows: [],
   mishaps: [],
@@ -39,22 +39,22 @@ const spoilt: readonly JobSchedule[] = [true, false].map((isSkipping) => ({
   isSkipping,
 }));
 
-async function flawOf(machine?: Job): Promise<string | undefined> {
-  for (const schedule of [...troubled, ...spoilt]) {
+async function firstViolation(machine?: Job): Promise<string | undefined> {
+  for (const schedule of [...withWorkerFaults, ...withBadRecords]) {
     const untilMs = schedule.bad === undefined ? 30_000 : 10_000;
     const end = await simulateJob(schedule, { untilMs, ...(machine && { machine }) });
-    const flaw = jobFlaw(end, schedule);
-    if (flaw !== undefined) return flaw;
+    const violation = jobFlaw(end, schedule);
+    if (violation !== undefined) return violation;
   }
   return undefined;
 }
 
 describe('the invariant of a job', () => {
   it('holds for the unmodified machine', async () => {
-    expect(await flawOf()).toBeUndefined();
+    expect(await firstViolation()).toBeUndefined();
   });
 
   it.each(Object.entries(mapReduceMutants))('detects that %s', async (_, machine) => {
-    expect(await flawOf(machine)).toBeDefined();
+    expect(await firstViolation(machine)).toBeDefined();
   });
 });

@@ -21,13 +21,14 @@ describe('the Raft invariants', () => {
 
   it('are exercised by every kind of fault: each has an effect on its own', () => {
     for (const kind of sampleOf(faultKinds, 5)) {
-      const some = schedules({ faults: [kind], servers: [5], forMs: 1_500, windowsMax: 12 });
-      const cases = fc.sample(fc.record({ schedule: some, seed: fc.nat(2 ** 30) }), {
+      const singleKind = schedules({ faults: [kind], servers: [5], forMs: 1_500, windowsMax: 12 });
+      const cases = fc.sample(fc.record({ schedule: singleKind, seed: fc.nat(2 ** 30) }), {
         seed: 1,
         numRuns: 30,
       });
-      const matters = (one: Case) => (play(one, { laws: [] }).faults[kind]?.mattered ?? 0) > 0;
-      expect(cases.some(matters), kind).toBe(true);
+      const hasEffect = (testCase: Case) =>
+        (play(testCase, { laws: [] }).faults[kind]?.mattered ?? 0) > 0;
+      expect(cases.some(hasEffect), kind).toBe(true);
     }
   });
 
@@ -37,14 +38,16 @@ describe('the Raft invariants', () => {
 
   it('hold with thrifty leaders, whose runs differ', () => {
     const numRuns = triesAll ? 300 : 30;
-    const some = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
-    const others = fc.sample(some, { seed: 3, numRuns }).filter(({ schedule, seed }) => {
-      const settings = { ...schedule.settings, thrifty: true };
-      const { violations, digest } = play({ schedule: { ...schedule, settings }, seed });
-      expect(violations, `seed ${seed}`).toEqual([]);
-      return digest !== play({ schedule, seed }, { laws: [] }).digest;
-    });
-    expect(others.length).toBeGreaterThan(numRuns / 3);
+    const arbitraryCase = fc.record({ schedule: schedules(), seed: fc.nat(2 ** 30) });
+    const differingRuns = fc
+      .sample(arbitraryCase, { seed: 3, numRuns })
+      .filter(({ schedule, seed }) => {
+        const settings = { ...schedule.settings, thrifty: true };
+        const { violations, digest } = play({ schedule: { ...schedule, settings }, seed });
+        expect(violations, `seed ${seed}`).toEqual([]);
+        return digest !== play({ schedule, seed }, { laws: [] }).digest;
+      });
+    expect(differingRuns.length).toBeGreaterThan(numRuns / 3);
   });
 
   for (const file of readdirSync(counterexamples).filter((name) => name.endsWith('.json'))) {

@@ -79,10 +79,10 @@ describe.each<readonly [readonly (keyof typeof recipes)[], number]>([
       loadMax: 150,
       seed: 1,
     });
-    const own = laws.filter((_, place) => names.includes(lawNames[place]!));
-    const tried = own.flatMap((law) => Object.keys(law.watch().sometimes));
-    const missed = tried.filter((what) => !((sometimes[what] ?? 0) > 0));
-    expect(missed.filter((what) => !rare.has(what))).toEqual([]);
+    const selectedLaws = laws.filter((_, index) => names.includes(lawNames[index]!));
+    const situations = selectedLaws.flatMap((law) => Object.keys(law.watch().sometimes));
+    const missed = situations.filter((situation) => !((sometimes[situation] ?? 0) > 0));
+    expect(missed.filter((situation) => !rare.has(situation))).toEqual([]);
   });
 });
 

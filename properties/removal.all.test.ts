@@ -38,12 +38,12 @@ import { votes } from '../machines/votes.test.js';
 import { notNeeded } from './mutants/notNeeded.js';
 import type { Cases } from './support/cases.js';
 import {
-  type Line,
-  linesOf,
-  type Mutant,
+  type ChartMutant,
   type State,
+  type TransitionConfig,
+  transitionListOf,
+  withoutOneField,
   withoutOnePart,
-  withoutOneWord,
 } from './support/chartMutants.js';
 import { sampleOf, triesAll } from './support/extent.js';
 import { type Given, Stage, type Start } from './support/stage.js';
@@ -55,7 +55,7 @@ const everyRole = server.config as unknown as State;
 
 /** Builds a server with some role charts replaced. An endless eventless loop throws. */
 function serverWith(
-  others: Partial<Record<Role, State>>,
+  overrides: Partial<Record<Role, State>>,
   inEveryRole: State['on'] = everyRole.on,
 ): typeof server {
   return raft.createMachine({
@@ -63,20 +63,25 @@ function serverWith(
     initial: 'follower',
     context: initialContext,
     on: inEveryRole as never,
-    states: { ...roles, ...others } as never,
+    states: { ...roles, ...overrides } as never,
     options: { maxIterations: 50 },
   }) as unknown as typeof server;
 }
 
 /** Returns all role charts, with `replacement` in place of the shared `updateTerm` transition. */
-function withOtherUpdateTerm(other: Line): Record<Role, State> {
-  const inLines = (lines: string | Line | readonly Line[]) =>
-    linesOf(lines).map((line) => ((line as unknown) === updateTerm ? other : line));
-  const inRole = ([name, role]: [string, State]) => {
-    const on = Object.entries(role.on!).map(([event, lines]) => [event, inLines(lines)]);
+function withOtherUpdateTerm(replacement: TransitionConfig): Record<Role, State> {
+  const replaceIn = (transitions: string | TransitionConfig | readonly TransitionConfig[]) =>
+    transitionListOf(transitions).map((transition) =>
+      (transition as unknown) === updateTerm ? replacement : transition,
+    );
+  const replaceInRole = ([name, role]: [string, State]) => {
+    const on = Object.entries(role.on!).map(([event, transitions]) => [
+      event,
+      replaceIn(transitions),
+    ]);
     return [name, { ...role, on: Object.fromEntries(on) }];
   };
-  return Object.fromEntries(Object.entries(roles).map(inRole)) as Record<Role, State>;
+  return Object.fromEntries(Object.entries(roles).map(replaceInRole)) as Record<Role, State>;
 }
 
 const topics: readonly Cases[] = [
@@ -107,9 +112,9 @@ const topics: readonly Cases[] = [
 ];
 const cases = topics.flatMap((topic) => Object.values(topic));
 
-function isMissed(machine: typeof server): boolean {
-  const start: Start = (given?: Given) => new Stage(given, machine);
-  const missing = cases.findIndex((play) => {
+function isKilled(machine: typeof server): boolean {
+  const start: Start = (setup?: Given) => new Stage(setup, machine);
+  const failingIndex = cases.findIndex((play) => {
     try {
       play(start);
       return false;
@@ -117,30 +122,30 @@ function isMissed(machine: typeof server): boolean {
       return true;
     }
   });
-  if (missing < 0) return false;
+  if (failingIndex < 0) return false;
   // Move to front: a case that kills one mutant is likely to kill the next.
-  cases.unshift(...cases.splice(missing, 1));
+  cases.unshift(...cases.splice(failingIndex, 1));
   return true;
 }
 
 /** Returns the descriptions of the mutants that no case kills. */
 const survivorsOf = (
-  mutants: readonly Mutant<State>[],
+  mutants: readonly ChartMutant<State>[],
   machineOf: (rest: State) => typeof server,
-) => mutants.filter(({ rest }) => !isMissed(machineOf(rest))).map(({ lacks }) => lacks);
+) => mutants.filter(({ rest }) => !isKilled(machineOf(rest))).map(({ lacks }) => lacks);
 
 describe('Removing any part of the charts fails some case', () => {
   it('and no case fails if nothing is removed', () => {
-    expect(isMissed(serverWith({}))).toBe(false);
+    expect(isKilled(serverWith({}))).toBe(false);
   });
 
   for (const role of Object.keys(roles) as Role[]) {
     it(`in the chart of the ${role}`, () => {
       const mutants = sampleOf([...withoutOnePart(roles[role])], 6);
-      const lacking = new Set(mutants.map(({ lacks }) => lacks));
-      const needless = Object.keys(notNeeded[role]).filter((lacks) => lacking.has(lacks));
-      expect(survivorsOf(mutants, (rest) => serverWith({ [role]: rest }))).toEqual(needless);
-      if (triesAll) expect(needless).toEqual(Object.keys(notNeeded[role]));
+      const removedParts = new Set(mutants.map(({ lacks }) => lacks));
+      const redundant = Object.keys(notNeeded[role]).filter((lacks) => removedParts.has(lacks));
+      expect(survivorsOf(mutants, (rest) => serverWith({ [role]: rest }))).toEqual(redundant);
+      if (triesAll) expect(redundant).toEqual(Object.keys(notNeeded[role]));
     });
   }
 
@@ -151,9 +156,9 @@ describe('Removing any part of the charts fails some case', () => {
   });
 
   it('in the shared updateTerm transition', () => {
-    const mutants = [...withoutOneWord(updateTerm)];
+    const mutants = [...withoutOneField(updateTerm)];
     const survivors = mutants.filter(
-      ({ rest }) => !isMissed(serverWith(withOtherUpdateTerm(rest))),
+      ({ rest }) => !isKilled(serverWith(withOtherUpdateTerm(rest))),
     );
     expect(mutants).toHaveLength(4);
     expect(survivors).toEqual([]);

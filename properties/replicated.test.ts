@@ -65,7 +65,7 @@ const order = setup({
   },
 });
 
-interface Rung {
+interface Ring {
   readonly number: number;
   readonly dueMs: number;
   readonly at: number;
@@ -74,7 +74,7 @@ interface Rung {
 /** Rings once for each `set`, and records the time. */
 const bell = setup({
   types: {
-    context: {} as { set: number; rung: Rung[] },
+    context: {} as { set: number; rung: Ring[] },
     events: {} as
       | { type: 'set'; ms: number }
       | { type: 'ring'; number: number; dueMs: number }
@@ -143,44 +143,45 @@ class BellWatch implements Watch {
   readonly #terms = new Map<string, number[]>();
   readonly #seen = new Set<number>();
   /** The keys of orders that received an event in a final state. */
-  readonly #final = new Set<string>();
+  readonly #finalKeys = new Set<string>();
 
   applied(_: ServerId, { entry, outcome }: Applied): string | undefined {
     if (entry.kind !== 'command' || this.#seen.has(entry.index)) return undefined;
     this.#seen.add(entry.index);
-    const { machine, key: of } = JSON.parse(textOf(entry.bytes)) as InstanceCommand;
+    const { machine, key: instanceKey } = JSON.parse(decodeUtf8(entry.bytes)) as InstanceCommand;
     const error = errorOf(outcome);
-    if (error !== undefined) this.#threw(of, error);
+    if (error !== undefined) this.#countError(instanceKey, error);
     if (outcome.type !== 'done' && outcome.type !== 'answered') return undefined;
     if (error !== undefined) return undefined;
-    if (machine === 'bell') return this.#bell(of, answerOf(outcome), entry.term);
-    if (this.#final.delete(of)) this.sometimes['an instance began anew']++;
+    if (machine === 'bell') return this.#checkBell(instanceKey, resultOf(outcome), entry.term);
+    if (this.#finalKeys.delete(instanceKey)) this.sometimes['an instance began anew']++;
     return undefined;
   }
 
-  #threw(of: string, error: string): void {
+  #countError(instanceKey: string, error: string): void {
     if (!error.includes('is final')) this.sometimes['a machine threw']++;
     else {
       this.sometimes['an event came to an instance that was final']++;
-      this.#final.add(of);
+      this.#finalKeys.add(instanceKey);
     }
   }
 
-  #bell(of: string, { snapshot }: InstanceAnswer, term: number): string | undefined {
-    const { set, rung } = snapshot.context as unknown as { set: number; rung: Rung[] };
-    const terms = this.#terms.get(of) ?? [];
-    this.#terms.set(of, terms);
+  #checkBell(instanceKey: string, { snapshot }: InstanceAnswer, term: number): string | undefined {
+    const { set, rung } = snapshot.context as unknown as { set: number; rung: Ring[] };
+    const terms = this.#terms.get(instanceKey) ?? [];
+    this.#terms.set(instanceKey, terms);
     while (terms.length < set) terms.push(term);
     const numbers = rung.map(({ number }) => number);
-    if (new Set(numbers).size < numbers.length) return `bell ${of} rang twice: ${numbers.join()}`;
-    if (numbers.some((number) => number > set)) return `bell ${of} was set ${set} times`;
+    if (new Set(numbers).size < numbers.length)
+      return `bell ${instanceKey} rang twice: ${numbers.join()}`;
+    if (numbers.some((number) => number > set)) return `bell ${instanceKey} was set ${set} times`;
     const early = rung.find(({ at, dueMs }) => at < dueMs);
-    if (early !== undefined) return `bell ${of} rang early: ${JSON.stringify(early)}`;
-    const isOutOfOrder = rung.some(({ at, dueMs }, place) => {
-      const before = rung[place - 1];
+    if (early !== undefined) return `bell ${instanceKey} rang early: ${JSON.stringify(early)}`;
+    const isOutOfOrder = rung.some(({ at, dueMs }, index) => {
+      const before = rung[index - 1];
       return before !== undefined && before.at === at && before.dueMs > dueMs;
     });
-    if (isOutOfOrder) return `bell ${of} rang out of order: ${JSON.stringify(rung)}`;
+    if (isOutOfOrder) return `bell ${instanceKey} rang out of order: ${JSON.stringify(rung)}`;
     this.sometimes['a timer fired'] += rung.length;
     for (const { number } of rung) {
       if (terms[number - 1]! < term) {
@@ -191,19 +192,19 @@ class BellWatch implements Watch {
   }
 }
 
-function textOf(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
 function errorOf(outcome: Applied['outcome']): string | undefined {
   if (outcome.type === 'threw') return (outcome.error as Error).message;
-  const isAnswer = outcome.type === 'answered' && outcome.answer.threw;
-  return isAnswer ? textOf(outcome.answer.bytes) : undefined;
+  const isCachedError = outcome.type === 'answered' && outcome.answer.threw;
+  return isCachedError ? decodeUtf8(outcome.answer.bytes) : undefined;
 }
 
-function answerOf(outcome: Extract<Applied['outcome'], { type: 'done' | 'answered' }>) {
+function resultOf(outcome: Extract<Applied['outcome'], { type: 'done' | 'answered' }>) {
   if (outcome.type === 'done') return outcome.value as InstanceAnswer;
-  return JSON.parse(textOf(outcome.answer.bytes)) as InstanceAnswer;
+  return JSON.parse(decodeUtf8(outcome.answer.bytes)) as InstanceAnswer;
 }
 
 describe('replicated statecharts', () => {
@@ -217,13 +218,13 @@ describe('replicated statecharts', () => {
       runs: 20,
       seed: 1,
     });
-    const never = [
+    const missed = [
       ...Object.keys(new BellWatch().sometimes),
       'a server began from a snapshot',
       'a snapshot was there twice',
       'a snapshot was installed',
       'an entry was answered by two servers',
-    ].filter((what) => !((sometimes[what] ?? 0) > 0));
-    expect(never).toEqual([]);
+    ].filter((situation) => !((sometimes[situation] ?? 0) > 0));
+    expect(missed).toEqual([]);
   });
 });

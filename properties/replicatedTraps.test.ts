@@ -8,7 +8,7 @@ import { replicate } from '../services/replicated/replicate.js';
 import { benign } from '../sim/schedule.js';
 import { simulate } from '../sim/simulation.js';
 
-const dated = setup({ types: { context: {} as { at: number } } }).createMachine({
+const clockReader = setup({ types: { context: {} as { at: number } } }).createMachine({
   context: { at: 0 },
   on: { look: { actions: assign({ at: () => Date.now() }) } },
 });
@@ -18,7 +18,7 @@ const entry = { index: 1, term: 1, at: 1, random: () => 0 };
 describe('the traps of replicated machines', () => {
   it('are on by default for a simulated state machine', () => {
     const [real, simulated] = [false, true].map((isSimulated) => {
-      const make = replicate({ dated }, isSimulated ? {} : { traps: false });
+      const make = replicate({ dated: clockReader }, isSimulated ? {} : { traps: false });
       return make('s1', { isSimulated }) as unknown as Instances;
     }) as [Instances, Instances];
     expect(() => real.apply(command, entry)).not.toThrow();
@@ -26,21 +26,21 @@ describe('the traps of replicated machines', () => {
   });
 
   it('can be turned off in the simulator', () => {
-    const make = replicate({ dated }, { traps: false });
-    const free = make('s1', { isSimulated: true }) as unknown as Instances;
-    expect(() => free.apply(command, entry)).not.toThrow();
+    const make = replicate({ dated: clockReader }, { traps: false });
+    const untrapped = make('s1', { isSimulated: true }) as unknown as Instances;
+    expect(() => untrapped.apply(command, entry)).not.toThrow();
   });
 
   it('are triggered by the simulator, which passes isSimulated', () => {
-    const told: unknown[] = [];
-    const machines = replicate({ dated });
+    const environments: unknown[] = [];
+    const machines = replicate({ dated: clockReader });
     simulate({
       schedule: benign(1, 100),
       stateMachine: (id, surroundings) => {
-        told.push(surroundings);
+        environments.push(surroundings);
         return machines(id, surroundings);
       },
     });
-    expect(told).toEqual([{ isSimulated: true }]);
+    expect(environments).toEqual([{ isSimulated: true }]);
   });
 });

@@ -61,7 +61,7 @@ const sometimes = {
 };
 
 /** Records the changes to the instance that any server reports during a run. */
-class Scene {
+class ChangeRecorder {
   /** The changes by version. */
   readonly #changes = new Map<number, Update>();
   /** Changes of the same version that differ between servers. */
@@ -69,61 +69,65 @@ class Scene {
 
   /** Creates the state machine of one server process, and observes it. */
   readonly instancesOf = (id: ServerId) => {
-    const made = machines(id);
-    const instances = made as unknown as Instances;
+    const stateMachine = machines(id);
+    const instances = stateMachine as unknown as Instances;
     instances.observe('lamp', key, (update) => this.#changed(update));
-    return made;
+    return stateMachine;
   };
 
   get changes(): readonly Update[] {
-    return [...this.#changes.values()].toSorted((one, other) => one.version - other.version);
+    return [...this.#changes.values()].toSorted((a, b) => a.version - b.version);
   }
 
   #changed(update: Update): void {
     // The initial state and a restored snapshot are not changes.
     if (update.isCompacted === true || update.version === 0) return;
-    const known = this.#changes.get(update.version);
+    const recorded = this.#changes.get(update.version);
     // A restarted server reports only the states for the entries that it replays.
-    if (known === undefined || isStateAlone(known)) this.#changes.set(update.version, update);
-    if (known === undefined) return;
-    const isPart = isStateAlone(known) || isStateAlone(update);
-    const [one, other] = [known, update].map((of) => (isPart ? of.state : told(of)));
+    if (recorded === undefined || hasOnlyState(recorded)) this.#changes.set(update.version, update);
+    if (recorded === undefined) return;
+    const isPartial = hasOnlyState(recorded) || hasOnlyState(update);
+    const [a, b] = [recorded, update].map((change) => (isPartial ? change.state : toJson(change)));
     // Do not throw here: that would reject the command that is being applied.
-    if (JSON.stringify(one) !== JSON.stringify(other)) this.conflicts.push([known, update]);
+    if (JSON.stringify(a) !== JSON.stringify(b)) this.conflicts.push([recorded, update]);
   }
 }
 
-function isStateAlone({ emitted, rejected }: Update): boolean {
+function hasOnlyState({ emitted, rejected }: Update): boolean {
   return emitted.length === 0 && rejected === undefined;
 }
 
-interface Answer {
+interface WatchResponse {
   readonly after: number | undefined;
   readonly answer: InstanceChanges;
 }
 
 /** Starts a client that long-polls for changes until the run ends. */
-function watchIn(simulation: Simulation<any, any>, client: number, servers: number): Answer[] {
+function watchIn(
+  simulation: Simulation<any, any>,
+  client: number,
+  servers: number,
+): WatchResponse[] {
   const { clock, network } = simulation.surroundings;
   const moved = () => sometimes['a watch went on with another server']++;
   const port = new ClientPort({ client, servers, clock, network, sending: () => {}, moved });
   const watches = new WatchRequests({ port, clock: rightClock(clock) });
-  const answers: Answer[] = [];
-  const ask = (after?: number) => {
+  const responses: WatchResponse[] = [];
+  const poll = (after?: number) => {
     const query = { machine: 'lamp', key, watch: true, after };
     watches.ask(jsonCodec.encode(query), (outcome) => {
       if (outcome.type !== 'done') throw new Error(JSON.stringify(outcome));
       const answer = jsonCodec.decode(outcome.bytes) as InstanceChanges;
-      answers.push({ after, answer });
-      ask(answer.version);
+      responses.push({ after, answer });
+      poll(answer.version);
     });
   };
-  ask();
-  return answers;
+  poll();
+  return responses;
 }
 
-function check(answers: readonly Answer[], changes: readonly Update[]): void {
-  for (const { after, answer } of answers) {
+function check(responses: readonly WatchResponse[], changes: readonly Update[]): void {
+  for (const { after, answer } of responses) {
     const { version } = answer;
     expect(version).toBeGreaterThanOrEqual(after ?? 0);
     if ('compacted' in answer) {
@@ -132,11 +136,13 @@ function check(answers: readonly Answer[], changes: readonly Update[]): void {
       expect(answer.snapshot).toEqual(last?.state);
       continue;
     }
-    const due = changes.filter((change) => change.version > after! && change.version <= version);
-    expect(answer.changes).toEqual(due.map(told));
-    sometimes[due.length > 0 ? 'changes were told' : 'a watch waited in vain']++;
-    if (due.length > 1) sometimes['several changes were told at once']++;
-    for (const { state, emitted, rejected } of due) {
+    const expected = changes.filter(
+      (change) => change.version > after! && change.version <= version,
+    );
+    expect(answer.changes).toEqual(expected.map(toJson));
+    sometimes[expected.length > 0 ? 'changes were told' : 'a watch waited in vain']++;
+    if (expected.length > 1) sometimes['several changes were told at once']++;
+    for (const { state, emitted, rejected } of expected) {
       if (state === undefined) sometimes['an end was told']++;
       else if (rejected !== undefined) sometimes['a refusal was told']++;
       else if (state.value === 'off' && emitted.length === 0)
@@ -146,7 +152,7 @@ function check(answers: readonly Answer[], changes: readonly Update[]): void {
 }
 
 /** Converts an update to the JSON form that a watch returns. */
-function told({ version, state, emitted, rejected }: Update) {
+function toJson({ version, state, emitted, rejected }: Update) {
   return {
     version,
     ...(state === undefined ? {} : { snapshot: state }),
@@ -158,18 +164,22 @@ function told({ version, state, emitted, rejected }: Update) {
 }
 
 function play(schedule: Schedule<any>, seed: number): void {
-  const scene = new Scene();
-  const simulation = new Simulation<any, any>({ schedule, seed, stateMachine: scene.instancesOf });
+  const recorder = new ChangeRecorder();
+  const simulation = new Simulation<any, any>({
+    schedule,
+    seed,
+    stateMachine: recorder.instancesOf,
+  });
   const watching = [900, 901].map((client) => watchIn(simulation, client, schedule.servers));
   simulation.runUntil(schedule.forMs);
   simulation.leaveAlone(2_000);
   simulation.runUntil(simulation.nowMs + 1_500);
-  expect(scene.conflicts).toEqual([]);
-  for (const answers of watching) check(answers, scene.changes);
+  expect(recorder.conflicts).toEqual([]);
+  for (const responses of watching) check(responses, recorder.changes);
 }
 
 /** A server is cut off with its watchers until a snapshot covers the changes that it missed. */
-const lonely: Schedule<any> = {
+const isolatedWatchers: Schedule<any> = {
   ...benign(3, 3_000),
   settings: { snapshotAfterEntries: 5, trailingEntriesMax: 1 },
   windows: [{ at: 800, dur: 1_000, fault: { kind: 'isolate', server: 0 } }],
@@ -181,10 +191,10 @@ const lonely: Schedule<any> = {
 
 describe('a watch of a replicated statechart', () => {
   it('receives each change once and in order, or learns that some were compacted', () => {
-    const drawn = schedules({ command, forMs: 3_000 });
-    const property = fc.property(drawn, fc.nat(), play);
+    const arbitrary = schedules({ command, forMs: 3_000 });
+    const property = fc.property(arbitrary, fc.nat(), play);
     fc.assert(property, { seed: 1, numRuns: 15 });
-    play(lonely, 1);
+    play(isolatedWatchers, 1);
     expect(Object.entries(sometimes).filter(([, times]) => times === 0)).toEqual([]);
   });
 });

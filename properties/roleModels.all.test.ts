@@ -12,41 +12,46 @@ import { type Role, roleOf } from '../machines/server.js';
 import { defaultSettings } from '../machines/settings.js';
 import { abstractServer } from './support/abstractServer.js';
 import { Figure2 } from './support/figure2.js';
-import { type RoleChart, roleChart, type Situation } from './support/roleChart.js';
+import { type ChartState, type RoleChart, roleChart } from './support/roleChart.js';
 import { roleEvents } from './support/roleEvents.js';
 import { logOfTerms, members, threeServers } from './support/script.js';
 
 const logTerms = [1, 1, 2];
 const currentTerm = 2;
 
-const textOf = ({ snapshot }: Situation) => abstractServer(snapshot, logTerms.length + 1);
+const stateKey = ({ snapshot }: ChartState) => abstractServer(snapshot, logTerms.length + 1);
 
-type Step = { readonly state: Situation; readonly event: ServerEvent };
+type Step = { readonly state: ChartState; readonly event: ServerEvent };
 
 /** Yields one path for each possible step: the shortest path to its source state, then the step. */
 function* pathsThrough({ logic }: RoleChart): Generator<readonly Step[]> {
   const first = logic.getInitialSnapshot(undefined as never, undefined as never);
-  const known = new Set([textOf(first)]);
-  const ways: { readonly state: Situation; readonly steps: readonly Step[] }[] = [
+  const visited = new Set([stateKey(first)]);
+  const queue: { readonly state: ChartState; readonly steps: readonly Step[] }[] = [
     { state: first, steps: [] },
   ];
-  for (const { state, steps } of ways) {
+  for (const { state, steps } of queue) {
     if (state.snapshot.status === 'done') continue;
     for (const event of roleEvents(state.snapshot.context)) {
       // Figure 2 has no membership changes.
       if (event.type === 'ChangeMembers') continue;
       const next = logic.transition(state, event, undefined as never);
       const path = [...steps, { state: next, event }];
-      const text = textOf(next);
-      if (!known.has(text)) ways.push({ state: next, steps: path });
-      known.add(text);
+      const text = stateKey(next);
+      if (!visited.has(text)) queue.push({ state: next, steps: path });
+      visited.add(text);
       yield path;
     }
   }
 }
 
 /** Replays every path on a fresh reference model, and compares the final states. */
-function takeEachPath(role: Role, voters: readonly ServerId[], chart: RoleChart, make: MakeServer) {
+function replayAllPaths(
+  role: Role,
+  voters: readonly ServerId[],
+  chart: RoleChart,
+  make: MakeServer,
+) {
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = defaultSettings;
   let paths = 0;
   for (const steps of pathsThrough(chart)) {
@@ -69,12 +74,12 @@ function takeEachPath(role: Role, voters: readonly ServerId[], chart: RoleChart,
 type MakeServer = (...start: ConstructorParameters<typeof Figure2>) => Figure2;
 
 /** Compares chart and model. If the step leaves the role, only the next role is compared. */
-function expectSame(role: Role, { snapshot, effects }: Situation, server: Figure2) {
+function expectSame(role: Role, { snapshot, effects }: ChartState, server: Figure2) {
   const { context } = snapshot;
   const next = roleOf(snapshot);
   if (next !== role) return expect(server.entered.find((entered) => entered !== role)).toBe(next);
   const { log, votedFor, commitIndex, answer } = server;
-  const ofPaper = {
+  const modelState = {
     role: server.role,
     term: server.currentTerm,
     votedFor,
@@ -82,20 +87,21 @@ function expectSame(role: Role, { snapshot, effects }: Situation, server: Figure
     commitIndex,
     answer,
   };
-  const ofChart = {
+  const chartState = {
     role: next,
     term: context.currentTerm,
     votedFor: context.votedFor,
     log: context.log.slice(1, context.log.length).map(({ term }) => term),
     commitIndex: context.commitIndex,
-    answer: answerIn(effects),
+    answer: responseIn(effects),
   };
   // Most states match, and `expect` is ten times slower than comparing JSON.
-  if (JSON.stringify(ofChart) !== JSON.stringify(ofPaper)) expect(ofChart).toEqual(ofPaper);
+  if (JSON.stringify(chartState) !== JSON.stringify(modelState))
+    expect(chartState).toEqual(modelState);
 }
 
 /** Whether a request was granted or succeeded. Undefined if there is no response. */
-function answerIn(effects: readonly Effect[]): boolean | undefined {
+function responseIn(effects: readonly Effect[]): boolean | undefined {
   for (const effect of effects) {
     if (effect.type !== 'send') continue;
     if ('success' in effect.message) return effect.message.success;
@@ -128,7 +134,7 @@ describe('every step of a role matches the Figure 2 model', () => {
     it(`for the ${role}, over every transition`, () => {
       // With leases, a follower would reject all votes right after it starts.
       const chart = roleChart(role, inputOf(threeServers, [], role === 'leader'));
-      const paths = takeEachPath(role, threeServers, chart, figure2);
+      const paths = replayAllPaths(role, threeServers, chart, figure2);
       expect(paths).toBeGreaterThan(100);
       // These transitions belong to membership changes (§6).
       const changing = ['serving: ChangeMembers line 1', 'serving: timer.heartbeat line 3'];
@@ -139,7 +145,7 @@ describe('every step of a role matches the Figure 2 model', () => {
   it('for a follower that is a learner', () => {
     const voters = ['S2', 'S3'];
     const chart = roleChart('follower', inputOf(voters, ['S1']));
-    takeEachPath('follower', voters, chart, figure2);
+    replayAllPaths('follower', voters, chart, figure2);
     expect(chart.untaken()).toEqual([
       'follower: timer.election line 1',
       'follower: TimeoutNowRequest line 3',
@@ -155,7 +161,7 @@ describe('every step of a role matches the Figure 2 model', () => {
     }
     const chart = roleChart('follower', inputOf(threeServers));
     expect(() =>
-      takeEachPath('follower', threeServers, chart, (start) => new VotesTwice(start)),
+      replayAllPaths('follower', threeServers, chart, (start) => new VotesTwice(start)),
     ).toThrow();
   });
 });

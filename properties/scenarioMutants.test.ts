@@ -18,14 +18,14 @@ import type { Scenario } from '../sim/scenarios/scenario.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 
-interface Broken extends Pick<Mutant, 'machine' | 'part'> {
+interface ScenarioMutant extends Pick<Mutant, 'machine' | 'part'> {
   readonly rows: readonly string[];
   readonly bug: string;
   readonly change?: Partial<Scenario>;
   readonly failure: RegExp;
 }
 
-const brokenRows: readonly Broken[] = [
+const scenarioMutants: readonly ScenarioMutant[] = [
   {
     rows: ['R1'],
     bug: 'no heartbeats',
@@ -78,9 +78,9 @@ const brokenRows: readonly Broken[] = [
     rows: ['R14', 'R15', 'R16', 'R17', 'K6'],
     bug: 'a store that keeps no commands',
     part: {
-      of: WalBatches.prototype,
+      target: WalBatches.prototype,
       method: 'addEntry',
-      by: (addEntry) =>
+      wrap: (addEntry) =>
         function (this: WalBatches, entry: Entry) {
           if (entry.kind === 'command') this.addStoreMet('nobody', 'nothing');
           else addEntry.call(this, entry);
@@ -104,9 +104,9 @@ const brokenRows: readonly Broken[] = [
     rows: ['R27', 'R28'],
     bug: 'the last entry of a snapshot applied twice',
     part: {
-      of: Applier.prototype,
+      target: Applier.prototype,
       method: 'become',
-      by: (become) =>
+      wrap: (become) =>
         function (this: Applier, head) {
           const index = Math.max(0, head.base.index - 1);
           return become.call(this, { ...head, base: { ...head.base, index } });
@@ -117,7 +117,7 @@ const brokenRows: readonly Broken[] = [
   {
     rows: ['K1'],
     bug: 'a store that drops some appends',
-    change: { stateMachine: () => forgetful() },
+    change: { stateMachine: () => lossyStore() },
     failure: /client 0 read|is lost/u,
   },
   {
@@ -129,7 +129,7 @@ const brokenRows: readonly Broken[] = [
   {
     rows: ['K8', 'K19'],
     bug: 'sessions that cache no results',
-    part: { of: Sessions.prototype, method: 'remember', by: () => () => {} },
+    part: { target: Sessions.prototype, method: 'remember', wrap: () => () => {} },
     failure: /there twice|more than was appended|read/u,
   },
   {
@@ -156,16 +156,16 @@ const brokenRows: readonly Broken[] = [
   {
     rows: ['K22'],
     bug: 'a snapshot with padding',
-    change: { stateMachine: () => padded() },
+    change: { stateMachine: () => paddedStore() },
     failure: /a snapshot has \d+ bytes/u,
   },
 ];
 
 describe('a row of the scenario table fails with', () => {
-  for (const { rows, bug, failure, change = {}, machine, part } of brokenRows) {
+  for (const { rows, bug, failure, change = {}, machine, part } of scenarioMutants) {
     for (const row of rows) {
       it(`${bug} (${row})`, () => {
-        const scenario = { ...scenarios.find((one) => one.row === row)!, ...change };
+        const scenario = { ...scenarios.find((candidate) => candidate.row === row)!, ...change };
         const result = withMutant({ part }, () => playScenario(scenario, 1, [], machine));
         expect(result.failure).toMatch(failure);
       });
@@ -188,13 +188,13 @@ function acceptUncommitted(
 function commitAlone(context: ServerContext, event: EventOf<'persisted'>): Outcome {
   const { patch, effects } = leading.recordOwnMatch(context, event);
   const commitIndex = Math.max(patch.commitIndex ?? 0, context.commitIndex, event.lastIndex);
-  const isMore = commitIndex > context.commitIndex;
-  if (!isMore) return { patch, effects };
+  const hasAdvanced = commitIndex > context.commitIndex;
+  if (!hasAdvanced) return { patch, effects };
   const others = effects.filter(({ type }) => type !== 'apply');
   return { patch: { ...patch, commitIndex }, effects: [{ type: 'apply', commitIndex }, ...others] };
 }
 
-function forgetful() {
+function lossyStore() {
   const store = kvMachine();
   let count = 0;
   const apply: typeof store.apply = (command: KvCommand, entry) =>
@@ -202,7 +202,7 @@ function forgetful() {
   return { ...store, apply };
 }
 
-function padded() {
+function paddedStore() {
   const store = kvMachine();
   const snapshot: BytesStateMachine['snapshot'] = function* () {
     yield* store.snapshot();

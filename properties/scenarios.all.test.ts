@@ -26,15 +26,15 @@ describe('the scenario table', () => {
   it('has all rows of the labs, each once', () => {
     const raft = Array.from({ length: 28 }, (_, i) => `R${i + 1}`);
     const store = Array.from({ length: 22 }, (_, i) => `K${i + 1}`);
-    const letters = scenarios.map(({ row }) => row.replace(/B$/u, ''));
-    expect([...new Set(letters)]).toEqual([...raft, ...store]);
+    const rowNames = scenarios.map(({ row }) => row.replace(/B$/u, ''));
+    expect([...new Set(rowNames)]).toEqual([...raft, ...store]);
     expect(new Set(scenarios.map(({ row }) => row)).size).toBe(scenarios.length);
   });
 
   it('is determined by the seed', () => {
     const scenario = scenarios.find(({ row }) => row === 'R11')!;
-    const [one, again, other] = [3, 3, 4].map((seed) => playScenario(scenario, seed).digest);
-    expect(again).toBe(one);
-    expect(other).not.toBe(one);
+    const [first, repeated, other] = [3, 3, 4].map((seed) => playScenario(scenario, seed).digest);
+    expect(repeated).toBe(first);
+    expect(other).not.toBe(first);
   });
 });

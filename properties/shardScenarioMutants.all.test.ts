@@ -13,7 +13,7 @@ import { playShardScenario } from './shardScenarios/lab/playShardScenario.js';
 import { shardScenarios } from './shardScenarios/shardScenarios.js';
 import { triesAll } from './support/extent.js';
 
-interface Broken extends Required<Pick<Mutant, 'part'>> {
+interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {
   /** `npm test` plays the first row, and `npm run test:all` plays all. */
   readonly rows: readonly string[];
   /** Whether `npm test` skips this mutant. */
@@ -22,18 +22,19 @@ interface Broken extends Required<Pick<Mutant, 'part'>> {
   readonly failure: RegExp;
 }
 
-const brokenRows: readonly Broken[] = [
+const scenarioMutants: readonly ScenarioMutant[] = [
   {
     rows: ['C7', 'C8'],
     bug: 'a leave of several groups that removes only the first',
     part: {
-      of: HostedMachine.prototype,
+      target: HostedMachine.prototype,
       method: 'step',
-      by: (step) =>
+      wrap: (step) =>
         function (this: HostedMachine, state, event, ...rest) {
-          const { type, ...said } = event as ShardsEvent;
-          const only = type === 'leave' ? { groups: (said as any).groups.slice(0, 1) } : {};
-          return step.call(this, state, { type, ...said, ...only }, ...rest);
+          const { type, ...fields } = event as ShardsEvent;
+          const firstGroupOnly =
+            type === 'leave' ? { groups: (fields as any).groups.slice(0, 1) } : {};
+          return step.call(this, state, { type, ...fields, ...firstGroupOnly }, ...rest);
         },
     },
     failure: /these groups are there/u,
@@ -41,7 +42,7 @@ const brokenRows: readonly Broken[] = [
   {
     rows: ['S2'],
     bug: 'a group that serves shards it does not own',
-    part: { of: ShardTable.prototype, method: 'objectionTo', by: () => () => undefined },
+    part: { target: ShardTable.prototype, method: 'objectionTo', wrap: () => () => undefined },
     failure: /has answered for 10 of 10 keys|is null/u,
   },
   {
@@ -49,12 +50,12 @@ const brokenRows: readonly Broken[] = [
     isLong: true,
     bug: 'a source that serves migrating shards',
     part: {
-      of: ShardTable.prototype,
+      target: ShardTable.prototype,
       method: 'objectionTo',
-      by: (objectionTo) =>
+      wrap: (objectionTo) =>
         function (this: ShardTable, shard) {
-          const objection = objectionTo.call(this, shard) as { readonly why: string } | undefined;
-          return objection?.why === 'busy' ? undefined : objection;
+          const redirect = objectionTo.call(this, shard) as { readonly why: string } | undefined;
+          return redirect?.why === 'busy' ? undefined : redirect;
         },
     },
     failure: /key \d+ is/u,
@@ -63,11 +64,11 @@ const brokenRows: readonly Broken[] = [
     rows: ['S3', '5A5'],
     bug: 'migrated data that is lost',
     part: {
-      of: ShardArrivals.prototype,
+      target: ShardArrivals.prototype,
       method: 'decide',
-      by: (decide) =>
+      wrap: (decide) =>
         function (this: ShardArrivals, order, take) {
-          return decide.call(this, order, () => (take as (pieces: unknown) => boolean)([]));
+          return decide.call(this, order, () => (take as (chunks: unknown) => boolean)([]));
         },
     },
     failure: /is null/u,
@@ -75,20 +76,20 @@ const brokenRows: readonly Broken[] = [
   {
     rows: ['5A4', 'S12'],
     bug: 'a source that keeps the data of moved shards',
-    part: { of: Keyspace.prototype, method: 'removePlaces', by: () => () => {} },
+    part: { target: Keyspace.prototype, method: 'removePlaces', wrap: () => () => {} },
     failure: /keep \d+ bytes|and have \d+/u,
   },
   {
     rows: ['S9', 'S4', 'S8', 'S10'],
     bug: 'a source that serves shards after the move',
     part: {
-      of: ShardTable.prototype,
+      target: ShardTable.prototype,
       method: 'carryOut',
-      by: (carryOut) =>
+      wrap: (carryOut) =>
         function (this: ShardTable, order, ...rest) {
-          const given = order as TableOrder;
-          const kept = given.order === 'end' ? { ...given, isTaken: false } : given;
-          return carryOut.call(this, kept, ...rest);
+          const original = order as TableOrder;
+          const notTaken = original.order === 'end' ? { ...original, isTaken: false } : original;
+          return carryOut.call(this, notTaken, ...rest);
         },
     },
     failure: /key \d+ is|not over after/u,
@@ -99,9 +100,9 @@ const brokenRows: readonly Broken[] = [
     isLong: true,
     bug: 'snapshots that omit open moves',
     part: {
-      of: GroupShards.prototype,
+      target: GroupShards.prototype,
       method: 'pack',
-      by: (pack) =>
+      wrap: (pack) =>
         function (this: GroupShards) {
           return { ...(pack.call(this) as PackedGroupShards), open: [] };
         },
@@ -111,16 +112,16 @@ const brokenRows: readonly Broken[] = [
   {
     rows: ['S1', '5B1'],
     bug: 'a rebalancer that never moves shards',
-    part: { of: ShardGiver.prototype, method: 'look', by: () => () => {} },
+    part: { target: ShardGiver.prototype, method: 'look', wrap: () => () => {} },
     failure: /not over after/u,
   },
 ];
 
 describe('a row of the shard scenario table fails with', () => {
-  for (const { rows, isLong = false, bug, part, failure } of brokenRows) {
+  for (const { rows, isLong = false, bug, part, failure } of scenarioMutants) {
     for (const row of triesAll ? rows : rows.slice(0, isLong ? 0 : 1)) {
       it(`${bug} (${row})`, () => {
-        const scenario = shardScenarios.find((one) => one.row === row)!;
+        const scenario = shardScenarios.find((candidate) => candidate.row === row)!;
         const result = withMutant({ part }, () => playShardScenario(scenario, 1));
         expect(result.failure).toMatch(failure);
       });

@@ -24,8 +24,8 @@ describe('the shard scenario table', () => {
   }
 
   it('has all rows of the labs, each once', () => {
-    const numbered = (letters: string, count: number) =>
-      Array.from({ length: count }, (_, i) => `${letters}${i + 1}`);
+    const numbered = (prefix: string, count: number) =>
+      Array.from({ length: count }, (_, i) => `${prefix}${i + 1}`);
     const all = [...numbered('C', 10), ...numbered('S', 14)];
     all.push(...numbered('5A', 14), ...numbered('5B', 2), ...numbered('5C', 7));
     expect(shardScenarios.map(({ row }) => row)).toEqual(all);
@@ -33,8 +33,10 @@ describe('the shard scenario table', () => {
 
   it('is determined by the seed', () => {
     const scenario = shardScenarios.find(({ row }) => row === 'S1')!;
-    const [one, again, other] = [3, 3, 4].map((seed) => playShardScenario(scenario, seed).digest);
-    expect(again).toBe(one);
-    expect(other).not.toBe(one);
+    const [first, repeated, other] = [3, 3, 4].map(
+      (seed) => playShardScenario(scenario, seed).digest,
+    );
+    expect(repeated).toBe(first);
+    expect(other).not.toBe(first);
   });
 });

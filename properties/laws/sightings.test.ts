@@ -5,13 +5,13 @@ import type { Installation } from '../../machines/installation.js';
 import type { Leadership } from '../../machines/leadership.js';
 import { Log } from '../../machines/log.js';
 import { entriesAfter, logBase, snapshotAt } from '../support/script.js';
-import { WritingRun } from '../support/writingRun.js';
+import { ScriptedDiskRun } from '../support/writingRun.js';
 import { electionSightings } from './electionSightings.js';
 import { logSightings } from './logSightings.js';
 import { leadershipSightings } from './officeSightings.js';
 
 /** Returns the counters that are not zero. */
-function nonZeroCounts(run: WritingRun): Record<string, number> {
+function nonZeroCounts(run: ScriptedDiskRun): Record<string, number> {
   const counts = Object.entries(run.watch.sometimes);
   return Object.fromEntries(counts.filter(([, count]) => count > 0));
 }
@@ -36,14 +36,14 @@ function append(term: number, overrides: object = {}) {
 
 describe('sightings of elections', () => {
   it('count a split vote when neither of two candidates wins', () => {
-    const run = new WritingRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSightings);
     for (const id of ['a', 'b']) run.becomes(id, 'candidate').steps(id, { currentTerm: 2 });
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
     expect(nonZeroCounts(run)).toEqual({ 'votes were split, and nobody was elected': 1 });
   });
 
   it('count no split vote for a lone candidate, or if a candidate won', () => {
-    const run = new WritingRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSightings);
     run.becomes('a', 'candidate').steps('a', { currentTerm: 2 });
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
     for (const id of ['b', 'c']) run.becomes(id, 'candidate').steps(id, { currentTerm: 3 });
@@ -60,7 +60,7 @@ describe('sightings of elections', () => {
       term: 2,
       isTransfer: false,
     } as const;
-    const run = new WritingRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSightings);
     run.steps('a', { currentTerm: 2, log: logOf(1, 2) });
     run.steps('a', {}, { ...request, lastLogIndex: 5, lastLogTerm: 1 });
     expect(nonZeroCounts(run)).toEqual({ 'a vote was refused for an older log': 1 });
@@ -71,7 +71,7 @@ describe('sightings of elections', () => {
   });
 
   it('count candidates that yield to a leader, and stale leaders', () => {
-    const run = new WritingRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSightings);
     run.becomes('a', 'candidate').steps('a', { currentTerm: 2 });
     run.becomes('a', 'follower').steps('a', {}, append(2));
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
@@ -93,7 +93,7 @@ describe('sightings of elections', () => {
 
 describe('sightings of logs', () => {
   it('count commits of entries from an earlier term, but not from the current one', () => {
-    const run = new WritingRun(logSightings);
+    const run = new ScriptedDiskRun(logSightings);
     run.steps('a', { currentTerm: 2, log: logOf(1, 2, 2), leadership: leading() });
     run.steps('a', { commitIndex: 2 });
     run.steps('a', { commitIndex: 3 });
@@ -103,7 +103,7 @@ describe('sightings of logs', () => {
   });
 
   it('count a conflict hint that skips more than one entry', () => {
-    const run = new WritingRun(logSightings);
+    const run = new ScriptedDiskRun(logSightings);
     const withNextIndex = (nextIndex: number) => ({
       leadership: leading({ progress: { b: { nextIndex } } as never }),
     });
@@ -116,7 +116,7 @@ describe('sightings of logs', () => {
   });
 
   it('count late duplicates', () => {
-    const run = new WritingRun(logSightings);
+    const run = new ScriptedDiskRun(logSightings);
     run.steps('a', { log: logOf(1, 1, 1) });
     run.steps('a', {}, append(1, { entries: entriesAfter(0, [1, 1, 1]) }));
     expect(nonZeroCounts(run)).toEqual({});
@@ -125,7 +125,7 @@ describe('sightings of logs', () => {
   });
 
   it('count situations during and after a snapshot transfer', () => {
-    const run = new WritingRun(logSightings);
+    const run = new ScriptedDiskRun(logSightings);
     const chunk = { type: 'InstallSnapshotRequest', offset: 0 } as never;
     const installing = (offset: number) => ({ installation: { offset } as Installation });
     run.steps('a', installing(1), chunk);
@@ -148,8 +148,8 @@ describe('sightings of reads and transfers', () => {
   const reading: Partial<Leadership> = { reads: [{ batch: 1, round: 1, readIndex: 1 }], round: 1 };
   const transfer = { to: 'b', sinceMs: 0, isTold: false };
 
-  function runWithLeader(patch: Partial<ServerContext> = {}): WritingRun {
-    const run = new WritingRun(leadershipSightings);
+  function runWithLeader(patch: Partial<ServerContext> = {}): ScriptedDiskRun {
+    const run = new ScriptedDiskRun(leadershipSightings);
     run.steps('a', { leadership: leading(), commitIndex: 1, ...patch });
     return run;
   }

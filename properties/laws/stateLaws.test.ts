@@ -7,8 +7,8 @@ import { type Entry, proposal } from '../../machines/entry.js';
 import { benign } from '../../sim/schedule.js';
 import { simulate } from '../../sim/simulation.js';
 import { configurationEntry, entry, logBase, members } from '../support/script.js';
-import { ToldRun } from '../support/toldRun.js';
-import { WritingRun } from '../support/writingRun.js';
+import { ScriptedRun } from '../support/toldRun.js';
+import { ScriptedDiskRun } from '../support/writingRun.js';
 import { sessionsFollowTheLog } from './clients/sessionsFollowTheLog.js';
 import { configurationFollowsTheLog } from './raft/configurationFollowsTheLog.js';
 import { equalState } from './raft/equalState.js';
@@ -21,21 +21,21 @@ describe('Equal State', () => {
       { type: 'threw', index: 1, error: 'no' },
       { type: 'expired', reason: 'gone' },
     ] as const) {
-      const run = new ToldRun(equalState);
+      const run = new ScriptedRun(equalState);
       expect(run.applies('a', entry(1, 1))).toBeUndefined();
       expect(run.applies('b', entry(1, 1), otherOutcome)).toContain('b got result');
     }
   });
 
   it('holds for equal results, and counts them', () => {
-    const run = new ToldRun(equalState);
+    const run = new ScriptedRun(equalState);
     const object = () => ({ type: 'done', index: 1, value: { total: 1 } }) as const;
     for (const id of ['a', 'b']) expect(run.applies(id, entry(1, 1), object())).toBeUndefined();
     expect(run.watch.sometimes).toMatchObject({ 'an entry was answered by two servers': 1 });
   });
 
   it('breaks when two servers have different states after the same entries', () => {
-    const { watch } = new ToldRun(equalState);
+    const { watch } = new ScriptedRun(equalState);
     expect(watch.stateSeen?.('a', 16, '0a')).toBeUndefined();
     expect(watch.stateSeen?.('b', 16, '0a')).toBeUndefined();
     expect(watch.stateSeen?.('b', 17, '0b')).toBeUndefined();
@@ -71,13 +71,13 @@ describe('Equal State', () => {
 
 describe('Monotonic Indexes', () => {
   it('breaks when a commit index decreases', () => {
-    const run = new ToldRun(monotonicIndexes);
+    const run = new ScriptedRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1], commitIndex: 2 });
     expect(run.becomes('a', { commitIndex: 1 })).toContain('went back from 2');
   });
 
   it('breaks when a server applies an uncommitted entry, or applies one again', () => {
-    const run = new ToldRun(monotonicIndexes);
+    const run = new ScriptedRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1], commitIndex: 1 });
     expect(run.applies('a', entry(1, 1))).toBeUndefined();
     expect(run.applies('a', entry(2, 1))).toContain('not yet committed');
@@ -85,7 +85,7 @@ describe('Monotonic Indexes', () => {
   });
 
   it('breaks when a server restores a snapshot that is behind its applied index', () => {
-    const run = new ToldRun(monotonicIndexes);
+    const run = new ScriptedRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1], commitIndex: 1 });
     run.applies('a', entry(1, 1));
     const restore = { type: 'restore', base: logBase(0, 0) } as const;
@@ -93,7 +93,7 @@ describe('Monotonic Indexes', () => {
   });
 
   it('breaks when a server starts from an older snapshot than it has stored', () => {
-    const run = new ToldRun(monotonicIndexes);
+    const run = new ScriptedRun(monotonicIndexes);
     run.watch.snapshotPlaced?.('a', 5, '');
     expect(run.starts('a', { base: logBase(4, 1), commitIndex: 4 })).toContain('of entry 5');
     run.watch.folderReplaced?.('a');
@@ -101,7 +101,7 @@ describe('Monotonic Indexes', () => {
   });
 
   it('holds across a restart from the stored snapshot', () => {
-    const run = new ToldRun(monotonicIndexes);
+    const run = new ScriptedRun(monotonicIndexes);
     run.becomes('a', { log: [1, 1, 1], commitIndex: 3 });
     for (const index of [1, 2, 3]) run.applies('a', entry(index, 1));
     run.watch.snapshotPlaced?.('a', 2, '');
@@ -118,21 +118,21 @@ describe('Configuration Follows the Log', () => {
   const changed = { configuration: configuration(1, otherEntry) };
 
   it('breaks when a server does not use the latest configuration in its log', () => {
-    const run = new WritingRun(configurationFollowsTheLog);
+    const run = new ScriptedDiskRun(configurationFollowsTheLog);
     expect(run.writes('a', { entries: [configurationEntry(1, 1, otherEntry)] })).toContain(
       'of its log',
     );
   });
 
   it('breaks when a server keeps using a configuration that was overwritten', () => {
-    const run = new WritingRun(configurationFollowsTheLog);
+    const run = new ScriptedDiskRun(configurationFollowsTheLog);
     run.writes('a', { entries: [configurationEntry(1, 1, otherEntry)] });
     expect(run.steps('a', changed)).toBeUndefined();
     expect(run.writes('a', { from: 1, entries: [2] })).toContain('not that of its snapshot');
   });
 
   it('breaks when the configuration in use differs from the entry at its index', () => {
-    const run = new WritingRun(configurationFollowsTheLog);
+    const run = new ScriptedDiskRun(configurationFollowsTheLog);
     run.writes('a', { entries: [configurationEntry(1, 1, otherEntry)] });
     const wrong = { configuration: configuration(1, members(['a'])) };
     expect(run.steps('a', wrong)).toContain('entry 1');
@@ -153,8 +153,8 @@ function answered(index: number): Applied['outcome'] {
 const expired = { type: 'expired', reason: 'gone' } as const;
 
 /** Returns a run in which session 2 is open. */
-function runWithSession(): ToldRun {
-  const run = new ToldRun(sessionsFollowTheLog);
+function runWithSession(): ScriptedRun {
+  const run = new ScriptedRun(sessionsFollowTheLog);
   run.applies('a', entry(2, 1, undefined, 'openSession'));
   return run;
 }
@@ -175,7 +175,7 @@ describe('Sessions Follow the Log', () => {
   });
 
   it('breaks when a command of an unknown or closed session is applied', () => {
-    const run = new ToldRun(sessionsFollowTheLog);
+    const run = new ScriptedRun(sessionsFollowTheLog);
     expect(run.applies('a', command(3, 1), answered(3))).toContain('the log says expired');
     const closed = runWithSession();
     closed.applies('a', { ...entry(3, 1, undefined, 'closeSession'), sessionId: 2 });

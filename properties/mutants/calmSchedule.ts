@@ -4,7 +4,7 @@ import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/sche
 type FaultWindow = Schedule['windows'][number];
 
 /** Three servers without faults. */
-export const calm: Schedule<number> = {
+export const faultFree: Schedule<number> = {
   servers: 3,
   forMs: 2_600,
   windows: [],
@@ -13,30 +13,34 @@ export const calm: Schedule<number> = {
 };
 
 /** One command every `everyMs`, from `startMs` until `endMs`. */
-export function commands(from: number, until: number, everyMs: number): LoadItem<number>[] {
-  const count = Math.ceil((until - from) / everyMs);
+export function commandsEvery(startMs: number, endMs: number, everyMs: number): LoadItem<number>[] {
+  const count = Math.ceil((endMs - startMs) / everyMs);
   return Array.from({ length: count }, (_, n) => ({
-    at: from + n * everyMs,
+    at: startMs + n * everyMs,
     client: 0,
     command: 1,
   }));
 }
 
 /** Like `commandsEvery`, but from five clients that have sessions. */
-export function sessionCommands(from: number, until: number, everyMs: number): LoadItem<number>[] {
-  return commands(from, until, everyMs).map((item, n) => ({
+export function sessionCommands(
+  startMs: number,
+  endMs: number,
+  everyMs: number,
+): LoadItem<number>[] {
+  return commandsEvery(startMs, endMs, everyMs).map((item, n) => ({
     ...item,
     client: sessionClientsFrom + (n % 5),
   }));
 }
 
 /** One read per ms from five clients without sessions, some of which stay with a deposed leader. */
-export function reads(from: number, until: number): LoadItem<number>[] {
-  const count = until - from;
-  return Array.from({ length: count }, (_, n) => ({ at: from + n, client: n % 5 }));
+export function readsEveryMs(startMs: number, endMs: number): LoadItem<number>[] {
+  const count = endMs - startMs;
+  return Array.from({ length: count }, (_, n) => ({ at: startMs + n, client: n % 5 }));
 }
 
 /** A fault that starts at `at` and lasts for `dur` ms. */
-export function during(at: number, dur: number, fault: FaultWindow['fault']): FaultWindow {
+export function faultAt(at: number, dur: number, fault: FaultWindow['fault']): FaultWindow {
   return { at, dur, fault };
 }

@@ -11,7 +11,7 @@ export const clientMutants: readonly Mutant[] = [
     id: 'B65',
     bug: 'Sessions cache no results, so a retried command is applied again.',
     breaks: ['Exactly Once'],
-    part: { of: Sessions.prototype, method: 'remember', by: () => () => {} },
+    part: { target: Sessions.prototype, method: 'remember', wrap: () => () => {} },
   },
   {
     id: 'B67',
@@ -33,13 +33,13 @@ export const clientMutants: readonly Mutant[] = [
     bug: 'Proposals in flight when a server stops are reported as not done.',
     breaks: ['Definite Outcomes'],
     part: {
-      of: PendingProposals.prototype,
+      target: PendingProposals.prototype,
       method: 'add',
-      by: (add) =>
+      wrap: (add) =>
         function (index, term, settle) {
-          const definite = (outcome: { type: string; reason: string }) =>
+          const settleDefinitely = (outcome: { type: string; reason: string }) =>
             settle(outcome.type === 'unknown' ? notDone(outcome.reason) : outcome);
-          add.call(this, index, term, definite);
+          add.call(this, index, term, settleDefinitely);
         },
     },
   },

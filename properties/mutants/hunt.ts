@@ -34,73 +34,73 @@ export interface Hunted {
 }
 
 /** The invariant name under which an exception in the simulation is reported. */
-const wholeRuns = 'Whole Runs';
+const exceptionLawName = 'Whole Runs';
 /** Number of seeds to try with a pinned schedule. */
-const seedsOfSchedule = 40;
+const pinnedSeedCount = 40;
 
 /** Searches with each seed, then plays the pinned schedule if none found a violation. */
 export function hunt(mutant: Mutant, options: HuntOptions): Hunted {
-  const catches = options.seeds.map((seed) => catchWith(mutant, seed, options));
-  const isFound = catches.some((one) => one !== undefined);
+  const catches = options.seeds.map((seed) => searchWithSeed(mutant, seed, options));
+  const isFound = catches.some((detection) => detection !== undefined);
   if (isFound) return { catches, pinned: undefined };
   const pinned = playPinned(mutant);
-  return { catches, pinned: pinned && shrunk(mutant, pinned, options.shrinkRunsMax) };
+  return { catches, pinned: pinned && shrink(mutant, pinned, options.shrinkRunsMax) };
 }
 
 /** Plays a case with the mutant active, and returns the violation. An exception counts as one. */
-export function violationWith(mutant: Mutant, one: Case): Violation | undefined {
-  const { machine, ground = oneCluster } = mutant;
+export function violationWith(mutant: Mutant, testCase: Case): Violation | undefined {
+  const { machine, ground: space = oneCluster } = mutant;
   try {
-    return withMutant(mutant, () => ground.play(one, machine).violations[0]);
+    return withMutant(mutant, () => space.play(testCase, machine).violations[0]);
   } catch (error) {
     const detail = (error as Error).message;
     return {
-      law: wholeRuns,
+      law: exceptionLawName,
       sentence: 'A run finishes without throwing.',
       detail,
-      at: whenOver(one),
+      at: endTimeOf(testCase),
       server: '',
     };
   }
 }
 
-function whenOver({ schedule: { forMs, quietMs = 0 } }: Case): number {
+function endTimeOf({ schedule: { forMs, quietMs = 0 } }: Case): number {
   return forMs + quietMs;
 }
 
-function catchWith(mutant: Mutant, seed: number, options: HuntOptions): Catch | undefined {
+function searchWithSeed(mutant: Mutant, seed: number, options: HuntOptions): Catch | undefined {
   const { runsMax, msMax, shrinkRunsMax, nowMs } = options;
   const { schedules } = mutant.ground ?? oneCluster;
-  const begunMs = nowMs();
-  for (let number = 0; number < runsMax && nowMs() - begunMs < msMax; number++) {
-    const one = drawn(schedules, seed, number);
-    const violation = violationWith(mutant, one);
+  const startMs = nowMs();
+  for (let number = 0; number < runsMax && nowMs() - startMs < msMax; number++) {
+    const testCase = drawn(schedules, seed, number);
+    const violation = violationWith(mutant, testCase);
     if (violation === undefined) continue;
-    const ms = nowMs() - begunMs;
-    const least = shrunk(mutant, { violation, case: one }, shrinkRunsMax);
-    return { ...least, runs: number + 1, ms };
+    const ms = nowMs() - startMs;
+    const smallest = shrink(mutant, { violation, case: testCase }, shrinkRunsMax);
+    return { ...smallest, runs: number + 1, ms };
   }
   return undefined;
 }
 
-function shrunk(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
+function shrink(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
   // Do not shrink a run that throws: a smaller one might never terminate.
-  if (shrinkRunsMax === 0 || found.violation.law === wholeRuns) return found;
+  if (shrinkRunsMax === 0 || found.violation.law === exceptionLawName) return found;
   const { schedule, seed } = found.case;
-  const verdict = (candidate: Case['schedule']) =>
+  const findViolation = (candidate: Case['schedule']) =>
     violationWith(mutant, { schedule: candidate, seed });
-  const least = minimize(schedule, verdict, shrinkRunsMax);
-  return { violation: verdict(least)!, case: { schedule: least, seed } };
+  const smallest = minimize(schedule, findViolation, shrinkRunsMax);
+  return { violation: findViolation(smallest)!, case: { schedule: smallest, seed } };
 }
 
 /** Plays the mutant's pinned schedule with successive seeds, until one finds a violation. */
 export function playPinned(mutant: Mutant): Found | undefined {
   const { pinned: schedule } = mutant;
   if (schedule === undefined) return undefined;
-  for (let seed = 0; seed < seedsOfSchedule; seed++) {
-    const one = { schedule, seed };
-    const violation = violationWith(mutant, one);
-    if (violation !== undefined) return { violation, case: one };
+  for (let seed = 0; seed < pinnedSeedCount; seed++) {
+    const testCase = { schedule, seed };
+    const violation = violationWith(mutant, testCase);
+    if (violation !== undefined) return { violation, case: testCase };
   }
   return undefined;
 }

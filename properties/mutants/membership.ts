@@ -6,7 +6,7 @@ import { memberSchedules } from './memberSchedules.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 
-interface Asked<E> {
+interface GuardArguments<E> {
   readonly context: ServerContext;
   readonly event: E;
 }
@@ -102,7 +102,7 @@ export const membershipMutants: readonly Mutant[] = [
     breaks: ['Only Voters Lead'],
     pinned: memberSchedules.B47!,
     machine: provide({
-      guards: { mayCampaign: ({ context }: Asked<unknown>) => context.disk === 'ok' },
+      guards: { mayCampaign: ({ context }: GuardArguments<unknown>) => context.disk === 'ok' },
     }),
   },
   {
@@ -126,7 +126,7 @@ export const membershipMutants: readonly Mutant[] = [
     pinned: memberSchedules.B48!,
     machine: provide({
       guards: {
-        isChangeDue: ({ context, event }: Asked<EventOf<'timer.heartbeat'>>) =>
+        isChangeDue: ({ context, event }: GuardArguments<EventOf<'timer.heartbeat'>>) =>
           changing.isChangeDue(context, event) &&
           context.log.termAt(context.configuration.index) === context.currentTerm,
       },
@@ -150,7 +150,7 @@ export const membershipMutants: readonly Mutant[] = [
     bug: 'Peers accept a server that returns with an empty disk under its old id.',
     breaks: ['Leader Completeness', 'Durable Votes', 'State Machine Safety', 'Election Safety'],
     pinned: memberSchedules.B50!,
-    part: { of: Hands.prototype, method: 'accepts', by: () => () => true },
+    part: { target: Hands.prototype, method: 'accepts', wrap: () => () => true },
   },
   {
     id: 'members-last-entry',
@@ -159,8 +159,8 @@ export const membershipMutants: readonly Mutant[] = [
     pinned: memberSchedules['members-last-entry']!,
     machine: provide({
       guards: {
-        mayCampaign: ({ context: { id, configuration, disk } }: Asked<unknown>) =>
-          disk === 'ok' && configuration.voters.some((half) => half.includes(id)),
+        mayCampaign: ({ context: { id, configuration, disk } }: GuardArguments<unknown>) =>
+          disk === 'ok' && configuration.voters.some((voters) => voters.includes(id)),
       },
     }),
   },

@@ -5,7 +5,7 @@
  */
 import { server } from '../../machines/server.js';
 import type { Schedule } from '../../sim/schedule.js';
-import type { HuntingGround } from './searchSpace.js';
+import type { SearchSpace } from './searchSpace.js';
 import type { TextChange } from './textChange.js';
 
 export interface Mutant {
@@ -18,23 +18,23 @@ export interface Mutant {
   /** Changes to source text. */
   readonly text?: readonly TextChange[];
   readonly machine?: typeof server;
-  readonly part?: Replacement;
+  readonly part?: MethodReplacement;
   /** The kind of runs to search, if not runs of a single cluster. */
-  readonly ground?: HuntingGround;
+  readonly ground?: SearchSpace;
   /** A hand-written schedule, for a bug that random search hits too rarely. */
   readonly pinned?: Schedule<number>;
   /** A test file that fails with this bug. Required if `breaks` is empty. */
   readonly unitTest?: string;
 }
 
-type Method = (this: any, ...given: any[]) => unknown;
+type Method = (this: any, ...args: any[]) => unknown;
 
 /** Replaces a method with `wrap(original)`. */
-export interface Replacement {
+export interface MethodReplacement {
   /** The prototype of the class. */
-  readonly of: object;
+  readonly target: object;
   readonly method: string;
-  readonly by: (original: Method) => Method;
+  readonly wrap: (original: Method) => Method;
 }
 
 /** Returns the server's machine with some guards or actions replaced by name. */
@@ -47,9 +47,9 @@ export function provide(implementations: object): typeof server {
  */
 export function withMutant<T>({ part }: Pick<Mutant, 'part'>, run: () => T): T {
   if (part === undefined) return run();
-  const methods = part.of as Record<string, Method>;
+  const methods = part.target as Record<string, Method>;
   const original = methods[part.method]!;
-  methods[part.method] = part.by(original);
+  methods[part.method] = part.wrap(original);
   try {
     return run();
   } finally {

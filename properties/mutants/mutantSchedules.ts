@@ -3,7 +3,7 @@
  * Each is played with several seeds, since the exact timing is still random.
  */
 import type { Schedule } from '../../sim/schedule.js';
-import { calm, commands, during, reads } from './calmSchedule.js';
+import { commandsEvery, faultAt, faultFree, readsEveryMs } from './calmSchedule.js';
 import { diskSchedules } from './diskSchedules.js';
 
 export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
@@ -13,55 +13,55 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
    * isolated, then requests a vote in the same term.
    */
   B1: {
-    ...calm,
+    ...faultFree,
     windows: [
-      during(0, 450, { kind: 'isolate', server: 2 }),
-      during(0, 5, { kind: 'crash', server: 'voter' }),
-      during(0, 2_600, { kind: 'isolate', server: 'elected' }),
+      faultAt(0, 450, { kind: 'isolate', server: 2 }),
+      faultAt(0, 5, { kind: 'crash', server: 'voter' }),
+      faultAt(0, 2_600, { kind: 'isolate', server: 'elected' }),
     ],
   },
   /**
    * A leader crashes before saving its own vote. Its voter crashes too, and the third campaigns.
    */
   B2: {
-    ...calm,
+    ...faultFree,
     slowDisksMs: [30],
     windows: [
-      during(0, 450, { kind: 'isolate', server: 2 }),
-      during(0, 5, { kind: 'crash', server: 'elected' }),
-      during(0, 2_600, { kind: 'crash', server: 'voter' }),
+      faultAt(0, 450, { kind: 'isolate', server: 2 }),
+      faultAt(0, 5, { kind: 'crash', server: 'elected' }),
+      faultAt(0, 2_600, { kind: 'crash', server: 'voter' }),
     ],
   },
   /** Every fsync takes 250 ms longer, and the leader crashes. */
   'slow-votes': {
-    ...calm,
+    ...faultFree,
     quietMs: 16_500,
     slowDisksMs: [250, 250, 250],
-    windows: [during(2_600, 60_000, { kind: 'crash', server: 'leader' })],
-    load: commands(1_000, 2_500, 40),
+    windows: [faultAt(2_600, 60_000, { kind: 'crash', server: 'leader' })],
+    load: commandsEvery(1_000, 2_500, 40),
   },
   /** Contested elections. Each voter crashes, and may then get a request from another candidate. */
   B3: {
-    ...calm,
+    ...faultFree,
     settings: { electionTimeoutMaxMs: 210 },
     windows: [
-      during(0, 2_600, { kind: 'delay', percent: 60, maxMs: 40 }),
+      faultAt(0, 2_600, { kind: 'delay', percent: 60, maxMs: 40 }),
       ...[0, 300, 600, 900, 1_200, 1_500, 1_800, 2_100].flatMap((at) => [
-        during(at, 3, { kind: 'crash', server: 'voter' }),
-        during(at, 250, { kind: 'isolate', server: 'elected' }),
+        faultAt(at, 3, { kind: 'crash', server: 'voter' }),
+        faultAt(at, 250, { kind: 'isolate', server: 'elected' }),
       ]),
     ],
   },
   /** Two of five servers are partitioned off, and most messages are duplicated. */
   B6: {
-    ...calm,
+    ...faultFree,
     servers: 5,
     windows: [
-      during(0, 3e3, {
+      faultAt(0, 3e3, {
         kind: 'partition',
         side: [0, 1],
       }),
-      during(0, 3e3, {
+      faultAt(0, 3e3, {
         kind: 'duplication',
         percent: 60,
       }),
@@ -69,157 +69,165 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
   },
   /** An isolated leader appends many entries. Its successor commits fewer, and is isolated too. */
   B8: {
-    ...calm,
+    ...faultFree,
     forMs: 3_000,
     windows: [
-      during(1_000, 900, { kind: 'isolate', server: 'leader' }),
-      during(1_850, 900, { kind: 'isolate', server: 'leader' }),
+      faultAt(1_000, 900, { kind: 'isolate', server: 'leader' }),
+      faultAt(1_850, 900, { kind: 'isolate', server: 'leader' }),
     ],
-    load: commands(1_005, 1_150, 2),
+    load: commandsEvery(1_005, 1_150, 2),
   },
   /**
    * The target of a transfer is cut off as soon as it campaigns. The others continue in the older
    * term, until their leader crashes.
    */
   B10: {
-    ...calm,
+    ...faultFree,
     quietMs: 4_000,
     windows: [
-      during(1_000, 1, { kind: 'transfer', server: 'leader' }),
-      during(1_001.5, 618.5, { kind: 'isolate', server: 'upToDate' }),
-      during(1_590, 60_000, { kind: 'crash', server: 'leader' }),
+      faultAt(1_000, 1, { kind: 'transfer', server: 'leader' }),
+      faultAt(1_001.5, 618.5, { kind: 'isolate', server: 'upToDate' }),
+      faultAt(1_590, 60_000, { kind: 'crash', server: 'leader' }),
     ],
-    load: commands(1_450, 1_550, 10),
+    load: commandsEvery(1_450, 1_550, 10),
   },
   /** The leader can send but not receive. */
   B14: {
-    ...calm,
+    ...faultFree,
     quietMs: 4_000,
-    windows: [during(1_000, 60_000, { kind: 'deafen', server: 'leader' })],
+    windows: [faultAt(1_000, 60_000, { kind: 'deafen', server: 'leader' })],
   },
   /**
    * Figure 8: a leader is cut off with uncommitted entries, and its successor right after its
    * election. The first returns and is cut off when it commits; then the second leads again.
    */
   B16: {
-    ...calm,
+    ...faultFree,
     forMs: 3_500,
     settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
     windows: [
-      during(1_000, 500, { kind: 'isolate', server: 'leader' }),
-      during(1_000, 1_000, { kind: 'isolate', server: 'elected' }),
-      during(1_450, 1_500, { kind: 'isolate', server: 'committer' }),
+      faultAt(1_000, 500, { kind: 'isolate', server: 'leader' }),
+      faultAt(1_000, 1_000, { kind: 'isolate', server: 'elected' }),
+      faultAt(1_450, 1_500, { kind: 'isolate', server: 'committer' }),
     ],
-    load: commands(1_005, 1_015, 2),
+    load: commandsEvery(1_005, 1_015, 2),
   },
   /** A leader with a slow disk crashes when it commits. The only durable copy is then cut off. */
   B24: {
-    ...calm,
+    ...faultFree,
     windows: [
-      during(900, 200, { kind: 'isolate', server: 'upToDate' }),
-      during(1_000, 300, { kind: 'slowDisk', server: 'leader', extraMs: 200 }),
-      during(1_004, 100, { kind: 'crash', server: 'committer' }),
-      during(1_050, 1_500, { kind: 'isolate', server: 'upToDate' }),
+      faultAt(900, 200, { kind: 'isolate', server: 'upToDate' }),
+      faultAt(1_000, 300, { kind: 'slowDisk', server: 'leader', extraMs: 200 }),
+      faultAt(1_004, 100, { kind: 'crash', server: 'committer' }),
+      faultAt(1_050, 1_500, { kind: 'isolate', server: 'upToDate' }),
     ],
-    load: commands(1_005, 1_010, 2),
+    load: commandsEvery(1_005, 1_010, 2),
   },
   /** An isolated leader keeps appending. */
   B9b: {
-    ...calm,
-    windows: [during(1_000, 900, { kind: 'isolate', server: 'leader' })],
-    load: commands(1_005, 1_030, 5),
+    ...faultFree,
+    windows: [faultAt(1_000, 900, { kind: 'isolate', server: 'leader' })],
+    load: commandsEvery(1_005, 1_030, 5),
   },
   /** A follower that received nothing recovers just as the leader, with its lease, is cut off. */
   B13: {
-    ...calm,
+    ...faultFree,
     settings: { leaseReads: true },
     windows: [
-      during(800, 500, { kind: 'deafen', server: 'upToDate' }),
-      during(1_290, 500, { kind: 'isolate', server: 'leader' }),
+      faultAt(800, 500, { kind: 'deafen', server: 'upToDate' }),
+      faultAt(1_290, 500, { kind: 'isolate', server: 'leader' }),
     ],
-    load: [...commands(1_300, 1_460, 5), ...reads(1_310, 1_465)],
+    load: [...commandsEvery(1_300, 1_460, 5), ...readsEveryMs(1_310, 1_465)],
   },
   /** A leader with a slow clock is cut off, while one follower keeps retrying its pre-vote. */
   B39: {
-    ...calm,
+    ...faultFree,
     settings: { leaseReads: true, retryMinMs: 2, retryMaxMs: 3 },
     windows: [
-      during(900, 1_500, { kind: 'drift', server: 'leader', percent: -9 }),
-      during(940, 70, { kind: 'deafen', server: 'upToDate' }),
-      during(1_000, 1_000, { kind: 'isolate', server: 'leader' }),
+      faultAt(900, 1_500, { kind: 'drift', server: 'leader', percent: -9 }),
+      faultAt(940, 70, { kind: 'deafen', server: 'upToDate' }),
+      faultAt(1_000, 1_000, { kind: 'isolate', server: 'leader' }),
     ],
-    load: [...commands(1_140, 1_225, 1), ...reads(1_140, 1_230)],
+    load: [...commandsEvery(1_140, 1_225, 1), ...readsEveryMs(1_140, 1_230)],
   },
   /** A leader crashes right after acknowledging a write. Its successor gets reads immediately. */
   B34: {
-    ...calm,
-    windows: [during(1_000.5, 300, { kind: 'crash', server: 'leader' })],
-    load: [...commands(990, 1_000, 1), ...reads(1_150, 1_600)],
+    ...faultFree,
+    windows: [faultAt(1_000.5, 300, { kind: 'crash', server: 'leader' })],
+    load: [...commandsEvery(990, 1_000, 1), ...readsEveryMs(1_150, 1_600)],
   },
   /** An isolated leader gets reads while its successor commits. */
   B36: {
-    ...calm,
-    windows: [during(1_000, 1_000, { kind: 'isolate', server: 'leader' })],
-    load: [...commands(1_200, 1_450, 5), ...reads(1_200, 1_460)],
+    ...faultFree,
+    windows: [faultAt(1_000, 1_000, { kind: 'isolate', server: 'leader' })],
+    load: [...commandsEvery(1_200, 1_450, 5), ...readsEveryMs(1_200, 1_460)],
   },
   /** An old leader has uncommitted entries that conflict, and the new one's messages get lost. */
   B28: {
-    ...calm,
+    ...faultFree,
     settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
     windows: [
-      during(1_000, 900, { kind: 'isolate', server: 'leader' }),
-      during(1_880, 700, { kind: 'loss', percent: 50 }),
+      faultAt(1_000, 900, { kind: 'isolate', server: 'leader' }),
+      faultAt(1_880, 700, { kind: 'loss', percent: 50 }),
     ],
-    load: [...commands(1_005, 1_150, 2), ...commands(1_500, 1_800, 20)],
+    load: [...commandsEvery(1_005, 1_150, 2), ...commandsEvery(1_500, 1_800, 20)],
   },
   /** The successor does not receive TimeoutNow, while clients keep writing. */
   B61: {
-    ...calm,
+    ...faultFree,
     windows: [
-      during(1_000, 1, { kind: 'transfer', server: 'leader' }),
-      during(1_000.2, 300, { kind: 'deafen', server: 'upToDate' }),
+      faultAt(1_000, 1, { kind: 'transfer', server: 'leader' }),
+      faultAt(1_000.2, 300, { kind: 'deafen', server: 'upToDate' }),
     ],
-    load: commands(1_005, 1_200, 2),
+    load: commandsEvery(1_005, 1_200, 2),
   },
   /** The leader is paused with responses in flight, and is cut off before it resumes. */
   B38: {
-    ...calm,
+    ...faultFree,
     settings: { leaseReads: true },
     windows: [
-      during(1_000, 700, { kind: 'pause', server: 'leader' }),
-      during(1_010, 1_500, { kind: 'isolate', server: 'leader' }),
+      faultAt(1_000, 700, { kind: 'pause', server: 'leader' }),
+      faultAt(1_010, 1_500, { kind: 'isolate', server: 'leader' }),
     ],
-    load: [...commands(990, 1_001, 1), ...commands(1_500, 1_700, 10), ...reads(1_701, 1_880)],
+    load: [
+      ...commandsEvery(990, 1_001, 1),
+      ...commandsEvery(1_500, 1_700, 10),
+      ...readsEveryMs(1_701, 1_880),
+    ],
   },
   /** The leader starts a transfer, and then receives nothing. */
   B40: {
-    ...calm,
+    ...faultFree,
     settings: { leaseReads: true },
     windows: [
-      during(1_000, 1, { kind: 'transfer', server: 'leader' }),
-      during(1_000.25, 400, { kind: 'deafen', server: 'leader' }),
+      faultAt(1_000, 1, { kind: 'transfer', server: 'leader' }),
+      faultAt(1_000.25, 400, { kind: 'deafen', server: 'leader' }),
     ],
-    load: [...commands(980, 995, 1), ...commands(1_015, 1_060, 3), ...reads(1_030, 1_170)],
+    load: [
+      ...commandsEvery(980, 995, 1),
+      ...commandsEvery(1_015, 1_060, 3),
+      ...readsEveryMs(1_030, 1_170),
+    ],
   },
   /** The leader is asked to transfer leadership while entries are in flight. */
   B64: {
-    ...calm,
-    windows: [during(1_000, 1, { kind: 'transfer', server: 'leader' })],
-    load: commands(980, 1_010, 1),
+    ...faultFree,
+    windows: [faultAt(1_000, 1, { kind: 'transfer', server: 'leader' })],
+    load: commandsEvery(980, 1_010, 1),
   },
   /** The successor leads, is cut off and steps down. Then its old TimeoutNow is replayed. */
   B64b: {
-    ...calm,
+    ...faultFree,
     windows: [
-      during(999, 5, { kind: 'replay', percent: 100, maxMs: 1_500 }),
-      during(1_000, 1, { kind: 'transfer', server: 'leader' }),
-      during(1_100, 450, { kind: 'isolate', server: 'leader' }),
+      faultAt(999, 5, { kind: 'replay', percent: 100, maxMs: 1_500 }),
+      faultAt(1_000, 1, { kind: 'transfer', server: 'leader' }),
+      faultAt(1_100, 450, { kind: 'isolate', server: 'leader' }),
     ],
   },
   /** The leader's disk stalls. */
   B72: {
-    ...calm,
-    windows: [during(1_000, 1_500, { kind: 'stallDisk', server: 'leader' })],
-    load: commands(1_000, 1_500, 20),
+    ...faultFree,
+    windows: [faultAt(1_000, 1_500, { kind: 'stallDisk', server: 'leader' })],
+    load: commandsEvery(1_000, 1_500, 20),
   },
 };

@@ -12,7 +12,7 @@ import { changeText } from './textChange.js';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Uses the pinned schedule if there is one, and otherwise a short random search. */
-function find(mutant: Mutant): Found | undefined {
+function findViolation(mutant: Mutant): Found | undefined {
   if (mutant.pinned !== undefined) return playPinned(mutant);
   const { machine } = mutant;
   const options = { runs: 200, ...(machine && { machine }), failuresMax: 1, shrinkRunsMax: 0 };
@@ -25,7 +25,7 @@ describe('known bugs are found', () => {
   for (const mutant of sampleOf(mutants, 10)) {
     const { id, bug, breaks } = mutant;
     it(`${id}: ${bug}`, () => {
-      const found = find(mutant);
+      const found = findViolation(mutant);
       expect(breaks).toContain(found?.violation.law);
       // The same run passes without the mutant, so the mutant caused the violation.
       expect(play(found!.case).violations).toEqual([]);
@@ -43,15 +43,15 @@ describe('known bugs are found', () => {
       failuresMax: 1,
     });
     const { schedule, seed } = found!.case;
-    const broken = (windows: typeof schedule.windows) =>
+    const violatedLaws = (windows: typeof schedule.windows) =>
       play({ schedule: { ...schedule, windows }, seed }, { machine }).violations.map(
         ({ law }) => law,
       );
     expect(schedule.windows.length + schedule.load.length).toBeLessThanOrEqual(10);
-    expect(broken(schedule.windows)).toContain(found!.violation.law);
-    for (const left of schedule.windows) {
-      const others = schedule.windows.filter((window) => window !== left);
-      expect(broken(others)).not.toContain(found!.violation.law);
+    expect(violatedLaws(schedule.windows)).toContain(found!.violation.law);
+    for (const removed of schedule.windows) {
+      const others = schedule.windows.filter((window) => window !== removed);
+      expect(violatedLaws(others)).not.toContain(found!.violation.law);
     }
   });
 });

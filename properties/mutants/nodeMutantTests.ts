@@ -16,8 +16,8 @@ const mutantTests = {
       name: 'mutant',
       enforce: 'pre',
       transform(source: string, id: string): string | undefined {
-        const ours = changes.filter(({ file }) => id.split('?')[0]!.endsWith(`/${file}`));
-        return ours.length === 0 ? undefined : ours.reduce(changeText, source);
+        const fileChanges = changes.filter(({ file }) => id.split('?')[0]!.endsWith(`/${file}`));
+        return fileChanges.length === 0 ? undefined : fileChanges.reduce(changeText, source);
       },
     },
   ],

@@ -6,7 +6,7 @@
 import type { Role } from '../../machines/server.js';
 
 const ignored = 'an event without a transition is ignored anyway';
-const followerKnows =
+const followerAdoptsTerm =
   'the last transition leads to the follower, which adopts the term when it rereads the event';
 
 /** The redundant parts by role, each with the reason. They stay in the charts for readability. */
@@ -14,8 +14,10 @@ export const notNeeded: Readonly<Record<Role, Readonly<Record<string, string>>>>
   follower: {},
   preCandidate: {
     'PreVoteResponse line 3 (else ignore)': ignored,
-    'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)': followerKnows,
-    'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)': followerKnows,
+    'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
+      followerAdoptsTerm,
+    'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
+      followerAdoptsTerm,
     'RequestVoteResponse line 2 (isStale ignore)': ignored,
     'RequestVoteResponse line 2, guard isStale': ignored,
     'AppendEntriesResponse line 2 (isStale ignore)': ignored,
@@ -25,8 +27,10 @@ export const notNeeded: Readonly<Record<Role, Readonly<Record<string, string>>>>
     'TimeoutNowRequest line 2 (else ignore)': ignored,
   },
   candidate: {
-    'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)': followerKnows,
-    'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)': followerKnows,
+    'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
+      followerAdoptsTerm,
+    'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
+      followerAdoptsTerm,
     'PreVoteResponse line 2 (else ignore)': ignored,
     'AppendEntriesResponse line 2 (isStale ignore)': ignored,
     'AppendEntriesResponse line 2, guard isStale': ignored,

@@ -28,9 +28,9 @@ export const readMutants: readonly Mutant[] = [
     breaks: ['Fresh Reads'],
     pinned: mutantSchedules.B34!,
     part: {
-      of: ReadQueue.prototype,
+      target: ReadQueue.prototype,
       method: 'takeReady',
-      by: (takeReady) =>
+      wrap: (takeReady) =>
         function () {
           return takeReady.call(this, Number.POSITIVE_INFINITY);
         },
@@ -183,10 +183,10 @@ export const readMutants: readonly Mutant[] = [
 type ReadRequest = EventOf<'ReadRequest'>;
 
 function readWithoutNoOp(context: ServerContext, event: ReadRequest): Outcome {
-  const office = context.leadership!;
-  const early = { ...context, leadership: { ...office, noOpIndex: 0 } };
-  const { patch, effects } = reading.startReadRound(early, event);
-  const { noOpIndex } = office;
+  const leadership = context.leadership!;
+  const withoutNoOp = { ...context, leadership: { ...leadership, noOpIndex: 0 } };
+  const { patch, effects } = reading.startReadRound(withoutNoOp, event);
+  const { noOpIndex } = leadership;
   return { patch: { leadership: { ...patch.leadership!, noOpIndex } }, effects };
 }
 

@@ -5,17 +5,17 @@ import { moveOrder } from '../shards/playShards.js';
 import type { TransactionWish } from '../transactions/transactionAskers.js';
 
 const keys = ['0', '3', '6'];
-const beginMs = 800;
-const begins = Array.from({ length: 12 }, (_, name) => beginMs + 100 * name);
+const firstStartMs = 800;
+const startTimes = Array.from({ length: 12 }, (_, number) => firstStartMs + 100 * number);
 
 /**
  * Sequential transactions, each with concurrent reads of a key that is still locked in the first
  * participant and a key that the last participant has already changed.
  */
-export const readsWhileHeld: GroupsSchedule = {
+export const readsWhileLocked: GroupsSchedule = {
   ...benignGroups(['east', 'north', 'west'], 3, 2_500),
   // A follower of the first participant misses the entry that locks the shard.
-  windows: begins.map((at) => ({
+  windows: startTimes.map((at) => ({
     at: at - 5,
     dur: 70,
     group: 'east',
@@ -26,8 +26,10 @@ export const readsWhileHeld: GroupsSchedule = {
       { first: 3, last: 5, to: 'north' },
       { first: 6, last: 7, to: 'west' },
     ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveOrder(move) })),
-    ...begins.flatMap((at, name) => {
-      const steps = keys.map((key): ListStep => ({ type: 'append', key, value: `${name}.${key}` }));
+    ...startTimes.flatMap((at, number) => {
+      const steps = keys.map(
+        (key): ListStep => ({ type: 'append', key, value: `${number}.${key}` }),
+      );
       const reads = ['0', '6'].map((key): ListStep => ({ type: 'read', key }));
       const readers = Array.from({ length: 30 }, (__, reader) => ({
         at: at + 2 * reader,

@@ -33,7 +33,7 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B18',
     bug: 'A follower adopts any commit index that it receives, even a lower one.',
     breaks: ['Monotonic Indexes', 'State Machine Safety'],
-    machine: provide({ actions: { acceptEntries: rule(commitAsTold) } }),
+    machine: provide({ actions: { acceptEntries: rule(adoptAnyCommit) } }),
   },
   {
     id: 'B19',
@@ -218,12 +218,15 @@ export const replicationMutants: readonly Mutant[] = [
 function commitAnyTerm(context: ServerContext, event: EventOf<'AppendEntriesResponse'>): Outcome {
   const outcome = leading.recordMatch(context, event);
   const { leadership = context.leadership!, commitIndex = context.commitIndex } = outcome.patch;
-  const agreed = quorumValue(context.configuration.voters, (id) =>
+  const quorumIndex = quorumValue(context.configuration.voters, (id) =>
     id === context.id ? leadership!.durableIndex : (leadership!.progress[id]?.matchIndex ?? 0),
   );
-  if (agreed <= commitIndex) return outcome;
-  const apply: Effect = { type: 'apply', commitIndex: agreed };
-  return { patch: { ...outcome.patch, commitIndex: agreed }, effects: [...outcome.effects, apply] };
+  if (quorumIndex <= commitIndex) return outcome;
+  const apply: Effect = { type: 'apply', commitIndex: quorumIndex };
+  return {
+    patch: { ...outcome.patch, commitIndex: quorumIndex },
+    effects: [...outcome.effects, apply],
+  };
 }
 
 function countingItself<E>(step: (context: ServerContext, event: E) => Outcome) {
@@ -236,7 +239,7 @@ function countingItself<E>(step: (context: ServerContext, event: E) => Outcome) 
 
 type AppendEntries = EventOf<'AppendEntriesRequest'>;
 
-function commitAsTold(context: ServerContext, event: AppendEntries): Outcome {
+function adoptAnyCommit(context: ServerContext, event: AppendEntries): Outcome {
   const { patch, effects } = following.acceptEntries(context, event);
   const matchIndex = event.prevLogIndex + event.entries.length;
   return { patch: { ...patch, commitIndex: Math.min(event.leaderCommit, matchIndex) }, effects };
@@ -245,7 +248,9 @@ function commitAsTold(context: ServerContext, event: AppendEntries): Outcome {
 function truncateAlways(context: ServerContext, event: AppendEntries): Outcome {
   const { log } = context;
   const isInside = event.prevLogIndex >= log.base.index && event.prevLogIndex < log.lastIndex;
-  const isCut = isInside && event.entries.length > 0;
-  const cut = isCut ? { ...context, log: log.truncate(event.prevLogIndex + 1) } : context;
-  return following.acceptEntries(cut, event);
+  const shouldTruncate = isInside && event.entries.length > 0;
+  const truncated = shouldTruncate
+    ? { ...context, log: log.truncate(event.prevLogIndex + 1) }
+    : context;
+  return following.acceptEntries(truncated, event);
 }

@@ -9,27 +9,27 @@ import { shardSchedules } from '../shards/shardSchedules.js';
 import { playTransactions, type TransactionsCase } from '../transactions/playTransactions.js';
 import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
-export interface HuntingGround {
+export interface SearchSpace {
   readonly schedules: Schedules;
   /** Plays one case to its end or its first violation, with `machine` as the servers' machine. */
-  play(one: Case, machine?: typeof serverMachine): Run;
+  play(testCase: Case, machine?: typeof serverMachine): Run;
 }
 
 /** The default search space: a single cluster. */
-export const oneCluster: HuntingGround = {
+export const oneCluster: SearchSpace = {
   schedules: schedules(),
-  play: (one, machine) => play(one, { machine }),
+  play: (testCase, machine) => play(testCase, { machine }),
 };
 
 /** Several groups with shard moves. */
-export const movingShards: HuntingGround = {
+export const shardMoveSpace: SearchSpace = {
   // The cast is safe: playing and shrinking never inspect the commands.
   schedules: shardSchedules() as Schedules<unknown> as Schedules,
-  play: (one, machine) => playShards(one as ShardsCase, { machine }),
+  play: (testCase, machine) => playShards(testCase as ShardsCase, { machine }),
 };
 
 /** Several groups with cross-group transactions and shard moves. */
-export const transactions: HuntingGround = {
+export const transactionSpace: SearchSpace = {
   schedules: transactionSchedules() as Schedules<unknown> as Schedules,
-  play: (one) => playTransactions(one as TransactionsCase),
+  play: (testCase) => playTransactions(testCase as TransactionsCase),
 };

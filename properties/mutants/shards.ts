@@ -1,19 +1,19 @@
 /** Mutants of shard moves: bugs in the source group, the destination group and the coordinator. */
 
 import type { Mutant } from './mutant.js';
-import { movingShards } from './searchSpace.js';
+import { shardMoveSpace } from './searchSpace.js';
 
-const chart = 'services/shards/move.ts';
-const table = 'services/shards/shardTable.ts';
-const arrivals = 'services/shards/shardArrivals.ts';
-const mover = 'services/shards/shardMover.ts';
-const machine = 'services/shards/sharded.ts';
+const moveFile = 'services/shards/move.ts';
+const tableFile = 'services/shards/shardTable.ts';
+const arrivalsFile = 'services/shards/shardArrivals.ts';
+const moverFile = 'services/shards/shardMover.ts';
+const shardedFile = 'services/shards/sharded.ts';
 
 /** An exhaustive test of all event orders, for bugs that random runs hit too rarely. */
-const everyOrder = 'properties/shards/everyOrder.all.test.ts';
+const exhaustiveTest = 'properties/shards/everyOrder.all.test.ts';
 
 const oneOwner = 'One Owner';
-const nobodyHolds = 'Nobody Holds for Ever';
+const movesFinish = 'Nobody Holds for Ever';
 const linearizability = 'Linearizability';
 
 const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'unitTest'>>> = {
@@ -22,7 +22,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [oneOwner],
     text: [
       {
-        file: mover,
+        file: moverFile,
         find: "const lost = () => this.#send({ type: 'lost' });",
         replace: "const lost = () => this.#send({ type: 'refused' });",
       },
@@ -33,7 +33,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [oneOwner],
     text: [
       {
-        file: table,
+        file: tableFile,
         find: 'const move = rangeWith(this.#open, shard);',
         replace: 'const move = undefined;',
       },
@@ -42,15 +42,15 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   floor: {
     bug: 'A destination discards finished decisions without raising its low watermark.',
     breaks: [oneOwner],
-    unitTest: everyOrder,
-    text: [{ file: arrivals, find: 'source.floor = floor;', replace: '' }],
+    unitTest: exhaustiveTest,
+    text: [{ file: arrivalsFile, find: 'source.floor = floor;', replace: '' }],
   },
   'floor-too-high': {
     bug: 'A source reports all its moves as finished while some are in progress.',
-    breaks: [nobodyHolds],
+    breaks: [movesFinish],
     text: [
       {
-        file: table,
+        file: tableFile,
         find: 'return this.#open[0]?.move ?? this.#nextMove;',
         replace: 'return this.#nextMove;',
       },
@@ -70,23 +70,23 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   'attempts-mixed': {
     bug: 'Chunks of two attempts are combined in order of arrival.',
     breaks: [linearizability],
-    unitTest: everyOrder,
+    unitTest: exhaustiveTest,
     text: [
       {
-        file: arrivals,
+        file: arrivalsFile,
         find: 'const isNext = staged?.attempt === attempt;',
         replace: 'const isNext = staged !== undefined;',
       },
-      { file: arrivals, find: 'attempt < staged.attempt', replace: 'attempt < 0' },
+      { file: arrivalsFile, find: 'attempt < staged.attempt', replace: 'attempt < 0' },
     ],
   },
   'attempts-alike': {
     bug: 'Two leaders that coordinate one move use the same attempt numbers.',
     breaks: [linearizability],
-    unitTest: everyOrder,
+    unitTest: exhaustiveTest,
     text: [
       {
-        file: mover,
+        file: moverFile,
         find: 'office.term * attemptsPerTerm + this.#attempt',
         replace: 'this.#attempt',
       },
@@ -96,7 +96,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'Shards that are migrating to one group start to move to another.',
     breaks: [oneOwner],
     text: [
-      { file: table, find: 'if (busy !== undefined) return', replace: 'if (first < 0) return' },
+      { file: tableFile, find: 'if (busy !== undefined) return', replace: 'if (first < 0) return' },
     ],
   },
   'taken-while-given': {
@@ -104,7 +104,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [oneOwner, linearizability],
     text: [
       {
-        file: table,
+        file: tableFile,
         find: 'if (!mayTake || this.#owned.some((own) => overlap(own, order))) return false;',
         replace: 'if (!mayTake) return false;',
       },
@@ -113,24 +113,24 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   'decided-twice': {
     bug: 'A destination does not record its decision.',
     breaks: [linearizability],
-    text: [{ file: arrivals, find: 'source.decided.set(move, verdict);', replace: '' }],
+    text: [{ file: arrivalsFile, find: 'source.decided.set(move, verdict);', replace: '' }],
   },
   'refusal-unheard': {
     bug: 'A source treats a rejection by the destination as acceptance.',
     breaks: [oneOwner],
-    text: [{ file: chart, find: "event.type === 'taken'", replace: "event.type !== 'lost'" }],
+    text: [{ file: moveFile, find: "event.type === 'taken'", replace: "event.type !== 'lost'" }],
   },
   'not-dropped': {
     bug: 'A source keeps the data of shards that it has moved away.',
     breaks: [linearizability],
-    text: [{ file: table, find: 'this.#holder.drop(shards);', replace: '' }],
+    text: [{ file: tableFile, find: 'this.#holder.drop(shards);', replace: '' }],
   },
   'reads-unguarded': {
     bug: 'A group serves reads of shards that it has moved away.',
     breaks: [oneOwner],
     text: [
       {
-        file: machine,
+        file: shardedFile,
         find: 'return this.#unless(query, true, () =>',
         replace: 'return ((run) => run())(() =>',
       },
@@ -141,7 +141,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     breaks: [linearizability],
     text: [
       {
-        file: machine,
+        file: shardedFile,
         find: 'if (objection === undefined) return run(shards);',
         replace: 'const done = run(shards); if (objection === undefined) return done;',
       },
@@ -149,11 +149,11 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'driver-forgets': {
     bug: 'A new leader does not resume the open moves in its log.',
-    breaks: [nobodyHolds],
-    unitTest: everyOrder,
+    breaks: [movesFinish],
+    unitTest: exhaustiveTest,
     text: [
       {
-        file: mover,
+        file: moverFile,
         find: 'this.#options = options; this.look();',
         replace: 'this.#options = options;',
       },
@@ -161,13 +161,13 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   },
   'no-second-try': {
     bug: 'A coordinator does not retry after a missing response.',
-    breaks: [nobodyHolds],
-    text: [{ file: mover, find: "this.#send({ type: 'wake' })", replace: 'undefined' }],
+    breaks: [movesFinish],
+    text: [{ file: moverFile, find: "this.#send({ type: 'wake' })", replace: 'undefined' }],
   },
 };
 
 export const shardMutants: readonly Mutant[] = Object.entries(mutants).map(([name, mutant]) => ({
   ...mutant,
   id: `shards-${name}`,
-  ground: movingShards,
+  ground: shardMoveSpace,
 }));

@@ -165,9 +165,9 @@ export const snapshotMutants: readonly Mutant[] = [
   },
 ];
 
-type Stored = EventOf<'snapshotStored'>;
+type SnapshotStoredEvent = EventOf<'snapshotStored'>;
 
-function keepSuffix(context: ServerContext, event: Stored): Outcome {
+function keepSuffix(context: ServerContext, event: SnapshotStoredEvent): Outcome {
   const outcome = snapshots.installSnapshot(context, event);
   const { base } = event.snapshot;
   if (outcome.patch.log === undefined || context.log.lastIndex <= base.index) return outcome;
@@ -175,6 +175,6 @@ function keepSuffix(context: ServerContext, event: Stored): Outcome {
   return { ...outcome, patch: { ...outcome.patch, log: Log.empty(base).append(suffix) } };
 }
 
-function installAnyway(context: ServerContext, event: Stored): Outcome {
+function installAnyway(context: ServerContext, event: SnapshotStoredEvent): Outcome {
   return snapshots.installSnapshot({ ...context, commitIndex: 0 }, event);
 }

@@ -13,23 +13,23 @@ export interface TextChange {
 
 /** Applies a change to `text`. Throws a RangeError unless `find` occurs exactly once. */
 export function changeText(text: string, { file, find, replace }: TextChange): string {
-  const places = [...text.matchAll(patternOf(find))];
-  const [place] = places;
-  if (place === undefined || places.length > 1) {
+  const matches = [...text.matchAll(patternOf(find))];
+  const [match] = matches;
+  if (match === undefined || matches.length > 1) {
     throw new RangeError(
-      `${file}: expected exactly one match of "${find}", found ${places.length}`,
+      `${file}: expected exactly one match of "${find}", found ${matches.length}`,
     );
   }
-  return text.slice(0, place.index) + replace + text.slice(place.index + place[0].length);
+  return text.slice(0, match.index) + replace + text.slice(match.index + match[0].length);
 }
 
 /** Builds a pattern that matches the tokens of `find` with any whitespace between them. */
 function patternOf(find: string): RegExp {
-  const parts = find.match(/\w+|[^\w\s]/gu) ?? [];
-  const pattern = parts.map((part, at) => {
-    const escaped = part.replace(/[$()*+./?[\\\]^{|}]/u, '\\$&');
-    const areWords = at > 0 && /^\w/u.test(part) && /^\w/u.test(parts[at - 1]!);
-    return `${at === 0 ? '' : areWords ? '\\s+' : '\\s*'}${escaped}`;
+  const tokens = find.match(/\w+|[^\w\s]/gu) ?? [];
+  const pattern = tokens.map((token, index) => {
+    const escaped = token.replace(/[$()*+./?[\\\]^{|}]/u, '\\$&');
+    const areWords = index > 0 && /^\w/u.test(token) && /^\w/u.test(tokens[index - 1]!);
+    return `${index === 0 ? '' : areWords ? '\\s+' : '\\s*'}${escaped}`;
   });
   return new RegExp(pattern.join(''), 'gu');
 }

@@ -42,7 +42,7 @@ export const transferMutants: readonly Mutant[] = [
     id: 'B64',
     bug: 'TimeoutNow is sent before the successor has the whole log.',
     breaks: ['Successor Is Ready'],
-    machine: provide({ actions: { startTransfer: rule(tellAtOnce) } }),
+    machine: provide({ actions: { startTransfer: rule(sendTimeoutNowEarly) } }),
     pinned: mutantSchedules.B64!,
   },
   {
@@ -75,7 +75,7 @@ export const transferMutants: readonly Mutant[] = [
   },
 ];
 
-function tellAtOnce(
+function sendTimeoutNowEarly(
   context: ServerContext,
   event: Parameters<typeof transfer.startTransfer>[1],
 ): Outcome {

@@ -220,8 +220,8 @@ interface VoteArguments {
   readonly event: EventOf<'RequestVoteRequest'>;
 }
 
-function grantVoteUnsaved(c: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
-  const { patch, effects } = election.grantVote(c, event);
+function grantVoteUnsaved(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
+  const { patch, effects } = election.grantVote(context, event);
   return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
 }
 

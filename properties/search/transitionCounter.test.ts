@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
 import { progressMachine, unknownProgress } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
-import { WritingRun } from '../support/writingRun.js';
+import { ScriptedDiskRun } from '../support/writingRun.js';
 import { play, search } from './assertLaws.js';
 import { subchartCoverage } from './partCharts.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
@@ -124,7 +124,7 @@ describe('an instrumented server', () => {
 describe('the subcharts of a server', () => {
   it('are counted by comparing the context before and after a step', () => {
     const counter = new TransitionCounter();
-    const run = new WritingRun(subchartCoverage(counter));
+    const run = new ScriptedDiskRun(subchartCoverage(counter));
     const probing = unknownProgress(2, 0);
     const leading = (progress: object) => ({ leadership: { progress } as never });
     run.steps('a', leading({ b: probing }));

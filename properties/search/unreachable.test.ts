@@ -1,6 +1,6 @@
 /** Tests of the invariant that checks why transitions are unreachable. */
 import { describe, expect, it } from 'vitest';
-import { WritingRun } from '../support/writingRun.js';
+import { ScriptedDiskRun } from '../support/writingRun.js';
 import { unreachableLines } from './unreachable.js';
 
 const transfer = { to: 'b', sinceMs: 0, isTold: false };
@@ -13,8 +13,8 @@ const proposal = { type: 'ClientRequest', proposals: [], wallMs: 0, atMs: 0 } as
 const fragment = { type: 'pieceArrived', from: 'b', atMs: 0 } as const;
 const stored = { type: 'snapshotStored', snapshot: undefined as never, atMs: 0 } as const;
 
-function started(): WritingRun {
-  const run = new WritingRun(unreachableLines);
+function started(): ScriptedDiskRun {
+  const run = new ScriptedDiskRun(unreachableLines);
   run.starts('a', { term: 3 });
   return run;
 }

@@ -8,7 +8,7 @@ import type { ServerSnapshot } from '../../machines/server.js';
 /** Returns the abstraction as text. Log lengths are capped at `lengthMax`. */
 export function abstractServer(snapshot: ServerSnapshot, lengthMax: number): string {
   const { log, leadership, ...context } = snapshot.context;
-  const place = (index: number) =>
+  const relativeIndex = (index: number) =>
     index === 0 ? 'none' : index === log.lastIndex ? 'all' : 'some';
   const followers = Object.values(leadership?.progress ?? {});
   return JSON.stringify([
@@ -19,9 +19,9 @@ export function abstractServer(snapshot: ServerSnapshot, lengthMax: number): str
     context.votesRefused.toSorted(),
     Math.min(log.lastIndex, lengthMax),
     log.lastTerm === context.currentTerm,
-    place(context.commitIndex),
-    leadership && place(leadership.durableIndex),
-    followers.map((p) => [place(p.matchIndex), p.contactMs]),
+    relativeIndex(context.commitIndex),
+    leadership && relativeIndex(leadership.durableIndex),
+    followers.map((p) => [relativeIndex(p.matchIndex), p.contactMs]),
     followers.every((p) => p.answeredSentMs < 0),
     leadership?.transfer?.isTold,
     leadership?.transfer?.sinceMs,

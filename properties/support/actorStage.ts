@@ -26,8 +26,8 @@ export interface ActorGiven extends Partial<ServerActorOptions> {
 }
 
 /** A state machine that does nothing, except for the methods in `overrides`. */
-export function stateMachineOf(parts: Partial<BytesStateMachine> = {}): BytesStateMachine {
-  return { apply: () => undefined, snapshot: () => [], restore: () => {}, ...parts };
+export function stateMachineOf(overrides: Partial<BytesStateMachine> = {}): BytesStateMachine {
+  return { apply: () => undefined, snapshot: () => [], restore: () => {}, ...overrides };
 }
 
 /** A state machine whose state is the list of the first byte of each command. */
@@ -57,16 +57,16 @@ export class ActorStage {
   readonly failures: Error[] = [];
   /** The result of each completed start. */
   readonly started: (Error | undefined)[] = [];
-  readonly #others = new Map<ServerId, Transport>();
+  readonly #peers = new Map<ServerId, Transport>();
 
-  constructor(given: ActorGiven = {}) {
-    const { clock = new ManualClock() } = given;
+  constructor(options: ActorGiven = {}) {
+    const { clock = new ManualClock() } = options;
     this.clock = clock;
-    this.voters = given.voters ?? threeServers;
+    this.voters = options.voters ?? threeServers;
     const defer = (run: () => void) => clock.defer(run);
     const network = memoryNetwork({ defer });
     const servers = Object.fromEntries(this.voters.map((id) => [id, id]));
-    this.store = new WatchedStore(given.store ?? memoryStore({ defer }));
+    this.store = new WatchedStore(options.store ?? memoryStore({ defer }));
     this.actor = new ServerActor({
       id: 'S1',
       clusterId,
@@ -75,7 +75,7 @@ export class ActorStage {
       transport: network.transport('S1'),
       clock,
       random: { integer: () => 0 },
-      ...given,
+      ...options,
       store: this.store,
     });
     this.actor.applied$.subscribe(({ entry }) => this.applied.push(entry));
@@ -83,14 +83,14 @@ export class ActorStage {
       if (event.type === 'failed') this.failures.push(event.error);
       if (event.type !== 'changed') this.events.push(event);
     });
-    for (const id of this.voters.slice(1)) this.#play(id, network.transport(id), servers);
+    for (const id of this.voters.slice(1)) this.#addPeer(id, network.transport(id), servers);
   }
 
-  #play(id: ServerId, transport: Transport, servers: Readonly<Record<ServerId, string>>): void {
+  #addPeer(id: ServerId, transport: Transport, servers: Readonly<Record<ServerId, string>>): void {
     transport.messages$.subscribe((message) => this.sent.push({ to: id, message }));
     const identity = { clusterId, serverId: id, storeId: id, servers, knownStores: {} };
     transport.open(identity, () => {});
-    this.#others.set(id, transport);
+    this.#peers.set(id, transport);
   }
 
   // ---- inputs
@@ -120,7 +120,7 @@ export class ActorStage {
 
   /** Sends the actor a message, which arrives in the next tick. */
   tell(message: Message): void {
-    this.#others.get(message.from)!.send('S1', 0, message);
+    this.#peers.get(message.from)!.send('S1', 0, message);
   }
 
   // ---- shortcuts to a role
@@ -186,14 +186,14 @@ export class ActorStage {
   /** Proposes a command and collects its outcomes. Returns undefined if it is rejected. */
   proposes(...bytes: number[]) {
     const endings: EntryOutcome[] = [];
-    const place = this.#propose(bytes, (outcome) => endings.push(outcome));
-    return 'index' in place ? { ...place, endings } : undefined;
+    const result = this.#propose(bytes, (outcome) => endings.push(outcome));
+    return 'index' in result ? { ...result, endings } : undefined;
   }
 
   /** Proposes a command. Returns the rejection, or undefined if it is accepted. */
   refusal(...bytes: number[]): Exclude<Place, { index: number }> | undefined {
-    const place = this.#propose(bytes, () => {});
-    return 'refusal' in place ? place : undefined;
+    const result = this.#propose(bytes, () => {});
+    return 'refusal' in result ? result : undefined;
   }
 
   #propose(bytes: readonly number[], settle: Settle): Place {
@@ -202,14 +202,14 @@ export class ActorStage {
 
   /** Requests a read, and collects the results: `ok` or the reason for rejection. */
   reads(): string[] {
-    const answers: string[] = [];
-    this.actor.read((refusal) => answers.push(refusal ?? 'ok'));
-    return answers;
+    const results: string[] = [];
+    this.actor.read((refusal) => results.push(refusal ?? 'ok'));
+    return results;
   }
 }
 
 /** Creates a harness with a {@link listStateMachine}. */
-export function listStage(given: ActorGiven = {}) {
+export function listStage(options: ActorGiven = {}) {
   const { state, stateMachine } = listStateMachine();
-  return { s1: new ActorStage({ stateMachine, ...given }), state };
+  return { s1: new ActorStage({ stateMachine, ...options }), state };
 }

@@ -13,12 +13,12 @@ export type Case = (start: Start) => void;
 export type Cases = Readonly<Record<string, Case>>;
 
 /** Starts the unmodified server. */
-export const start: Start = (given?: Given) => new Stage(given);
+export const start: Start = (setup?: Given) => new Stage(setup);
 
 /** Registers `cases` as tests, but only if `file` is being run rather than imported. */
 export function runCases(file: string, topic: string, cases: Cases): void {
   if (expect.getState().testPath !== file) return;
   describe(topic, () => {
-    for (const [sentence, play] of Object.entries(cases)) it(sentence, () => play(start));
+    for (const [title, play] of Object.entries(cases)) it(title, () => play(start));
   });
 }

@@ -19,19 +19,22 @@ const total = fromReducer({
 /** A counter whose watches never fire. */
 const counter: typeof total = (id) => ({ ...total(id), watch: () => () => {} });
 
-export type Counter = Server<number, number, void, number>;
+export type CounterServer = Server<number, number, void, number>;
 
 /**
  * Starts all servers and waits for a leader. Each server's address is its id, but it was
  * bootstrapped with another one, such as `old a`.
  */
-export async function changingCluster(founders: readonly string[], newcomers: readonly string[]) {
+export async function changingCluster(
+  initialMembers: readonly string[],
+  joiningServers: readonly string[],
+) {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer });
-  const addresses = (ids: readonly string[], place = '') =>
-    Object.fromEntries(ids.map((id) => [id, `${place}${id}`]));
-  const servers = new Map<string, Counter>();
+  const addresses = (ids: readonly string[], prefix = '') =>
+    Object.fromEntries(ids.map((id) => [id, `${prefix}${id}`]));
+  const servers = new Map<string, CounterServer>();
 
   /** Advances the clock until the promise settles, for at most 20 s. */
   async function wait<T>(promise: Promise<T>): Promise<T> {
@@ -47,16 +50,16 @@ export async function changingCluster(founders: readonly string[], newcomers: re
     return isSettled ? promise : Promise.reject(new Error('not settled within 20 s'));
   }
 
-  for (const id of [...founders, ...newcomers]) {
+  for (const id of [...initialMembers, ...joiningServers]) {
     const store = memoryStore({ defer });
-    const self = { id, cluster: 'proof', store };
-    if (newcomers.includes(id)) await wait(joinServer(self));
-    else await wait(foundServer({ ...self, servers: addresses(founders, 'old ') }));
-    const known = addresses(newcomers.includes(id) ? [id] : founders);
+    const identity = { id, cluster: 'proof', store };
+    if (joiningServers.includes(id)) await wait(joinServer(identity));
+    else await wait(foundServer({ ...identity, servers: addresses(initialMembers, 'old ') }));
+    const knownServers = addresses(joiningServers.includes(id) ? [id] : initialMembers);
     const transport = network.transport(id);
     const server = createServer({
-      ...self,
-      servers: known,
+      ...identity,
+      servers: knownServers,
       stateMachine: counter,
       transport,
       clock,
@@ -65,18 +68,24 @@ export async function changingCluster(founders: readonly string[], newcomers: re
     await wait(server.start());
   }
 
-  function leader(): Counter {
+  function leader(): CounterServer {
     for (let tries = 0; tries < 100; tries++) {
-      const leads = [...servers.values()].find((server) => server.status().role === 'leader');
-      if (leads !== undefined) return leads;
+      const current = [...servers.values()].find((server) => server.status().role === 'leader');
+      if (current !== undefined) return current;
       clock.advance(50);
     }
     throw new Error('no leader after 5 s');
   }
 
   /** Sends a raw client request to a server, and returns the response. */
-  function asks(id: string, kind: ForwardRequest['kind'], what?: unknown): Promise<ForwardAnswer> {
-    const bytes = new TextEncoder().encode(typeof what === 'string' ? what : JSON.stringify(what));
+  function asks(
+    id: string,
+    kind: ForwardRequest['kind'],
+    payload?: unknown,
+  ): Promise<ForwardAnswer> {
+    const bytes = new TextEncoder().encode(
+      typeof payload === 'string' ? payload : JSON.stringify(payload),
+    );
     const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
     const { port } = insideOf(servers.get(id)!);
     return wait(new Promise((resolve) => port.request(request, resolve)));

@@ -5,7 +5,7 @@
 import { dropStale, updateTerm } from '../../machines/raft.js';
 
 /** The configuration of one transition. */
-export interface Line {
+export interface TransitionConfig {
   readonly guard?: string;
   readonly target?: string;
   readonly reenter?: boolean;
@@ -16,21 +16,21 @@ export interface Line {
 export interface State {
   readonly entry?: string;
   readonly exit?: string;
-  readonly always?: string | Line | readonly Line[];
-  readonly on?: Readonly<Record<string, string | Line | readonly Line[]>>;
+  readonly always?: string | TransitionConfig | readonly TransitionConfig[];
+  readonly on?: Readonly<Record<string, string | TransitionConfig | readonly TransitionConfig[]>>;
   readonly initial?: string;
   readonly states?: Readonly<Record<string, State>>;
 }
 
 /** A chart, or a part of one, with one element removed. */
-export interface Mutant<T> {
+export interface ChartMutant<T> {
   /** A description of the removed element. */
   readonly lacks: string;
   readonly rest: T;
 }
 
 /** Yields every variant of a chart that lacks one part. */
-export function* withoutOnePart(state: State, path = ''): Generator<Mutant<State>> {
+export function* withoutOnePart(state: State, path = ''): Generator<ChartMutant<State>> {
   const { entry, exit, always = [], on = {}, states = {} } = state;
   if (entry !== undefined) {
     yield { lacks: `${path}entry ${entry}`, rest: { ...state, entry: undefined } };
@@ -38,11 +38,11 @@ export function* withoutOnePart(state: State, path = ''): Generator<Mutant<State
   if (exit !== undefined) {
     yield { lacks: `${path}exit ${exit}`, rest: { ...state, exit: undefined } };
   }
-  for (const { lacks, rest } of withoutOneLine(linesOf(always))) {
+  for (const { lacks, rest } of withoutOneTransition(transitionListOf(always))) {
     yield { lacks: `${path}always ${lacks}`, rest: { ...state, always: rest } };
   }
-  for (const [event, lines] of Object.entries(on)) {
-    for (const { lacks, rest } of withoutOneLine(linesOf(lines))) {
+  for (const [event, transitions] of Object.entries(on)) {
+    for (const { lacks, rest } of withoutOneTransition(transitionListOf(transitions))) {
       yield { lacks: `${path}${event} ${lacks}`, rest: { ...state, on: { ...on, [event]: rest } } };
     }
   }
@@ -53,14 +53,16 @@ export function* withoutOnePart(state: State, path = ''): Generator<Mutant<State
   }
 }
 
-function* withoutOneLine(lines: readonly Line[]): Generator<Mutant<readonly Line[]>> {
-  for (const [i, line] of lines.entries()) {
+function* withoutOneTransition(
+  transitions: readonly TransitionConfig[],
+): Generator<ChartMutant<readonly TransitionConfig[]>> {
+  for (const [i, transition] of transitions.entries()) {
     const number = `line ${i + 1}`;
-    yield { lacks: `${number} (${summary(line)})`, rest: lines.toSpliced(i, 1) };
-    for (const { lacks, rest } of withoutOneWord(line)) {
+    yield { lacks: `${number} (${summary(transition)})`, rest: transitions.toSpliced(i, 1) };
+    for (const { lacks, rest } of withoutOneField(transition)) {
       // The target and actions of a shared transition are tested once, for all roles together.
-      if (isShared(line) && rest.guard === line.guard) continue;
-      yield { lacks: `${number}, ${lacks}`, rest: lines.toSpliced(i, 1, rest) };
+      if (isShared(transition) && rest.guard === transition.guard) continue;
+      yield { lacks: `${number}, ${lacks}`, rest: transitions.toSpliced(i, 1, rest) };
     }
   }
 }
@@ -68,33 +70,37 @@ function* withoutOneLine(lines: readonly Line[]): Generator<Mutant<readonly Line
 /**
  * Yields every variant of a transition that lacks its guard, its target, `reenter` or an action.
  */
-export function* withoutOneWord(line: Line): Generator<Mutant<Line>> {
-  const actions = [line.actions ?? []].flat() as string[];
-  if (line.guard !== undefined) {
-    yield { lacks: `guard ${line.guard}`, rest: { ...line, guard: undefined } };
+export function* withoutOneField(
+  transition: TransitionConfig,
+): Generator<ChartMutant<TransitionConfig>> {
+  const actions = [transition.actions ?? []].flat() as string[];
+  if (transition.guard !== undefined) {
+    yield { lacks: `guard ${transition.guard}`, rest: { ...transition, guard: undefined } };
   }
-  if (line.target !== undefined) {
-    yield { lacks: `target ${line.target}`, rest: { ...line, target: undefined } };
+  if (transition.target !== undefined) {
+    yield { lacks: `target ${transition.target}`, rest: { ...transition, target: undefined } };
   }
-  if (line.reenter !== undefined) {
-    yield { lacks: 'reenter', rest: { ...line, reenter: undefined } };
+  if (transition.reenter !== undefined) {
+    yield { lacks: 'reenter', rest: { ...transition, reenter: undefined } };
   }
   for (const [i, action] of actions.entries()) {
     if (action === 'ignore') continue; // Removing `ignore` changes nothing.
-    yield { lacks: `action ${action}`, rest: { ...line, actions: actions.toSpliced(i, 1) } };
+    yield { lacks: `action ${action}`, rest: { ...transition, actions: actions.toSpliced(i, 1) } };
   }
 }
 
-function isShared(line: unknown): boolean {
-  return line === updateTerm || line === dropStale;
+function isShared(transition: unknown): boolean {
+  return transition === updateTerm || transition === dropStale;
 }
 
 /** Normalizes the transitions for one event to an array. */
-export function linesOf(lines: string | Line | readonly Line[]): readonly Line[] {
-  if (typeof lines === 'string') return [{ target: lines }];
-  return [lines].flat() as Line[];
+export function transitionListOf(
+  transitions: string | TransitionConfig | readonly TransitionConfig[],
+): readonly TransitionConfig[] {
+  if (typeof transitions === 'string') return [{ target: transitions }];
+  return [transitions].flat() as TransitionConfig[];
 }
 
-function summary({ guard, target, actions }: Line): string {
+function summary({ guard, target, actions }: TransitionConfig): string {
   return [guard ?? 'else', target && `to ${target}`, actions].flat().filter(Boolean).join(' ');
 }

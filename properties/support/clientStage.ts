@@ -31,7 +31,7 @@ export const refused = (
 });
 
 /** Creates a client with a manual clock, and records its calls and outcomes. */
-export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard = () => {}) {
+export function clientStage(settings: Partial<ClientSettings> = {}, onStep: Heard = () => {}) {
   const stepper = createClientStepper({ retryMinMs: 20, retryMaxMs: 80, ...settings });
   const sends: Send[] = [];
   const outcomes: string[] = [];
@@ -40,21 +40,21 @@ export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard
   let wakeMs = Number.POSITIVE_INFINITY;
   let hasStopped = false;
   const tell = (event: DistributiveOmit<ClientEvent, 'atMs'>) => {
-    const happening = { ...event, atMs } as ClientEvent;
+    const timedEvent = { ...event, atMs } as ClientEvent;
     const { state, context } = stepper;
-    const effects = stepper.step(happening);
-    heard(state, context, happening, stepper.state);
+    const effects = stepper.step(timedEvent);
+    onStep(state, context, timedEvent, stepper.state);
     for (const effect of effects) {
       if (effect.type === 'send') sends.push(effect);
       if (effect.type === 'stopped') hasStopped = true;
       if (effect.type === 'wakeBy') wakeMs = Math.min(wakeMs, effect.atMs);
       if (effect.type !== 'settle') continue;
       const { outcome } = effect;
-      const how = 'cause' in outcome ? `${outcome.type} ${outcome.cause}` : outcome.type;
-      outcomes.push(`${effect.number} ${how}`);
+      const summary = 'cause' in outcome ? `${outcome.type} ${outcome.cause}` : outcome.type;
+      outcomes.push(`${effect.number} ${summary}`);
     }
   };
-  const ask = (kind: 'command' | 'query', timeoutMs: number, bytes = noBytes) => {
+  const request = (kind: 'command' | 'query', timeoutMs: number, bytes = noBytes) => {
     number++;
     tell({ type: 'ask', number, kind, bytes, timeoutMs });
     return number;
@@ -64,11 +64,11 @@ export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard
     sends,
     outcomes,
     tell,
-    command: (timeoutMs = 1_000, bytes = noBytes) => ask('command', timeoutMs, bytes),
-    query: (timeoutMs = 1_000, bytes = noBytes) => ask('query', timeoutMs, bytes),
+    command: (timeoutMs = 1_000, bytes = noBytes) => request('command', timeoutMs, bytes),
+    query: (timeoutMs = 1_000, bytes = noBytes) => request('query', timeoutMs, bytes),
     /** Responds to the call at `index` in `sends`. A negative index counts from the end. */
-    answer: (place: number, answer: CallAnswer) => {
-      const send = sends.at(place)!;
+    answer: (index: number, answer: CallAnswer) => {
+      const send = sends.at(index)!;
       tell({ type: 'answered', number: send.number, attempt: send.attempt, answer });
     },
     /** Advances time, and wakes the client at the times that it requested. */
@@ -82,7 +82,7 @@ export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard
       atMs = endMs;
     },
     /** Returns the calls sent since the last use of this function, as text. */
-    sent: () => sends.splice(0).map(({ call }) => textOf(call)),
+    sent: () => sends.splice(0).map(({ call }) => describeCall(call)),
     hasStopped: () => hasStopped,
     wakeMs: () => wakeMs,
   };
@@ -90,18 +90,18 @@ export function clientStage(settings: Partial<ClientSettings> = {}, heard: Heard
 
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never;
 
-function textOf({ kind, sessionId, sequence, firstUnacknowledged }: Send['call']): string {
-  const place = kind === 'command' ? `${sequence} from ${firstUnacknowledged}` : '';
-  return `${kind} ${sessionId === 0 ? '' : `${sessionId}/`}${place}`.trim();
+function describeCall({ kind, sessionId, sequence, firstUnacknowledged }: Send['call']): string {
+  const sequenceText = kind === 'command' ? `${sequence} from ${firstUnacknowledged}` : '';
+  return `${kind} ${sessionId === 0 ? '' : `${sessionId}/`}${sequenceText}`.trim();
 }
 
 /** Creates a harness whose client has opened session 10 and has no request pending. */
 export function openedStage(settings: Partial<ClientSettings> = {}) {
-  const stage = clientStage(settings);
-  stage.command();
-  stage.answer(0, done(10));
-  stage.answer(1, done(11));
-  stage.outcomes.splice(0);
-  stage.sends.splice(0);
-  return stage;
+  const harness = clientStage(settings);
+  harness.command();
+  harness.answer(0, done(10));
+  harness.answer(1, done(11));
+  harness.outcomes.splice(0);
+  harness.sends.splice(0);
+  return harness;
 }

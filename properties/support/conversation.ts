@@ -12,20 +12,20 @@ const messagesMax = 10_000;
  * messages.
  */
 export function converse(...servers: readonly Stage[]): readonly Message[] {
-  const underWay: { to: ServerId; message: Message }[] = [];
-  const listen = (server: Stage) => {
-    underWay.push(...server.sends);
-    if (server.writes.length > 0) listen(server.saves());
+  const inFlight: { to: ServerId; message: Message }[] = [];
+  const collectOutput = (server: Stage) => {
+    inFlight.push(...server.sends);
+    if (server.writes.length > 0) collectOutput(server.saves());
   };
-  servers.forEach(listen);
+  servers.forEach(collectOutput);
   const delivered: Message[] = [];
-  for (let next = 0; next < underWay.length; next++) {
+  for (let next = 0; next < inFlight.length; next++) {
     if (delivered.length === messagesMax) throw new Error('the servers never stop sending');
-    const { to, message } = underWay[next]!;
+    const { to, message } = inFlight[next]!;
     const server = servers.find(({ context }) => context.id === to);
     if (server === undefined) continue;
     delivered.push(message);
-    listen(server.receives(message));
+    collectOutput(server.receives(message));
   }
   return delivered;
 }

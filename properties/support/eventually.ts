@@ -5,8 +5,8 @@ import { vi } from 'vitest';
 export const patienceMs = 240_000;
 
 /** Retries `attempt` until it does not throw. On timeout, rejects with its last error. */
-export function eventually<T>(ask: () => T | Promise<T>): Promise<T> {
-  return vi.waitFor(ask, { timeout: patienceMs, interval: 20 });
+export function eventually<T>(attempt: () => T | Promise<T>): Promise<T> {
+  return vi.waitFor(attempt, { timeout: patienceMs, interval: 20 });
 }
 
 /** Sleeps briefly between two attempts. Tests must not depend on the duration. */

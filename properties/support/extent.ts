@@ -15,10 +15,10 @@ declare module 'vitest' {
 export const triesAll = inject('triesAll');
 
 /** Returns all items under `test:all`, and otherwise `count` evenly spaced ones. */
-export function sampleOf<T>(all: readonly T[], count: number): readonly T[] {
-  if (triesAll || all.length <= count) return all;
+export function sampleOf<T>(items: readonly T[], count: number): readonly T[] {
+  if (triesAll || items.length <= count) return items;
   return Array.from(
     { length: count },
-    (_, i) => all[Math.floor(((i + 0.5) * all.length) / count)]!,
+    (_, i) => items[Math.floor(((i + 0.5) * items.length) / count)]!,
   );
 }

@@ -5,7 +5,7 @@ import type { Heal } from '../../sim/faults/heal.js';
 import { Weather } from '../../sim/network/activeFaults.js';
 import type { VirtualClock } from '../../sim/time/virtualClock.js';
 
-export interface FaultyWeather {
+export interface NetworkFaultHarness {
   readonly weather: Weather;
   /** Starts a fault, at `server` if the fault has a target. Returns the function that ends it. */
   readonly begin: (fault: Fault, server?: number) => Heal;
@@ -13,20 +13,20 @@ export interface FaultyWeather {
   readonly mattered: () => number;
 }
 
-export function faultyWeather(clock: VirtualClock, seed = 1, count = 3): FaultyWeather {
+export function faultyWeather(clock: VirtualClock, seed = 1, serverCount = 3): NetworkFaultHarness {
   const weather = new Weather();
-  let differences = 0;
+  let effectCount = 0;
   return {
     weather,
     begin: (fault, server) => {
       const host = server === undefined ? undefined : ({ number: server } as never);
-      const hosts = Array.from({ length: count }, (_, number) => ({ number })) as never;
+      const hosts = Array.from({ length: serverCount }, (_, number) => ({ number })) as never;
       const dur = Number.POSITIVE_INFINITY;
-      const mattered = () => differences++;
+      const mattered = () => effectCount++;
       const wishForMembers = () => () => {};
-      const around = { hosts, seed, clock, weather, wishForMembers };
-      return begin({ fault, dur, number: 1, host, mattered, ...around });
+      const environment = { hosts, seed, clock, weather, wishForMembers };
+      return begin({ fault, dur, number: 1, host, mattered, ...environment });
     },
-    mattered: () => differences,
+    mattered: () => effectCount,
   };
 }

@@ -10,7 +10,7 @@ import type { EventOf, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Role } from '../../machines/server.js';
 
-export interface Start {
+export interface Figure2Options {
   readonly role: Role;
   readonly currentTerm: number;
   /** The terms of the log's entries. */
@@ -22,7 +22,7 @@ export interface Start {
   readonly electionTimeoutMaxMs: number;
 }
 
-const me = 'S1';
+const selfId = 'S1';
 
 export class Figure2 {
   role: Role;
@@ -34,19 +34,19 @@ export class Figure2 {
   /** Whether the last request was granted or succeeded. Undefined if it got no response. */
   answer: boolean | undefined;
   log: number[];
-  readonly #start: Start;
+  readonly #start: Figure2Options;
   /** The time of the last message from a leader of any term. */
-  #leaderMs = -Infinity;
+  #leaderContactMs = -Infinity;
   /** The time of the last response from each follower. */
-  #heardMs = new Map<ServerId, number>();
+  #contactMs = new Map<ServerId, number>();
   /** The start time of the current leadership transfer, if there is one. */
-  #handingOverMs: number | undefined;
+  #transferStartMs: number | undefined;
   #disk: EventOf<'diskChanged'>['disk'] = 'ok';
   #granted = new Set<ServerId>();
   #refused = new Set<ServerId>();
   #matchIndex = new Map<ServerId, number>();
 
-  constructor(start: Start) {
+  constructor(start: Figure2Options) {
     this.#start = start;
     this.role = start.role;
     this.currentTerm = start.currentTerm;
@@ -65,19 +65,19 @@ export class Figure2 {
     }
     if (event.type === 'diskChanged') this.#disk = event.disk;
     if (event.type === 'timer.election') this.#timeOut();
-    if (event.type === 'timer.heartbeat') this.#beat(event);
-    if (event.type === 'TransferLeadership') this.#handOver(event.to, event.atMs);
+    if (event.type === 'timer.heartbeat') this.#onHeartbeat(event);
+    if (event.type === 'TransferLeadership') this.#startTransfer(event.to, event.atMs);
     if (event.type === 'PreVoteRequest') this.answer = this.#wouldVote(event);
     if (event.type === 'RequestVoteRequest') this.#requestVote(event);
     if (event.type === 'AppendEntriesRequest') this.#appendEntries(event);
     if (event.type === 'PreVoteResponse') this.#countPreVote(event);
     if (event.type === 'RequestVoteResponse') this.#countVote(event);
-    if (event.type === 'AppendEntriesResponse') this.#countAnswer(event);
+    if (event.type === 'AppendEntriesResponse') this.#countAppendResponse(event);
     if (event.type === 'InstallSnapshotRequest') this.#followLeader(event);
     if (event.type === 'InstallSnapshotResponse') this.#countInstall(event);
     if (event.type === 'TimeoutNowRequest') this.#timeOutNow(event);
     if (event.type === 'persisted' && event.number > 0) this.#countItself();
-    const mayAppend = this.role === 'leader' && this.#handingOverMs === undefined;
+    const mayAppend = this.role === 'leader' && this.#transferStartMs === undefined;
     if (event.type === 'ClientRequest' && mayAppend) {
       this.log.push(...event.proposals.map(() => this.currentTerm));
     }
@@ -86,16 +86,16 @@ export class Figure2 {
   #enter(role: Role, atMs = 0): void {
     this.role = role;
     this.entered.push(role);
-    this.#granted = new Set(role === 'preCandidate' ? [me] : []);
+    this.#granted = new Set(role === 'preCandidate' ? [selfId] : []);
     this.#refused = new Set();
-    this.#handingOverMs = undefined;
+    this.#transferStartMs = undefined;
     if (role === 'candidate') {
       this.currentTerm++;
-      this.votedFor = me;
+      this.votedFor = selfId;
     }
     if (role === 'leader') {
       this.#matchIndex.clear();
-      for (const id of this.#start.voters) this.#heardMs.set(id, atMs);
+      for (const id of this.#start.voters) this.#contactMs.set(id, atMs);
       this.log.push(this.currentTerm);
     }
   }
@@ -111,34 +111,35 @@ export class Figure2 {
   }
 
   get #mayCampaign(): boolean {
-    return this.#disk === 'ok' && this.#start.voters.includes(me);
+    return this.#disk === 'ok' && this.#start.voters.includes(selfId);
   }
 
   /** Handles the heartbeat timer. Stepping down without a quorum takes priority. */
-  #beat({ atMs }: { readonly atMs: number }): void {
+  #onHeartbeat({ atMs }: { readonly atMs: number }): void {
     if (this.role !== 'leader') return;
     const { electionTimeoutMaxMs } = this.#start;
-    if (!this.#isHeard(atMs, electionTimeoutMaxMs)) return this.#enter('follower');
-    if (this.#handingOverMs === undefined) {
-      if (this.#disk !== 'ok') this.#handOver(undefined, atMs);
-    } else if (atMs - this.#handingOverMs >= electionTimeoutMaxMs) {
-      this.#handingOverMs = undefined;
+    if (!this.#hasQuorumContact(atMs, electionTimeoutMaxMs)) return this.#enter('follower');
+    if (this.#transferStartMs === undefined) {
+      if (this.#disk !== 'ok') this.#startTransfer(undefined, atMs);
+    } else if (atMs - this.#transferStartMs >= electionTimeoutMaxMs) {
+      this.#transferStartMs = undefined;
     }
   }
 
   /** Starts a transfer to `to` or any responsive voter, once an entry of this term is committed. */
-  #handOver(to: ServerId | undefined, atMs: number): void {
+  #startTransfer(to: ServerId | undefined, atMs: number): void {
     const isEstablished = this.log[this.commitIndex - 1] === this.currentTerm;
-    if (this.role !== 'leader' || !isEstablished || this.#handingOverMs !== undefined) return;
+    if (this.role !== 'leader' || !isEstablished || this.#transferStartMs !== undefined) return;
     const { voters, electionTimeoutMinMs } = this.#start;
-    const others = voters.filter((id) => id !== me);
-    const isAble = (id: ServerId) => atMs - this.#heardMs.get(id)! < electionTimeoutMinMs;
-    if (to === undefined ? others.some(isAble) : others.includes(to)) this.#handingOverMs = atMs;
+    const others = voters.filter((id) => id !== selfId);
+    const isResponsive = (id: ServerId) => atMs - this.#contactMs.get(id)! < electionTimeoutMinMs;
+    if (to === undefined ? others.some(isResponsive) : others.includes(to))
+      this.#transferStartMs = atMs;
   }
 
-  #isHeard(atMs: number, withinMs: number): boolean {
-    const isHeard = (id: ServerId) => atMs - (this.#heardMs.get(id) ?? -Infinity) < withinMs;
-    return this.#isMajority((id) => id === me || isHeard(id));
+  #hasQuorumContact(atMs: number, withinMs: number): boolean {
+    const isInContact = (id: ServerId) => atMs - (this.#contactMs.get(id) ?? -Infinity) < withinMs;
+    return this.#isMajority((id) => id === selfId || isInContact(id));
   }
 
   // ---- RequestVote
@@ -149,8 +150,8 @@ export class Figure2 {
 
   #isLeaderLive({ atMs }: { readonly atMs: number }): boolean {
     const { electionTimeoutMinMs } = this.#start;
-    if (this.role === 'follower') return atMs - this.#leaderMs < electionTimeoutMinMs;
-    return this.role === 'leader' && this.#isHeard(atMs, electionTimeoutMinMs);
+    if (this.role === 'follower') return atMs - this.#leaderContactMs < electionTimeoutMinMs;
+    return this.role === 'leader' && this.#hasQuorumContact(atMs, electionTimeoutMinMs);
   }
 
   #isUpToDate(event: { readonly lastLogTerm: number; readonly lastLogIndex: number }): boolean {
@@ -166,8 +167,8 @@ export class Figure2 {
 
   #requestVote(event: EventOf<'RequestVoteRequest'>): void {
     const isFree = this.votedFor === undefined || this.votedFor === event.from;
-    const isAskable = this.role === 'follower' || this.role === 'preCandidate';
-    this.answer = isAskable && event.term === this.currentTerm && isFree && this.#isUpToDate(event);
+    const canVote = this.role === 'follower' || this.role === 'preCandidate';
+    this.answer = canVote && event.term === this.currentTerm && isFree && this.#isUpToDate(event);
     if (!this.answer) return;
     this.votedFor = event.from;
     this.#enter('follower');
@@ -215,40 +216,40 @@ export class Figure2 {
   #followLeader({ term, atMs }: { readonly term: number; readonly atMs: number }): boolean {
     if (term < this.currentTerm || this.role === 'leader') return false;
     this.#enter('follower');
-    this.#leaderMs = atMs;
+    this.#leaderContactMs = atMs;
     return true;
   }
 
   #countInstall(event: EventOf<'InstallSnapshotResponse'>): void {
     if (this.role !== 'leader' || event.term !== this.currentTerm) return;
-    this.#heardMs.set(event.from, event.atMs);
+    this.#contactMs.set(event.from, event.atMs);
     if (event.isInstalled) this.#noteMatch(event.from, event.baseIndex);
   }
 
-  #countAnswer(event: EventOf<'AppendEntriesResponse'>): void {
+  #countAppendResponse(event: EventOf<'AppendEntriesResponse'>): void {
     if (this.role !== 'leader' || event.term !== this.currentTerm) return;
-    this.#heardMs.set(event.from, event.atMs);
+    this.#contactMs.set(event.from, event.atMs);
     if (event.success) this.#noteMatch(event.from, event.matchIndex);
   }
 
   #countItself(): void {
-    this.#granted.add(me);
+    this.#granted.add(selfId);
     if (this.role === 'candidate') this.#becomeLeaderIfElected();
-    else if (this.role === 'leader') this.#noteMatch(me, this.log.length);
+    else if (this.role === 'leader') this.#noteMatch(selfId, this.log.length);
   }
 
   /** Rules for Servers, Leaders 4. */
   #noteMatch(id: ServerId, index: number): void {
     this.#matchIndex.set(id, Math.max(index, this.#matchIndex.get(id) ?? 0));
     for (let n = this.log.length; n > this.commitIndex; n--) {
-      const holds = (server: ServerId) => (this.#matchIndex.get(server) ?? 0) >= n;
-      if (this.log[n - 1] !== this.currentTerm || !this.#isMajority(holds)) continue;
+      const hasEntry = (server: ServerId) => (this.#matchIndex.get(server) ?? 0) >= n;
+      if (this.log[n - 1] !== this.currentTerm || !this.#isMajority(hasEntry)) continue;
       this.commitIndex = n;
     }
   }
 
-  #isMajority(holds: (id: ServerId) => boolean): boolean {
+  #isMajority(predicate: (id: ServerId) => boolean): boolean {
     const { voters } = this.#start;
-    return voters.filter(holds).length * 2 > voters.length;
+    return voters.filter(predicate).length * 2 > voters.length;
   }
 }

@@ -27,7 +27,7 @@ import {
 export type Happening = (snapshot: ServerSnapshot) => ServerEvent;
 
 /** The random parameters of a message. Each message type interprets them in its own way. */
-interface Choice {
+interface MessageParameters {
   readonly from: ServerId;
   /** Usually the server's own term, sometimes one lower or higher. */
   readonly term: number;
@@ -39,7 +39,7 @@ interface Choice {
 /** Event times: zero, within the shortest election timeout, and after the longest. */
 const atMs = fc.constantFrom(0, 0, 150, 1_000);
 
-const choice = fc.record({
+const parameters = fc.record({
   from: fc.constantFrom('S2', 'S3'),
   newer: fc.constantFrom(...Array<number>(14).fill(0), -1, 1),
   isYes: fc.constantFrom(true, true, false),
@@ -48,8 +48,11 @@ const choice = fc.record({
 });
 
 /** A generator for one message type, with its weight. */
-function said(weight: number, message: (choice: Choice, context: ServerContext) => Message) {
-  const arbitrary = choice.map(
+function weightedMessage(
+  weight: number,
+  message: (parameters: MessageParameters, context: ServerContext) => Message,
+) {
+  const arbitrary = parameters.map(
     ({ newer, ...chosen }): Happening =>
       ({ context }) => {
         const term = context.currentTerm + newer;
@@ -62,22 +65,24 @@ function said(weight: number, message: (choice: Choice, context: ServerContext) 
 const lastTermOf = (isYes: boolean) => (isYes ? 1_000 : 0);
 
 const elections = [
-  said(1, ({ from, term, isYes }) => requestPreVote({ from, term, lastTerm: lastTermOf(isYes) })),
-  said(1, ({ from, term, isYes, count }) =>
+  weightedMessage(1, ({ from, term, isYes }) =>
+    requestPreVote({ from, term, lastTerm: lastTermOf(isYes) }),
+  ),
+  weightedMessage(1, ({ from, term, isYes, count }) =>
     requestVote({ from, term, lastTerm: lastTermOf(isYes), isTransfer: count === 0 }),
   ),
-  said(4, ({ from, term, isYes: granted }, { currentTerm }) =>
+  weightedMessage(4, ({ from, term, isYes: granted }, { currentTerm }) =>
     preVote({ from, term, forTerm: currentTerm + 1, granted }),
   ),
-  said(6, ({ from, term, isYes: granted }) => vote({ from, term, granted })),
+  weightedMessage(6, ({ from, term, isYes: granted }) => vote({ from, term, granted })),
 ];
 
 const appends = [
-  said(1, someEntries),
-  said(3, ({ from, term, count: round }, { log }) =>
+  weightedMessage(1, randomAppend),
+  weightedMessage(3, ({ from, term, count: round }, { log }) =>
     appended({ from, term, match: Math.min(round * 2, log.lastIndex), round }),
   ),
-  said(1, ({ from, term, isYes, count }, { log }) => {
+  weightedMessage(1, ({ from, term, isYes, count }, { log }) => {
     const prevIndex = log.lastIndex - (isYes ? 0 : 1);
     return conflicted({ from, term, prevIndex, conflictTerm: 0, conflictIndex: count + 1 });
   }),
@@ -86,13 +91,16 @@ const appends = [
 /** Each term has one fixed leader (Election Safety). */
 const leaderOf = (term: number): ServerId => (term % 2 === 0 ? 'S2' : 'S3');
 /** Avoids the term that this server leads, in which no other leader can exist. */
-const ledTerm = (term: number, { leadership, currentTerm }: ServerContext): number =>
+const otherLeaderTerm = (term: number, { leadership, currentTerm }: ServerContext): number =>
   leadership !== undefined && term === currentTerm ? term - 1 : term;
 
 /** AppendEntries that extend, overwrite, repeat or leave a gap, but keep committed entries. */
-function someEntries({ term: wanted, isYes, count }: Choice, context: ServerContext): Message {
+function randomAppend(
+  { term: wanted, isYes, count }: MessageParameters,
+  context: ServerContext,
+): Message {
   const { log, commitIndex } = context;
-  const term = ledTerm(wanted, context);
+  const term = otherLeaderTerm(wanted, context);
   const prevIndex = Math.max(commitIndex, log.lastIndex + 1 - count);
   return appendEntries({
     from: leaderOf(term),
@@ -105,19 +113,19 @@ function someEntries({ term: wanted, isYes, count }: Choice, context: ServerCont
 }
 
 const snapshots = [
-  said(1, ({ term: wanted, isYes, count }, context) => {
+  weightedMessage(1, ({ term: wanted, isYes, count }, context) => {
     const { log, installation } = context;
-    const term = ledTerm(wanted, context);
+    const term = otherLeaderTerm(wanted, context);
     const { index } = installation?.base ?? { index: log.lastIndex + count - 2 };
     const offset = isYes ? (installation?.offset ?? 0) : 0;
     const isLast = count < 3;
     return installSnapshot({ from: leaderOf(term), term, index, entryTerm: term, offset, isLast });
   }),
-  said(2, ({ from, term, isYes, count }, { log, leadership }) => {
+  weightedMessage(2, ({ from, term, isYes, count }, { log, leadership }) => {
     const index = leadership?.progress[from]?.installing?.base.index ?? log.base.index;
     return installed({ from, term, index, ...(isYes ? { offset: count * 10 } : {}) });
   }),
-  said(1, ({ term }) => timeoutNow({ from: leaderOf(term), term })),
+  weightedMessage(1, ({ term }) => timeoutNow({ from: leaderOf(term), term })),
 ];
 
 const timers = fc
@@ -128,7 +136,7 @@ const timers = fc
         ({ type, atMs: at }) as ServerEvent,
   );
 
-const ownDisk = fc.constant<Happening>(({ context }) => ({
+const persistedEvents = fc.constant<Happening>(({ context }) => ({
   type: 'persisted',
   number: context.writeNumber,
   lastIndex: context.log.lastIndex,
@@ -136,7 +144,7 @@ const ownDisk = fc.constant<Happening>(({ context }) => ({
 }));
 
 /** Snapshot events from the server's disk. Committed entries are assumed to be applied. */
-const ownSnapshots = fc.nat(4).chain((count) =>
+const snapshotEvents = fc.nat(4).chain((count) =>
   fc.constantFrom<Happening>(
     ({ context: { log, commitIndex, configuration } }) => {
       const base = logBase(commitIndex, log.termAt(commitIndex) ?? 0);
@@ -182,9 +190,9 @@ export const happenings: fc.Arbitrary<Happening[]> = fc.array(
     ...appends,
     ...snapshots,
     { weight: 5, arbitrary: timers },
-    { weight: 5, arbitrary: ownDisk },
+    { weight: 5, arbitrary: persistedEvents },
     { weight: 4, arbitrary: clients },
-    { weight: 3, arbitrary: ownSnapshots },
+    { weight: 3, arbitrary: snapshotEvents },
     { weight: 1, arbitrary: disks },
   ),
   { maxLength: 80, size: 'max' },

@@ -6,15 +6,15 @@ import { triesAll } from './extent.js';
  * `fullSeedCount` seeds. Override with the environment, as in `SEEDS=2-9` and `ROWS=R17,S6`.
  */
 export function playedRows<T extends { readonly row: string }>(
-  all: readonly T[],
+  table: readonly T[],
   sample: readonly string[],
-  seedsOfAll = 1,
+  fullSeedCount = 1,
 ) {
-  const { SEEDS = triesAll ? `1-${seedsOfAll}` : '1', ROWS } = process.env;
+  const { SEEDS = triesAll ? `1-${fullSeedCount}` : '1', ROWS } = process.env;
   const [first = 1, last = first] = SEEDS.split('-').map(Number);
   const wanted = ROWS?.split(',') ?? (triesAll ? undefined : sample);
   return {
     seeds: Array.from({ length: last - first + 1 }, (_, i) => first + i),
-    rows: all.filter(({ row }) => wanted?.includes(row) ?? true),
+    rows: table.filter(({ row }) => wanted?.includes(row) ?? true),
   };
 }

@@ -15,22 +15,22 @@ import { onLinesTaken } from '../../machines/xstateInternals.js';
 type StateNode = AnyStateMachine['root'];
 
 /** A snapshot of the chart, with the effects of the step that led to it. */
-export type Situation = Snapshot<unknown> & {
+export type ChartState = Snapshot<unknown> & {
   readonly snapshot: ServerSnapshot;
   readonly effects: readonly Effect[];
 };
 
 export interface RoleChart {
-  readonly logic: ActorLogic<Situation, ServerEvent, ServerInput>;
+  readonly logic: ActorLogic<ChartState, ServerEvent, ServerInput>;
   /** Returns the role's transitions that have not been taken yet. */
   untaken(): readonly string[];
 }
 
 export function roleChart(role: Role, input: ServerInput): RoleChart {
   const machine = roleMachine(role);
-  const lines = linesOf(machine.states[role]!);
+  const names = transitionNames(machine.states[role]!);
   const taken = new Set<AnyTransitionDefinition>();
-  const { self, system } = inertActor(machine, input, (line) => taken.add(line));
+  const { self, system } = inertActor(machine, input, (transition) => taken.add(transition));
   let effects: Effect[] = [];
   const scope: Partial<AnyActorScope> = {
     self,
@@ -41,7 +41,7 @@ export function roleChart(role: Role, input: ServerInput): RoleChart {
       if (type === 'perform') effects.push(...(params as { effects: Effect[] }).effects);
     },
   };
-  const situation = (snapshot: ServerSnapshot): Situation => {
+  const chartState = (snapshot: ServerSnapshot): ChartState => {
     const performed = effects;
     effects = [];
     return { status: 'active', output: undefined, error: undefined, snapshot, effects: performed };
@@ -49,22 +49,23 @@ export function roleChart(role: Role, input: ServerInput): RoleChart {
   const logic: RoleChart['logic'] = {
     getInitialSnapshot: () => {
       const first = machine.getInitialSnapshot(scope as AnyActorScope, input) as ServerSnapshot;
-      return situation(begun(first, input.nowMs));
+      return chartState(withContactTimes(first, input.nowMs));
     },
     transition: ({ snapshot }, event) =>
-      situation(machine.transition(snapshot, event, scope as AnyActorScope) as ServerSnapshot),
+      chartState(machine.transition(snapshot, event, scope as AnyActorScope) as ServerSnapshot),
     getPersistedSnapshot: (persisted) => persisted,
   };
-  const untaken = () => [...lines].filter(([line]) => !taken.has(line)).map(([, name]) => name);
+  const untaken = () =>
+    [...names].filter(([transition]) => !taken.has(transition)).map(([, name]) => name);
   return { logic, untaken };
 }
 
 /** Sets a leader's contact times, which it lacks because no event made it enter the role. */
-function begun(snapshot: ServerSnapshot, contactMs: number): ServerSnapshot {
+function withContactTimes(snapshot: ServerSnapshot, contactMs: number): ServerSnapshot {
   const { context } = snapshot;
   if (context.leadership === undefined) return snapshot;
-  const known = Object.entries(context.leadership.progress);
-  const progress = Object.fromEntries(known.map(([id, p]) => [id, { ...p, contactMs }]));
+  const progressEntries = Object.entries(context.leadership.progress);
+  const progress = Object.fromEntries(progressEntries.map(([id, p]) => [id, { ...p, contactMs }]));
   const leadership = { ...context.leadership, progress };
   return { ...snapshot, context: { ...context, leadership } } as ServerSnapshot;
 }
@@ -73,7 +74,7 @@ function begun(snapshot: ServerSnapshot, contactMs: number): ServerSnapshot {
 function inertActor(
   machine: AnyStateMachine,
   input: ServerInput,
-  onTaken: (line: AnyTransitionDefinition) => void,
+  onTaken: (transition: AnyTransitionDefinition) => void,
 ) {
   const self = createActor(machine, { input });
   onLinesTaken(self, (taken) => taken.forEach(onTaken));
@@ -81,16 +82,18 @@ function inertActor(
 }
 
 /** Names the transitions of a state and its descendants. */
-function linesOf(state: StateNode): Map<AnyTransitionDefinition, string> {
-  const lines = new Map<AnyTransitionDefinition, string>();
+function transitionNames(state: StateNode): Map<AnyTransitionDefinition, string> {
+  const names = new Map<AnyTransitionDefinition, string>();
   for (const [event, candidates] of [
     ...state.transitions,
     ['always', state.always ?? []] as const,
   ]) {
-    candidates.forEach((line, i) => lines.set(line, `${state.key}: ${event} line ${i + 1}`));
+    candidates.forEach((transition, i) =>
+      names.set(transition, `${state.key}: ${event} line ${i + 1}`),
+    );
   }
   for (const child of Object.values(state.states)) {
-    for (const [line, name] of linesOf(child)) lines.set(line, name);
+    for (const [transition, name] of transitionNames(child)) names.set(transition, name);
   }
-  return lines;
+  return names;
 }

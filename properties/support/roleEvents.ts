@@ -25,16 +25,20 @@ import {
 const soonMs = 0;
 const lateMs = 1_000;
 
-const terms = ({ currentTerm }: ServerContext) => [currentTerm - 1, currentTerm, currentTerm + 1];
+const nearbyTerms = ({ currentTerm }: ServerContext) => [
+  currentTerm - 1,
+  currentTerm,
+  currentTerm + 1,
+];
 
 export function roleEvents(context: ServerContext): readonly ServerEvent[] {
   return [
     ...timersAndClients(context),
-    ...terms(context).flatMap((term) => [
-      ...candidacies(context, term),
+    ...nearbyTerms(context).flatMap((term) => [
+      ...voteRequests(context, term),
       ...votes(context, term),
       ...appends(context, term),
-      ...answers(context, term),
+      ...appendResponses(context, term),
       ...snapshots(context, term),
       timeoutNow({ from: leadersOf(context, term)[0]!, term }),
     ]),
@@ -71,7 +75,7 @@ function timersAndClients(context: ServerContext): ServerEvent[] {
   ];
 }
 
-function candidacies({ log }: ServerContext, term: number): ServerEvent[] {
+function voteRequests({ log }: ServerContext, term: number): ServerEvent[] {
   const { lastIndex, lastTerm } = log;
   const logs = [
     { lastIndex, lastTerm },
@@ -83,9 +87,9 @@ function candidacies({ log }: ServerContext, term: number): ServerEvent[] {
     requestVote({ from: 'S3', term }),
     requestVote({ from: 'S2', term, isTransfer: true }),
     ...[soonMs, lateMs].flatMap((atMs) =>
-      logs.flatMap((ends) => [
-        { ...requestVote({ term, ...ends }), atMs },
-        { ...requestPreVote({ term, ...ends }), atMs },
+      logs.flatMap((lastEntry) => [
+        { ...requestVote({ term, ...lastEntry }), atMs },
+        { ...requestPreVote({ term, ...lastEntry }), atMs },
       ]),
     ),
   ];
@@ -140,7 +144,7 @@ function appends(context: ServerContext, term: number): ServerEvent[] {
   return events;
 }
 
-function answers({ log, leadership }: ServerContext, term: number): ServerEvent[] {
+function appendResponses({ log, leadership }: ServerContext, term: number): ServerEvent[] {
   return ['S2', 'S3'].flatMap((from) => {
     const prevIndex = (leadership?.progress[from]?.nextIndex ?? 2) - 1;
     return [
@@ -158,7 +162,7 @@ function snapshots(context: ServerContext, term: number): ServerEvent[] {
   const [from] = leadersOf(context, term);
   const index = log.lastIndex + 5;
   const snapshot = snapshotAt(index, term);
-  const pieces = [
+  const chunks = [
     installSnapshot({ from: from!, term, index }),
     installSnapshot({ from: from!, term, index, offset: 50 }),
     installSnapshot({ from: from!, term, index: Math.max(1, commitIndex) }),
@@ -167,7 +171,7 @@ function snapshots(context: ServerContext, term: number): ServerEvent[] {
   return [
     // Only for a leader: other roles would reset their log, which the reference model omits.
     ...(leadership === undefined ? [] : [stored]),
-    ...(isLedBy(context, term) ? [] : pieces),
+    ...(isLedBy(context, term) ? [] : chunks),
     installed({ term, index: 1 }),
     installed({ term, index: 1, offset: 10 }),
   ];

@@ -24,7 +24,7 @@ export const refused: ForwardAnswer = { type: 'notDone', reason: 'does not lead'
 export const lost: ForwardAnswer = { type: 'unknown', reason: 'the connection ended' };
 
 /** A request that the router sent, to `a` itself or over a stream, and a way to respond. */
-export interface Sent {
+export interface SentRequest {
   readonly to: string;
   readonly kind: Kind;
   readonly name: string;
@@ -37,7 +37,7 @@ export function requested(kind: Kind, name: number): ForwardRequest {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes: Uint8Array.of(name) };
 }
 
-export interface StageOptions {
+export interface RouterHarnessOptions {
   readonly encodeValue?: (value: unknown) => Uint8Array;
   /** The state machine's `watch`, if it has one. */
   readonly watch?: BytesStateMachine['watch'];
@@ -52,7 +52,7 @@ export function startRouter({
   watch,
   isNewer,
   featureLevels,
-}: StageOptions = {}) {
+}: RouterHarnessOptions = {}) {
   const clock = new ManualClock();
   const events$ = new Subject<{ type: string }>();
   const applied$ = new Subject<Applied>();
@@ -60,7 +60,7 @@ export function startRouter({
   const forwarded$ = new Subject<Forwarded>();
   const clients$ = new Subject<Forwarded>();
   const now: { leaderId: string | undefined; term: number } = { leaderId: undefined, term: 1 };
-  const sent: Sent[] = [];
+  const sent: SentRequest[] = [];
   const streams: { to: string; term: number; isOpen: boolean }[] = [];
   const nameOf = (bytes: Uint8Array) => `${bytes[0]}`;
   /** If set, leaders respond immediately with this. Otherwise the test responds. */
@@ -70,7 +70,7 @@ export function startRouter({
     id: 'a',
     events$,
     applied$,
-    whenApplied: (index: number, tell: ReadDone) => waits.add(index, tell),
+    whenApplied: (index: number, callback: ReadDone) => waits.add(index, callback),
     stateMachine: { query: (bytes: Uint8Array) => bytes, watch, isNewer },
     lastApplied: 1,
     get leaderId() {
@@ -83,13 +83,18 @@ export function startRouter({
       if (now.leaderId !== 'a' || atOnce.answer !== undefined) {
         return { refusal: 'RAFT_NOT_LEADER', reason: 'does not lead' };
       }
-      const answer = (a: ForwardAnswer) =>
-        settle((a.type === 'done' ? { ...a, value: a.bytes } : a) as EntryOutcome);
+      const answer = (response: ForwardAnswer) =>
+        settle(
+          (response.type === 'done'
+            ? { ...response, value: response.bytes }
+            : response) as EntryOutcome,
+        );
       sent.push({ to: 'a', kind: kind as Kind, name: nameOf(bytes), sequence, answer });
       return { index: 1, term: now.term };
     },
-    read(tell: ReadDone) {
-      const answer = (a: ForwardAnswer) => tell(a.type === 'done' ? undefined : 'leads no more');
+    read(callback: ReadDone) {
+      const answer = (response: ForwardAnswer) =>
+        callback(response.type === 'done' ? undefined : 'leads no more');
       sent.push({ to: 'a', kind: 'query', name: '', sequence: 0, answer });
     },
   } as unknown as ServerActor & { lastApplied: number };
@@ -99,17 +104,18 @@ export function startRouter({
     streams.push(stream);
     const pending = new Set<(answer: ForwardAnswer) => void>();
     return {
-      request({ kind, sequence, bytes }, tell) {
-        const answer = (a: ForwardAnswer) => void (pending.delete(tell) && tell(a));
-        pending.add(tell);
+      request({ kind, sequence, bytes }, callback) {
+        const answer = (response: ForwardAnswer) =>
+          void (pending.delete(callback) && callback(response));
+        pending.add(callback);
         sent.push({ to, kind, name: nameOf(bytes), sequence, answer });
         if (atOnce.answer !== undefined) answer(atOnce.answer);
       },
       close() {
         stream.isOpen = false;
-        for (const tell of pending) {
-          pending.delete(tell);
-          tell(lost);
+        for (const callback of pending) {
+          pending.delete(callback);
+          callback(lost);
         }
       },
     };
@@ -119,10 +125,10 @@ export function startRouter({
 
   const ended: Record<string, string[]> = {};
   const ask = (name: number, kind: Kind = 'command', then?: () => void) => {
-    const endings: string[] = [];
-    ended[name] = endings;
+    const outcomes: string[] = [];
+    ended[name] = outcomes;
     router.request(requested(kind, name), ({ type }) => {
-      endings.push(type);
+      outcomes.push(type);
       then?.();
     });
   };
@@ -139,6 +145,6 @@ export function startRouter({
   };
   const names = (to?: string) =>
     sent.filter((s) => to === undefined || s.to === to).map(({ name }) => name);
-  const stage = { router, clock, now, sent, streams, atOnce, ended, ask, follow, apply, names };
-  return { ...stage, forwarded$, clients$ };
+  const harness = { router, clock, now, sent, streams, atOnce, ended, ask, follow, apply, names };
+  return { ...harness, forwarded$, clients$ };
 }

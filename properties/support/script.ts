@@ -58,11 +58,11 @@ export function configurationEntry(
  */
 export function logOfTerms(
   terms: readonly number[],
-  founders: readonly Member[] = members(threeServers),
+  initialMembers: readonly Member[] = members(threeServers),
   last?: { to: readonly Member[]; outgoing?: readonly Member[] },
 ): readonly Entry[] {
   return entriesAfter(0, terms).map((e) => {
-    if (e.index === 1) return configurationEntry(1, e.term, founders);
+    if (e.index === 1) return configurationEntry(1, e.term, initialMembers);
     if (e.index < terms.length || last === undefined) return e;
     return configurationEntry(e.index, e.term, last.to, last.outgoing);
   });
@@ -87,21 +87,29 @@ export function snapshotAt(
   return { base: logBase(index, term), configuration: configuration(1, members(voters)) };
 }
 
-interface Sender {
+interface MessageFields {
   readonly from?: ServerId;
   readonly term: number;
 }
 
-interface Candidacy extends Sender {
+interface VoteRequestFields extends MessageFields {
   readonly lastIndex?: number;
   readonly lastTerm?: number;
 }
 
-const somebody: ServerId = 'S2';
+const defaultSender: ServerId = 'S2';
 
 /** By default from S2, whose log is longer than any in these tests. */
-export function requestVote(said: Candidacy & { isTransfer?: boolean }): RequestVoteRequest {
-  const { from = somebody, term, lastIndex = 100, lastTerm = 100, isTransfer = false } = said;
+export function requestVote(
+  fields: VoteRequestFields & { isTransfer?: boolean },
+): RequestVoteRequest {
+  const {
+    from = defaultSender,
+    term,
+    lastIndex = 100,
+    lastTerm = 100,
+    isTransfer = false,
+  } = fields;
   return {
     type: 'RequestVoteRequest',
     from,
@@ -114,8 +122,8 @@ export function requestVote(said: Candidacy & { isTransfer?: boolean }): Request
 }
 
 /** By default from S2, whose log is longer than any in these tests. */
-export function requestPreVote(said: Candidacy): PreVoteRequest {
-  const { from = somebody, term, lastIndex = 100, lastTerm = 100 } = said;
+export function requestPreVote(fields: VoteRequestFields): PreVoteRequest {
+  const { from = defaultSender, term, lastIndex = 100, lastTerm = 100 } = fields;
   return {
     type: 'PreVoteRequest',
     from,
@@ -126,17 +134,19 @@ export function requestPreVote(said: Candidacy): PreVoteRequest {
   };
 }
 
-export function vote(said: Sender & { granted: boolean }): RequestVoteResponse {
-  const { from = somebody, term, granted } = said;
+export function vote(fields: MessageFields & { granted: boolean }): RequestVoteResponse {
+  const { from = defaultSender, term, granted } = fields;
   return { type: 'RequestVoteResponse', from, atMs: 0, term, voteGranted: granted };
 }
 
-export function preVote(said: Sender & { forTerm: number; granted: boolean }): PreVoteResponse {
-  const { from = somebody, term, forTerm, granted } = said;
+export function preVote(
+  fields: MessageFields & { forTerm: number; granted: boolean },
+): PreVoteResponse {
+  const { from = defaultSender, term, forTerm, granted } = fields;
   return { type: 'PreVoteResponse', from, atMs: 0, term, forTerm, voteGranted: granted };
 }
 
-interface Appending extends Sender {
+interface AppendFields extends MessageFields {
   readonly prevIndex?: number;
   readonly prevTerm?: number;
   /** The entries, given either by their terms or in full. */
@@ -148,8 +158,15 @@ interface Appending extends Sender {
 }
 
 /** By default a heartbeat from S2, at the start of the log, with commit index 0. */
-export function appendEntries(said: Appending): AppendEntriesRequest {
-  const { from = somebody, term, prevIndex = 0, prevTerm = 0, terms = [], commit = 0 } = said;
+export function appendEntries(fields: AppendFields): AppendEntriesRequest {
+  const {
+    from = defaultSender,
+    term,
+    prevIndex = 0,
+    prevTerm = 0,
+    terms = [],
+    commit = 0,
+  } = fields;
   return {
     type: 'AppendEntriesRequest',
     from,
@@ -157,21 +174,21 @@ export function appendEntries(said: Appending): AppendEntriesRequest {
     term,
     prevLogIndex: prevIndex,
     prevLogTerm: prevTerm,
-    entries: said.entries ?? entriesAfter(prevIndex, terms),
+    entries: fields.entries ?? entriesAfter(prevIndex, terms),
     leaderCommit: commit,
-    round: said.round ?? 0,
-    sentMs: said.sentMs ?? 0,
+    round: fields.round ?? 0,
+    sentMs: fields.sentMs ?? 0,
   };
 }
 
 /** A successful response: the sender's log matches the leader's up to `match`. */
 export function appended(
-  said: Sender & { match: number; round?: number; sentMs?: number },
+  fields: MessageFields & { match: number; round?: number; sentMs?: number },
 ): AppendEntriesResponse {
-  return { ...answerTo(said), success: true, matchIndex: said.match };
+  return { ...appendResponse(fields), success: true, matchIndex: fields.match };
 }
 
-interface Refusing extends Sender {
+interface RejectionFields extends MessageFields {
   readonly prevIndex: number;
   readonly conflictTerm: number;
   readonly conflictIndex: number;
@@ -179,29 +196,35 @@ interface Refusing extends Sender {
 }
 
 /** A rejection: at `prevIndex` the sender has an entry of `conflictTerm`, or none (0). */
-export function conflicted(said: Refusing): AppendEntriesResponse {
-  const { prevIndex, conflictTerm, conflictIndex } = said;
-  return { ...answerTo(said), success: false, matchIndex: prevIndex, conflictTerm, conflictIndex };
+export function conflicted(fields: RejectionFields): AppendEntriesResponse {
+  const { prevIndex, conflictTerm, conflictIndex } = fields;
+  return {
+    ...appendResponse(fields),
+    success: false,
+    matchIndex: prevIndex,
+    conflictTerm,
+    conflictIndex,
+  };
 }
 
-function answerTo(
-  said: Sender & { round?: number; sentMs?: number },
+function appendResponse(
+  fields: MessageFields & { round?: number; sentMs?: number },
 ): Omit<AppendEntriesResponse, 'success'> {
   return {
     type: 'AppendEntriesResponse',
-    from: said.from ?? somebody,
+    from: fields.from ?? defaultSender,
     atMs: 0,
-    term: said.term,
+    term: fields.term,
     matchIndex: 0,
     conflictTerm: 0,
     conflictIndex: 0,
-    round: said.round ?? 0,
-    sentMs: said.sentMs ?? 0,
+    round: fields.round ?? 0,
+    sentMs: fields.sentMs ?? 0,
     configurationIndex: 1,
   };
 }
 
-interface Installing extends Sender {
+interface ChunkFields extends MessageFields {
   /** The last entry that the snapshot covers: its index and term. */
   readonly index: number;
   readonly entryTerm?: number;
@@ -213,8 +236,8 @@ interface Installing extends Sender {
 }
 
 /** A snapshot chunk. By default it is the first, has ten bytes, and is not the last. */
-export function installSnapshot(said: Installing): InstallSnapshotRequest {
-  const { from = somebody, term, index, entryTerm = 1, offset = 0, length = 10 } = said;
+export function installSnapshot(fields: ChunkFields): InstallSnapshotRequest {
+  const { from = defaultSender, term, index, entryTerm = 1, offset = 0, length = 10 } = fields;
   return {
     type: 'InstallSnapshotRequest',
     from,
@@ -223,27 +246,27 @@ export function installSnapshot(said: Installing): InstallSnapshotRequest {
     base: logBase(index, entryTerm),
     offset,
     bytes: new Uint8Array(length),
-    isLast: said.isLast ?? false,
-    sentMs: said.sentMs ?? 0,
+    isLast: fields.isLast ?? false,
+    sentMs: fields.sentMs ?? 0,
   };
 }
 
 /** A request for the chunk at `offset` or, without `offset`, a report of success. */
 export function installed(
-  said: Sender & { index: number; offset?: number; sentMs?: number },
+  fields: MessageFields & { index: number; offset?: number; sentMs?: number },
 ): InstallSnapshotResponse {
   return {
     type: 'InstallSnapshotResponse',
-    from: said.from ?? somebody,
+    from: fields.from ?? defaultSender,
     atMs: 0,
-    term: said.term,
-    baseIndex: said.index,
-    offset: said.offset ?? 0,
-    isInstalled: said.offset === undefined,
-    sentMs: said.sentMs ?? 0,
+    term: fields.term,
+    baseIndex: fields.index,
+    offset: fields.offset ?? 0,
+    isInstalled: fields.offset === undefined,
+    sentMs: fields.sentMs ?? 0,
   };
 }
 
-export function timeoutNow({ from = somebody, term }: Sender): TimeoutNowRequest {
+export function timeoutNow({ from = defaultSender, term }: MessageFields): TimeoutNowRequest {
   return { type: 'TimeoutNowRequest', from, atMs: 0, term };
 }

@@ -46,8 +46,8 @@ export function entriesTo2(s1: Stage): readonly (readonly number[])[] {
 export const followerOfThree = (start: Start): Stage => start({ log: [1, 1, 1], term: 2 });
 
 /** By default the first ten bytes of S2's snapshot up to entry 9, of term 2. */
-export const piece = (said: Partial<Parameters<typeof installSnapshot>[0]> = {}) =>
-  installSnapshot({ term: 2, index: 9, entryTerm: 2, ...said });
+export const piece = (overrides: Partial<Parameters<typeof installSnapshot>[0]> = {}) =>
+  installSnapshot({ term: 2, index: 9, entryTerm: 2, ...overrides });
 
 /** Delivers a whole snapshot in one chunk. The server has not stored it yet. */
 export const completing = (server: Stage, index = 9): Stage =>
@@ -66,6 +66,6 @@ export function put(server: Stage): readonly (readonly [number, number, number, 
 
 /** Returns the snapshot index and the offset that each response of the last step requests. */
 export function wants(server: Stage): readonly (readonly [number, number])[] {
-  const answers = server.sent('InstallSnapshotResponse');
-  return answers.map(({ message }) => [message.baseIndex, message.offset]);
+  const responses = server.sent('InstallSnapshotResponse');
+  return responses.map(({ message }) => [message.baseIndex, message.offset]);
 }

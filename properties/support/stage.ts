@@ -54,10 +54,10 @@ export interface Given {
 }
 
 /** Creates a server harness. */
-export type Start = (given?: Given) => Stage;
+export type Start = (setup?: Given) => Stage;
 
 /** An outgoing message, with its recipient and the number of the write that it waits for. */
-export interface Sent<M> {
+export interface SentMessage<M> {
   readonly to: ServerId;
   readonly message: M;
   readonly awaits: number;
@@ -71,18 +71,18 @@ export class Stage {
   readonly #stepper: Stepper;
   readonly #writes: Persist[] = [];
 
-  constructor(given: Given = {}, machine: typeof server = server) {
-    const { id = 'S1', voters = threeServers, learners = [], log = [1], base } = given;
-    const entries = given.entries ?? logOfTerms(log, members(voters, learners));
+  constructor(setup: Given = {}, machine: typeof server = server) {
+    const { id = 'S1', voters = threeServers, learners = [], log = [1], base } = setup;
+    const entries = setup.entries ?? logOfTerms(log, members(voters, learners));
     const { stepper, effects } = createStepper(
       {
         id,
-        settings: { ...defaultSettings, ...given.settings },
-        currentTerm: given.term ?? entries[entries.length - 1]?.term ?? 0,
-        votedFor: given.votedFor,
+        settings: { ...defaultSettings, ...setup.settings },
+        currentTerm: setup.term ?? entries[entries.length - 1]?.term ?? 0,
+        votedFor: setup.votedFor,
         base: base ?? logStart,
         entries,
-        snapshot: given.snapshot ?? (base ? snapshotAt(base.index, base.term, voters) : noSnapshot),
+        snapshot: setup.snapshot ?? (base ? snapshotAt(base.index, base.term, voters) : noSnapshot),
         nowMs: 0,
       },
       machine,
@@ -241,22 +241,22 @@ export class Stage {
   /** The terms of the log's entries. */
   get logTerms(): readonly number[] {
     const { log } = this.context;
-    return log.slice(log.firstIndex, log.length).map((held) => held.term);
+    return log.slice(log.firstIndex, log.length).map((entry) => entry.term);
   }
 
   get others(): readonly ServerId[] {
     const { configuration, id } = this.context;
-    const known = [...configuration.members, ...configuration.outgoing].map((member) => member.id);
-    return [...new Set(known)].filter((other) => other !== id);
+    const ids = [...configuration.members, ...configuration.outgoing].map((member) => member.id);
+    return [...new Set(ids)].filter((other) => other !== id);
   }
 
   // ---- effects of the last step
 
   /** Returns the sent messages of one type. */
-  sent<T extends MessageType>(type: T): readonly Sent<Extract<Message, { type: T }>>[] {
+  sent<T extends MessageType>(type: T): readonly SentMessage<Extract<Message, { type: T }>>[] {
     const isOfType = (effect: Effect): effect is Send =>
       effect.type === 'send' && effect.message.type === type;
-    return this.effects.filter(isOfType) as Sent<any>[];
+    return this.effects.filter(isOfType) as SentMessage<any>[];
   }
 
   /** The snapshot chunks to send. They have no bytes yet: the actor reads those from disk. */

@@ -10,7 +10,7 @@ import type { Law, Watch } from '../../sim/law.js';
 import { entriesAfter, snapshotAt } from './script.js';
 
 /** The server state that an invariant can inspect. The log is given by the terms of its entries. */
-interface Scene {
+interface ServerState {
   readonly role: Role;
   readonly term: number;
   readonly log: readonly number[];
@@ -19,7 +19,7 @@ interface Scene {
   readonly base: LogBase;
 }
 
-function sceneOf({ role, term, log, commitIndex, base }: Scene): ServerSnapshot {
+function snapshotOf({ role, term, log, commitIndex, base }: ServerState): ServerSnapshot {
   const input = {
     id: 'a',
     settings: defaultSettings,
@@ -40,33 +40,37 @@ function sceneOf({ role, term, log, commitIndex, base }: Scene): ServerSnapshot 
 }
 
 /** Scripted servers, observed by one invariant. The methods return the violation, if any. */
-export class ToldRun {
+export class ScriptedRun {
   readonly watch: Watch;
-  readonly #servers = new Map<ServerId, { scene: Scene; snapshot: ServerSnapshot }>();
+  readonly #servers = new Map<ServerId, { state: ServerState; snapshot: ServerSnapshot }>();
 
   constructor(law: Law) {
     this.watch = law.watch();
   }
 
   /** Starts a server. The default is a follower of term 1 with an empty log. */
-  starts(id: ServerId, given: Partial<Scene> = {}): string | undefined {
-    const nothing = { log: [], commitIndex: 0, base: logStart };
-    const scene: Scene = { role: 'follower', term: 1, ...nothing, ...given };
-    const after = sceneOf(scene);
-    this.#servers.set(id, { scene, snapshot: after });
+  starts(id: ServerId, overrides: Partial<ServerState> = {}): string | undefined {
+    const defaults = { log: [], commitIndex: 0, base: logStart };
+    const state: ServerState = { role: 'follower', term: 1, ...defaults, ...overrides };
+    const after = snapshotOf(state);
+    this.#servers.set(id, { state, snapshot: after });
     return this.watch.started?.(id, { event: undefined, before: undefined, after, effects: [] });
   }
 
   /** Steps a server to a new state. Omitted fields keep their values. */
-  becomes(id: ServerId, given: Partial<Scene>, effects: Step['effects'] = []): string | undefined {
+  becomes(
+    id: ServerId,
+    overrides: Partial<ServerState>,
+    effects: Step['effects'] = [],
+  ): string | undefined {
     if (!this.#servers.has(id)) this.starts(id);
-    const { scene: was, snapshot: before } = this.#servers.get(id)!;
-    const scene = { ...was, ...given };
-    const isLogSame = given.log === undefined && given.base === undefined;
-    const next = sceneOf(scene);
+    const { state: previous, snapshot: before } = this.#servers.get(id)!;
+    const state = { ...previous, ...overrides };
+    const isLogSame = overrides.log === undefined && overrides.base === undefined;
+    const next = snapshotOf(state);
     const context = isLogSame ? { ...next.context, log: before.context.log } : next.context;
     const after = { ...next, context } as ServerSnapshot;
-    this.#servers.set(id, { scene, snapshot: after });
+    this.#servers.set(id, { state, snapshot: after });
     return this.watch.step?.(id, { event: undefined, before, after, effects });
   }
 

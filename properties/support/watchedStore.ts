@@ -13,7 +13,7 @@ import type { LogBase } from '../../machines/log.js';
 export type FailingCall = 'createSnapshot' | 'write' | 'commit' | 'openSnapshot' | 'read';
 
 /** The result that a failed snapshot call passes to its callback. */
-const nothing = undefined as never;
+const noResult = undefined as never;
 
 export class WatchedStore implements LogStore {
   readonly writes: Write[] = [];
@@ -31,7 +31,7 @@ export class WatchedStore implements LogStore {
   /** Calls in this set fail with an error that names them. */
   readonly failing = new Set<FailingCall>();
   /** While writes hang, the number of the last unreported durable write. Otherwise undefined. */
-  #untold: number | undefined;
+  #unreportedWrite: number | undefined;
   #listener: StoreListener | undefined;
   readonly #store: LogStore;
 
@@ -40,18 +40,18 @@ export class WatchedStore implements LogStore {
   }
 
   open: LogStore['open'] = (done) => this.#store.open(done);
-  found: LogStore['found'] = (...given) => this.#store.found(...given);
-  remember: LogStore['remember'] = (...given) => {
-    this.remembered.push(given);
-    this.#store.remember(...given);
+  found: LogStore['found'] = (...args) => this.#store.found(...args);
+  remember: LogStore['remember'] = (...args) => {
+    this.remembered.push(args);
+    this.#store.remember(...args);
   };
 
   listen(listener: StoreListener): void {
     this.#listener = listener;
     this.#store.listen({
       persisted: (number) => {
-        if (this.#untold === undefined) listener.persisted(number);
-        else this.#untold = number;
+        if (this.#unreportedWrite === undefined) listener.persisted(number);
+        else this.#unreportedWrite = number;
       },
       failed: (error) => listener.failed(error),
       room: (hasRoom) => listener.room(hasRoom),
@@ -65,20 +65,20 @@ export class WatchedStore implements LogStore {
 
   createSnapshot: LogStore['createSnapshot'] = (base, done) =>
     this.#store.createSnapshot(base, (error, writer) => {
-      if (error !== undefined) return done(error, nothing);
+      if (error !== undefined) return done(error, noResult);
       const failure = this.#failureOf('createSnapshot');
       if (failure === undefined) return done(undefined, this.#watchedWriter(writer));
       writer.abandon();
-      done(failure, nothing);
+      done(failure, noResult);
     });
 
   openSnapshot: LogStore['openSnapshot'] = (base, done) =>
     this.#store.openSnapshot(base, (error, reader) => {
-      if (error !== undefined) return done(error, nothing);
+      if (error !== undefined) return done(error, noResult);
       const failure = this.#failureOf('openSnapshot');
       if (failure === undefined) return done(undefined, this.#watchedReader(reader));
       reader.close();
-      done(failure, nothing);
+      done(failure, noResult);
     });
 
   compact(index: number): void {
@@ -105,13 +105,13 @@ export class WatchedStore implements LogStore {
 
   /** Stops reporting writes as durable. */
   hang(): void {
-    this.#untold = 0;
+    this.#unreportedWrite = 0;
   }
 
   /** Resumes reporting, starting with the writes that hung. */
   answer(): void {
-    const number = this.#untold ?? 0;
-    this.#untold = undefined;
+    const number = this.#unreportedWrite ?? 0;
+    this.#unreportedWrite = undefined;
     if (number > 0) this.#listener?.persisted(number);
   }
 
@@ -123,9 +123,9 @@ export class WatchedStore implements LogStore {
   // ---- content
 
   /** Stores a snapshot. `settle` must run the store's pending callbacks. */
-  putSnapshot(base: LogBase, pieces: Iterable<Uint8Array>, settle: () => void): void {
+  putSnapshot(base: LogBase, chunks: Iterable<Uint8Array>, settle: () => void): void {
     this.#store.createSnapshot(base, (_, writer) => {
-      for (const piece of pieces) writer.write(piece, () => {});
+      for (const chunk of chunks) writer.write(chunk, () => {});
       writer.commit(() => {});
     });
     settle();
@@ -150,30 +150,30 @@ export class WatchedStore implements LogStore {
 
   /** Wraps a writer. It counts as open until it is committed or abandoned, or fails. */
   #watchedWriter(writer: SnapshotWriter): SnapshotWriter {
-    const end = this.#opened();
-    const answer = (call: FailingCall, done: (error: Error | undefined) => void) => {
+    const markClosed = this.#trackOpen();
+    const withInjectedFailure = (call: FailingCall, done: (error: Error | undefined) => void) => {
       const failure = this.#failureOf(call);
       if (failure !== undefined) writer.abandon();
       return (error: Error | undefined) => {
-        if (call === 'commit' || (failure ?? error) !== undefined) end();
+        if (call === 'commit' || (failure ?? error) !== undefined) markClosed();
         done(failure ?? error);
       };
     };
     return {
       write: (bytes, done) => {
         this.pieces++;
-        writer.write(bytes, answer('write', done));
+        writer.write(bytes, withInjectedFailure('write', done));
       },
-      commit: (done) => writer.commit(answer('commit', done)),
+      commit: (done) => writer.commit(withInjectedFailure('commit', done)),
       abandon: () => {
-        end();
+        markClosed();
         writer.abandon();
       },
     };
   }
 
   #watchedReader(reader: SnapshotReader): SnapshotReader {
-    const end = this.#opened();
+    const markClosed = this.#trackOpen();
     return {
       length: reader.length,
       read: (offset, length, done) =>
@@ -181,14 +181,14 @@ export class WatchedStore implements LogStore {
           done(this.#failureOf('read') ?? error, bytes),
         ),
       close: () => {
-        end();
+        markClosed();
         reader.close();
       },
     };
   }
 
   /** Counts a reader or writer as open. Returns the function that counts it as closed. */
-  #opened(): () => void {
+  #trackOpen(): () => void {
     let isOpen = true;
     this.openSnapshots++;
     return () => {

@@ -11,7 +11,7 @@ import type { Law, Watch } from '../../sim/law.js';
 import { entriesAfter, entry, members, snapshotAt } from './script.js';
 
 /** The state that a server recovers from its disk. */
-interface Found {
+interface RecoveredState {
   readonly term?: number;
   readonly votedFor?: ServerId;
   /** The terms of the log's entries. */
@@ -22,7 +22,7 @@ interface Found {
 }
 
 /** One write: the current term and vote, and optional entries. */
-interface Writing {
+interface WriteSpec {
   readonly term?: number;
   readonly votedFor?: ServerId;
   /** The entries or their terms. Terms start at index `from` (default: the end of the log). */
@@ -33,20 +33,20 @@ interface Writing {
 
 const voters = configuration(0, members(['a', 'b', 'c']));
 
-export class WritingRun {
+export class ScriptedDiskRun {
   readonly watch: Watch;
   readonly #contexts = new Map<ServerId, ServerContext>();
   /** The current role of each server that does not lead, and its role after the next step. */
-  readonly #role = new Map<ServerId, Role | undefined>();
-  readonly #next = new Map<ServerId, Role>();
+  readonly #roles = new Map<ServerId, Role | undefined>();
+  readonly #nextRoles = new Map<ServerId, Role>();
 
   constructor(law: Law) {
     this.watch = law.watch();
   }
 
-  starts(id: ServerId, found: Found = {}): string | undefined {
-    const { term = 1, votedFor, log = [], base = logStart, snapshot = base } = found;
-    const first = initialContext({
+  starts(id: ServerId, recovered: RecoveredState = {}): string | undefined {
+    const { term = 1, votedFor, log = [], base = logStart, snapshot = base } = recovered;
+    const initial = initialContext({
       input: {
         id,
         settings: defaultSettings,
@@ -58,22 +58,22 @@ export class WritingRun {
         nowMs: 0,
       },
     });
-    const context = { ...first, configuration: voters };
+    const context = { ...initial, configuration: voters };
     this.#contexts.set(id, context);
     const after = { value: 'follower', context } as unknown as ServerSnapshot;
     return this.watch.started?.(id, { event: undefined, before: undefined, after, effects: [] });
   }
 
   /** Issues a write that is not durable yet. */
-  writes(id: ServerId, writing: Writing): string | undefined {
-    const was = this.#of(id);
-    const { term = was.currentTerm, votedFor, base, from = was.log.lastIndex + 1 } = writing;
-    const entries = (writing.entries ?? []).map((one, i) =>
-      typeof one === 'number' ? entry(from + i, one) : one,
+  writes(id: ServerId, spec: WriteSpec): string | undefined {
+    const previous = this.#contextOf(id);
+    const { term = previous.currentTerm, votedFor, base, from = previous.log.lastIndex + 1 } = spec;
+    const entries = (spec.entries ?? []).map((item, i) =>
+      typeof item === 'number' ? entry(from + i, item) : item,
     );
-    const number = was.writeNumber + 1;
-    const rest = base === undefined ? was.log.truncate(from) : Log.empty(base);
-    const log = entries.length === 0 && base === undefined ? was.log : rest.append(entries);
+    const number = previous.writeNumber + 1;
+    const keptLog = base === undefined ? previous.log.truncate(from) : Log.empty(base);
+    const log = entries.length === 0 && base === undefined ? previous.log : keptLog.append(entries);
     const write: Persist = {
       type: 'persist',
       number,
@@ -92,7 +92,7 @@ export class WritingRun {
   /** Reports all writes up to `number` as durable (default: all). */
   persisted(
     id: ServerId,
-    number = this.#of(id).writeNumber,
+    number = this.#contextOf(id).writeNumber,
     patch: Partial<ServerContext> = {},
   ): string | undefined {
     return this.steps(id, patch, { type: 'persisted', number, lastIndex: 0, atMs: 0 });
@@ -100,8 +100,8 @@ export class WritingRun {
 
   /** Sets the role that a server has after its next step. */
   becomes(id: ServerId, role: Role): this {
-    this.#of(id);
-    this.#next.set(id, role);
+    this.#contextOf(id);
+    this.#nextRoles.set(id, role);
     return this;
   }
 
@@ -112,16 +112,16 @@ export class WritingRun {
     event?: ServerEvent,
     effects: readonly Effect[] = [],
   ): string | undefined {
-    const was = this.#of(id);
-    const context = { ...was, ...patch };
+    const previous = this.#contextOf(id);
+    const context = { ...previous, ...patch };
     this.#contexts.set(id, context);
-    const before = snapshotOf(was, this.#role.get(id));
-    this.#role.set(id, this.#next.get(id));
-    const after = snapshotOf(context, this.#role.get(id));
+    const before = snapshotOf(previous, this.#roles.get(id));
+    this.#roles.set(id, this.#nextRoles.get(id));
+    const after = snapshotOf(context, this.#roles.get(id));
     return this.watch.step?.(id, { event, before, after, effects } as Step);
   }
 
-  #of(id: ServerId): ServerContext {
+  #contextOf(id: ServerId): ServerContext {
     if (!this.#contexts.has(id)) this.starts(id);
     return this.#contexts.get(id)!;
   }

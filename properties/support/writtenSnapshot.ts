@@ -26,18 +26,18 @@ export const head: SnapshotHead = {
 export const content = (...state: readonly Uint8Array[]): SnapshotContent => ({ ...head, state });
 /** Concatenates into a plain Uint8Array, because `slice` on a Buffer would return a view. */
 export const joined = (parts: Iterable<Uint8Array>) => new Uint8Array(Buffer.concat([...parts]));
-export const written = (what: SnapshotContent) => joined(encodeSnapshot(what));
+export const written = (snapshot: SnapshotContent) => joined(encodeSnapshot(snapshot));
 
 /** Decodes a snapshot, fed in chunks of `chunkBytes`. */
-export function read(bytes: Uint8Array, pieceBytes = Math.max(1, bytes.length)) {
+export function read(bytes: Uint8Array, chunkBytes = Math.max(1, bytes.length)) {
   const heads: SnapshotHead[] = [];
   const chunks: Uint8Array[] = [];
   const decoder = new SnapshotDecoder({
-    head: (told) => heads.push(told),
+    head: (decodedHead) => heads.push(decodedHead),
     state: (chunk) => chunks.push(new Uint8Array(chunk)),
   });
-  for (let at = 0; at < bytes.length; at += pieceBytes)
-    decoder.push(bytes.subarray(at, at + pieceBytes));
+  for (let offset = 0; offset < bytes.length; offset += chunkBytes)
+    decoder.push(bytes.subarray(offset, offset + chunkBytes));
   decoder.finish();
   return { heads, chunks, state: Buffer.concat(chunks) };
 }

@@ -5,7 +5,7 @@ import type { Entry } from '../../../machines/entry.js';
 import type { Watch } from '../../../sim/law.js';
 import { play } from '../../search/assertLaws.js';
 import { entry } from '../../support/script.js';
-import { ToldRun } from '../../support/toldRun.js';
+import { ScriptedRun } from '../../support/toldRun.js';
 import { progress } from '../progress.js';
 import { successorIsReady } from '../raft/successorIsReady.js';
 import { clientLaws } from './clientLaws.js';
@@ -105,7 +105,7 @@ describe('Definite Outcomes', () => {
 
 describe('Nothing Acknowledged Is Lost', () => {
   it('breaks when a later leader lacks an acknowledged entry', () => {
-    const run = new ToldRun(nothingAcknowledgedIsLost);
+    const run = new ScriptedRun(nothingAcknowledgedIsLost);
     run.becomes('a', { role: 'leader', term: 2, log: [1, 1, 1, 1, 2] });
     run.applies('a', entry(5, 2));
     run.watch.client?.({ ...done, names: [] });
@@ -134,7 +134,7 @@ describe('Successor Is Ready', () => {
   } as const;
 
   it('breaks when TimeoutNow goes to a server that lacks the end of the log', () => {
-    const run = new ToldRun(successorIsReady);
+    const run = new ScriptedRun(successorIsReady);
     run.becomes('b', { log: [1, 1] });
     const leading = { role: 'leader', term: 2, log: [1, 1, 2] } as const;
     expect(run.becomes('a', leading, [timeoutNowEffect])).toContain('does not have entry 3');

@@ -4,7 +4,7 @@ import { unfounded } from '../../../actors/store/wal/walFolder.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import { entriesAfter, logBase } from '../../support/script.js';
-import { WritingRun } from '../../support/writingRun.js';
+import { ScriptedDiskRun } from '../../support/writingRun.js';
 import { diskLaws } from './diskLaws.js';
 import { durableCommits } from './durableCommits.js';
 import { durableVotes } from './durableVotes.js';
@@ -18,8 +18,8 @@ function vote(from: ServerId) {
 }
 
 /** A candidate of term 2 whose own vote is saved. */
-function runWithCandidate(): WritingRun {
-  const run = new WritingRun(durableVotes);
+function runWithCandidate(): ScriptedDiskRun {
+  const run = new ScriptedDiskRun(durableVotes);
   run.writes('a', { term: 2, votedFor: 'a' });
   expect(run.persisted('a', 1, { votesGranted: ['a'] })).toBeUndefined();
   return run;
@@ -33,7 +33,7 @@ describe('Durable Votes', () => {
   });
 
   it('breaks when a candidate counts its own vote before that is durable', () => {
-    const run = new WritingRun(durableVotes);
+    const run = new ScriptedDiskRun(durableVotes);
     run.writes('a', { term: 2, votedFor: 'a' });
     expect(run.steps('a', { votesGranted: ['a', 'c'] }, vote('c'))).toContain('a has not saved');
   });
@@ -44,7 +44,7 @@ describe('Durable Votes', () => {
   });
 
   it('breaks when a server saves two votes in one term, even across a restart', () => {
-    const run = new WritingRun(durableVotes);
+    const run = new ScriptedDiskRun(durableVotes);
     run.writes('b', { term: 2, votedFor: 'a' });
     expect(run.persisted('b')).toBeUndefined();
     run.writes('b', { term: 2, votedFor: 'c' });
@@ -67,7 +67,7 @@ describe('Durable Votes', () => {
   });
 
   it('exempts a server whose folder was replaced', () => {
-    const run = new WritingRun(durableVotes);
+    const run = new ScriptedDiskRun(durableVotes);
     run.starts('b', { term: 2, votedFor: 'a' });
     run.watch.folderReplaced?.('b');
     expect(run.starts('b', { term: 2, votedFor: 'c' })).toBeUndefined();
@@ -84,8 +84,8 @@ describe('Durable Votes', () => {
 });
 
 /** Leader `a` has committed entry 1, which is durable on `a` and `b`. */
-function runWithCommit(): WritingRun {
-  const run = new WritingRun(durableCommits);
+function runWithCommit(): ScriptedDiskRun {
+  const run = new ScriptedDiskRun(durableCommits);
   for (const id of ['a', 'b']) {
     run.writes(id, { entries: [1] });
     run.persisted(id);
@@ -97,7 +97,7 @@ function runWithCommit(): WritingRun {
 
 describe('Durable Commits', () => {
   it('breaks when an entry is committed before a quorum has synced it', () => {
-    const run = new WritingRun(durableCommits);
+    const run = new ScriptedDiskRun(durableCommits);
     run.writes('a', { entries: [1] });
     run.persisted('a', 1, { leadership });
     run.writes('b', { entries: [1] });
@@ -105,7 +105,7 @@ describe('Durable Commits', () => {
   });
 
   it('breaks when another server of the quorum has a different entry at that index', () => {
-    const run = new WritingRun(durableCommits);
+    const run = new ScriptedDiskRun(durableCommits);
     run.writes('b', { entries: [2] });
     run.persisted('b');
     run.writes('a', { entries: [1] });
@@ -142,7 +142,7 @@ describe('Durable Commits', () => {
   });
 
   it('holds for a leader whose own disk is late, and counts it', () => {
-    const run = new WritingRun(durableCommits);
+    const run = new ScriptedDiskRun(durableCommits);
     for (const id of ['b', 'c']) {
       run.writes(id, { entries: [1] });
       run.persisted(id);
@@ -156,8 +156,8 @@ describe('Durable Commits', () => {
 });
 
 /** Server `a` has synced a vote and two entries, and has written a third entry. */
-function runWithWrites(): WritingRun {
-  const run = new WritingRun(wholeRecovery);
+function runWithWrites(): ScriptedDiskRun {
+  const run = new ScriptedDiskRun(wholeRecovery);
   run.writes('a', { term: 2, votedFor: 'b' });
   run.writes('a', { votedFor: 'b', entries: [2, 2] });
   run.persisted('a');
@@ -250,7 +250,7 @@ describe('Whole Recovery', () => {
     expect(copied([2, 2, 2])).toBeUndefined();
     expect(copied([2])).toContain('a had saved term 2 and the log up to 2');
     expect(copied([2, 2], 'c')).toContain('never wrote');
-    const { watch } = new WritingRun(wholeRecovery);
+    const { watch } = new ScriptedDiskRun(wholeRecovery);
     expect(watch.folderCopied!('a', unfounded)).toBeUndefined();
   });
 

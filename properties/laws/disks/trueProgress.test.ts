@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../machines/leadership.js';
 import type { Progress } from '../../../machines/progress.js';
 import { unknownProgress } from '../../../machines/progress.js';
-import { WritingRun } from '../../support/writingRun.js';
+import { ScriptedDiskRun } from '../../support/writingRun.js';
 import { trueProgress } from './trueProgress.js';
 
 /** A leader's state, with its own durable index and its progress for `b`. */
@@ -15,8 +15,8 @@ function leaderState(
 }
 
 /** Server `a` has three entries of term 1 on its disk, and `b` two of them. */
-function runWithLogs(): WritingRun {
-  const run = new WritingRun(trueProgress);
+function runWithLogs(): ScriptedDiskRun {
+  const run = new ScriptedDiskRun(trueProgress);
   run.starts('a', { log: [1, 1, 1] });
   run.starts('b', { log: [1, 1] });
   return run;

@@ -7,7 +7,7 @@ import type { Leadership } from '../../../machines/leadership.js';
 import type { AppendEntriesResponse, Message } from '../../../machines/messages.js';
 import { unknownProgress } from '../../../machines/progress.js';
 import { entry, logBase } from '../../support/script.js';
-import { WritingRun } from '../../support/writingRun.js';
+import { ScriptedDiskRun } from '../../support/writingRun.js';
 import { committedEntriesMatch } from './committedEntriesMatch.js';
 import { electionTimeouts } from './electionTimeouts.js';
 import { faithfulMessages } from './faithfulMessages.js';
@@ -41,7 +41,7 @@ describe('Faithful Messages', () => {
       { entries: [{ ...entry(4, 1), sequence: 1 }] },
       { from: 'c' },
     ]) {
-      const run = new WritingRun(faithfulMessages);
+      const run = new ScriptedDiskRun(faithfulMessages);
       run.steps('a', {}, undefined, [sends('b', append)]);
       const violation = run.steps('b', {}, { ...append, ...change });
       expect(violation, JSON.stringify(change)).toContain('has not sent b');
@@ -49,7 +49,7 @@ describe('Faithful Messages', () => {
   });
 
   it('breaks when a vote request loses its transfer flag', () => {
-    const run = new WritingRun(faithfulMessages);
+    const run = new ScriptedDiskRun(faithfulMessages);
     const rest = { from: 'a', atMs: 0, term: 2, lastLogIndex: 3, lastLogTerm: 1 };
     const vote = { type: 'RequestVoteRequest', ...rest, isTransfer: true } as const;
     run.steps('a', {}, undefined, [sends('b', vote)]);
@@ -57,7 +57,7 @@ describe('Faithful Messages', () => {
   });
 
   it('holds for late and duplicated messages', () => {
-    const run = new WritingRun(faithfulMessages);
+    const run = new ScriptedDiskRun(faithfulMessages);
     run.steps('a', {}, undefined, [sends('b', append)]);
     for (const atMs of [90, 91]) expect(run.steps('b', {}, { ...append, atMs })).toBeUndefined();
     expect(run.watch.sometimes).toEqual({ 'a message arrived as it was sent': 2 });
@@ -68,19 +68,19 @@ describe('Election Timeouts', () => {
   const timer: SetTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
   it('breaks when a message from the leader does not reset the timer', () => {
-    const run = new WritingRun(electionTimeouts);
+    const run = new ScriptedDiskRun(electionTimeouts);
     expect(run.steps('b', {}, append)).toContain('did not reset');
     expect(run.steps('b', {}, append, [{ ...timer, timer: 'heartbeat' }])).toContain('not reset');
     expect(run.steps('b', {}, append, [timer])).toBeUndefined();
   });
 
   it('breaks when the timeout is not randomized', () => {
-    const run = new WritingRun(electionTimeouts);
+    const run = new ScriptedDiskRun(electionTimeouts);
     expect(run.steps('b', {}, undefined, [{ ...timer, maxMs: 200 }])).toContain('fixed election');
   });
 
   it('ignores messages of older terms', () => {
-    const run = new WritingRun(electionTimeouts);
+    const run = new ScriptedDiskRun(electionTimeouts);
     expect(run.steps('b', { currentTerm: 2 }, append)).toBeUndefined();
   });
 });
@@ -89,12 +89,12 @@ describe('Leader’s Word', () => {
   const timeoutNow = { type: 'TimeoutNowRequest', from: 'a', atMs: 0, term: 1 } as const;
 
   it('breaks when a follower does not campaign immediately on TimeoutNow', () => {
-    const run = new WritingRun(obeysTimeoutNow);
+    const run = new ScriptedDiskRun(obeysTimeoutNow);
     expect(run.becomes('b', 'preCandidate').steps('b', {}, timeoutNow)).toContain('immediately');
   });
 
   it('breaks when a server obeys a TimeoutNow of an older term', () => {
-    const run = new WritingRun(obeysTimeoutNow);
+    const run = new ScriptedDiskRun(obeysTimeoutNow);
     run.starts('b', { term: 2 });
     expect(run.becomes('b', 'candidate').steps('b', { currentTerm: 3 }, timeoutNow)).toContain(
       'obeys',
@@ -102,7 +102,7 @@ describe('Leader’s Word', () => {
   });
 
   it('holds for a follower that campaigns immediately, and for one that cannot campaign', () => {
-    const run = new WritingRun(obeysTimeoutNow);
+    const run = new ScriptedDiskRun(obeysTimeoutNow);
     expect(
       run.becomes('b', 'candidate').steps('b', { currentTerm: 2 }, timeoutNow),
     ).toBeUndefined();
@@ -127,13 +127,13 @@ describe('Committed Entries Match', () => {
   };
 
   it('breaks when a server rejects entries after a committed entry', () => {
-    const run = new WritingRun(committedEntriesMatch);
+    const run = new ScriptedDiskRun(committedEntriesMatch);
     run.steps('b', { commitIndex: 3 });
     expect(run.steps('b', {}, append, [sends('a', refusal)])).toContain('rejects entries after');
   });
 
   it('holds if it accepts them, or rejects entries after an uncommitted entry', () => {
-    const run = new WritingRun(committedEntriesMatch);
+    const run = new ScriptedDiskRun(committedEntriesMatch);
     run.steps('b', { commitIndex: 2 });
     expect(run.steps('b', {}, append, [sends('a', refusal)])).toBeUndefined();
     run.steps('b', { commitIndex: 3 });
@@ -150,14 +150,14 @@ describe('Pieces In Order', () => {
 
   it('breaks when a chunk does not start where the previous one ends', () => {
     for (const wrong of [chunk(5, 20), chunk(5, 5), chunk(6, 10)]) {
-      const run = new WritingRun(chunksInOrder);
+      const run = new ScriptedDiskRun(chunksInOrder);
       expect(run.steps('b', {}, undefined, [chunk(5, 0)])).toBeUndefined();
       expect(run.steps('b', {}, undefined, [wrong])).toContain('after byte 10');
     }
   });
 
   it('breaks when an older snapshot replaces a newer one', () => {
-    const run = new WritingRun(chunksInOrder);
+    const run = new ScriptedDiskRun(chunksInOrder);
     const request = { from: 'a', term: 1, offset: 0, bytes: new Uint8Array(10), isLast: false };
     const installation = chunkTaken({ ...request, base: logBase(5, 1) });
     run.steps('b', { installation });
@@ -168,7 +168,7 @@ describe('Pieces In Order', () => {
   });
 
   it('holds for consecutive chunks, and for a transfer that restarts', () => {
-    const run = new WritingRun(chunksInOrder);
+    const run = new ScriptedDiskRun(chunksInOrder);
     for (const next of [chunk(5, 0), chunk(5, 10), chunk(5, 0), chunk(6, 0), chunk(6, 10)]) {
       expect(run.steps('b', {}, undefined, [next])).toBeUndefined();
     }
@@ -191,7 +191,7 @@ describe('Fit Leaders', () => {
   }
 
   it('breaks when a leader with a bad disk keeps leading although a voter responds', () => {
-    const run = new WritingRun(fitLeaders);
+    const run = new ScriptedDiskRun(fitLeaders);
     run.steps('a', leaderState('full', 950));
     expect(run.steps('a', {}, heartbeat)).toContain('a disk that is full');
   });
@@ -202,14 +202,14 @@ describe('Fit Leaders', () => {
       leaderState('ok', 950),
       leaderState('full', 950, 5),
     ]) {
-      const run = new WritingRun(fitLeaders);
+      const run = new ScriptedDiskRun(fitLeaders);
       run.steps('a', state);
       expect(run.steps('a', {}, heartbeat)).toBeUndefined();
     }
   });
 
   it('holds if the leader starts a transfer', () => {
-    const run = new WritingRun(fitLeaders);
+    const run = new ScriptedDiskRun(fitLeaders);
     const { leadership } = leaderState('stalled', 950);
     run.steps('a', leaderState('stalled', 950));
     const transfer = { to: 'b', sinceMs: 1_000, isTold: false };

@@ -3,14 +3,14 @@ import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../machines/leadership.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import { appendEntries, appended, conflicted, timeoutNow } from '../../support/script.js';
-import { WritingRun } from '../../support/writingRun.js';
+import { ScriptedDiskRun } from '../../support/writingRun.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 
 const leadership = { progress: {} } as unknown as Leadership;
 const confirmation = { type: 'confirmReads', batch: 1, readIndex: 4 } as const;
 
 /** Three servers. Server `a` leads in term 2. */
-class ReadRun extends WritingRun {
+class ReadRun extends ScriptedDiskRun {
   constructor(leaseReads = false) {
     super(readsAreConfirmed);
     for (const id of ['a', 'b', 'c']) this.starts(id, { term: 2 });

@@ -8,7 +8,7 @@ import type {
   ClientEffect,
   ClientEvent,
 } from '../../../machines/client/clientContext.js';
-import type { Time } from './goldenServer.js';
+import type { SharedTime } from './goldenServer.js';
 
 /** A client's call, or the response to one. */
 export type ClientPacket = {
@@ -19,14 +19,14 @@ export type ClientPacket = {
   | { readonly type: 'answer'; readonly answer: CallAnswer }
 );
 
-export interface ClientSurroundings {
+export interface ClientEnvironment {
   readonly client: typeof clientMachine;
-  readonly time: Time;
+  readonly time: SharedTime;
   send(packet: ClientPacket): void;
   announce(line: string): void;
 }
 
-type Happening = ClientEvent extends infer E
+type UntimedEvent = ClientEvent extends infer E
   ? E extends ClientEvent
     ? Omit<E, 'atMs'>
     : never
@@ -34,66 +34,69 @@ type Happening = ClientEvent extends infer E
 
 export class GoldenClient {
   readonly id: string;
-  readonly #around: ClientSurroundings;
+  readonly #environment: ClientEnvironment;
   readonly #actor;
   readonly #commands: string[] = [];
   #effects: ClientEffect[] = [];
   #wakeMs = Number.POSITIVE_INFINITY;
 
-  constructor(id: string, around: ClientSurroundings) {
+  constructor(id: string, environment: ClientEnvironment) {
     this.id = id;
-    this.#around = around;
+    this.#environment = environment;
     const perform = (_: unknown, params: { effects: readonly ClientEffect[] }) => {
       this.#effects.push(...params.effects);
     };
-    this.#actor = createActor(around.client.provide({ actions: { perform } }), { input: {} });
+    this.#actor = createActor(environment.client.provide({ actions: { perform } }), { input: {} });
     this.#actor.start();
   }
 
   /** Submits a command, with a timeout of two hours. */
-  asks(command: string): void {
+  submit(command: string): void {
     const number = this.#commands.push(command);
     const bytes = new TextEncoder().encode(command);
-    this.#happens({ type: 'ask', number, kind: 'command', bytes, timeoutMs: 7_200_000 });
+    this.#send({ type: 'ask', number, kind: 'command', bytes, timeoutMs: 7_200_000 });
   }
 
-  hears(packet: ClientPacket): void {
-    if (packet.type === 'answer') this.#happens({ ...packet, type: 'answered' });
+  receive(packet: ClientPacket): void {
+    if (packet.type === 'answer') this.#send({ ...packet, type: 'answered' });
   }
 
   /** Wakes the client if its requested wake-up time has come. */
-  wakes(): void {
-    if (this.#around.time.nowMs < this.#wakeMs) return;
+  wakeIfDue(): void {
+    if (this.#environment.time.nowMs < this.#wakeMs) return;
     this.#wakeMs = Number.POSITIVE_INFINITY;
-    this.#happens({ type: 'wake' });
+    this.#send({ type: 'wake' });
   }
 
-  stops(): void {
-    this.#happens({ type: 'stop' });
+  stop(): void {
+    this.#send({ type: 'stop' });
   }
 
-  #happens(event: Happening): void {
+  #send(event: UntimedEvent): void {
     const before = this.#state;
     this.#effects = [];
-    this.#actor.send({ ...event, atMs: this.#around.time.nowMs } as ClientEvent);
+    this.#actor.send({ ...event, atMs: this.#environment.time.nowMs } as ClientEvent);
     const { status } = this.#actor.getSnapshot();
     if (status === 'error') throw new Error(`${this.id} has failed`);
-    if (this.#state !== before) this.#around.announce(`${this.id}: ${this.#state}`);
-    for (const effect of this.#effects) this.#does(effect);
+    if (this.#state !== before) this.#environment.announce(`${this.id}: ${this.#state}`);
+    for (const effect of this.#effects) this.#perform(effect);
   }
 
-  #does(effect: ClientEffect): void {
+  #perform(effect: ClientEffect): void {
     if (effect.type === 'wakeBy') this.#wakeMs = Math.min(this.#wakeMs, effect.atMs);
     if (effect.type === 'send') {
       const { number, attempt, call } = effect;
-      this.#around.announce(`${this.id} calls: ${this.#wordsOf(number, call)}`);
-      this.#around.send({ type: 'call', number, attempt, call });
+      this.#environment.announce(`${this.id} calls: ${this.#describeCall(number, call)}`);
+      this.#environment.send({ type: 'call', number, attempt, call });
     }
     if (effect.type !== 'settle') return;
     const { outcome } = effect;
-    const why = 'cause' in outcome ? ` (${outcome.cause})` : '';
-    const answer = outcome.type === 'done' ? `, ${new TextDecoder().decode(outcome.bytes)}` : why;
-    this.#around.announce(`${this.id}: ${this.#name(effect.number)} is ${outcome.type}${answer}`);
+    const causeText = 'cause' in outcome ? ` (${outcome.cause})` : '';
+    const resultText =
+      outcome.type === 'done' ? `, ${new TextDecoder().decode(outcome.bytes)}` : causeText;
+    this.#environment.announce(
+      `${this.id}: ${this.#name(effect.number)} is ${outcome.type}${resultText}`,
+    );
   }
 
   get #state(): string {
@@ -106,7 +109,7 @@ export class GoldenClient {
     return this.#commands[number - 1] ?? 'its own request';
   }
 
-  #wordsOf(number: number, call: Call): string {
+  #describeCall(number: number, call: Call): string {
     if (call.kind === 'openSession') return 'openSession';
     if (call.kind === 'closeSession') return `closeSession ${call.sessionId}`;
     const { sessionId, sequence, firstUnacknowledged } = call;
@@ -118,7 +121,7 @@ export class GoldenClient {
 }
 
 /** Converts the outcome of an entry to the response that a client receives. */
-export function answerOf(outcome: EntryOutcome): CallAnswer {
+export function responseOf(outcome: EntryOutcome): CallAnswer {
   switch (outcome.type) {
     case 'done':
       return { type: 'done', index: outcome.index, bytes: new Uint8Array(0) };

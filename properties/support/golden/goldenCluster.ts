@@ -8,13 +8,13 @@ import type { server as serverMachine } from '../../../machines/server.js';
 import type { Settings } from '../../../machines/settings.js';
 import { configurationEntry, entry, members } from '../script.js';
 import type { Given } from '../stage.js';
-import { answerOf, type ClientPacket, GoldenClient } from './goldenClient.js';
-import { GoldenNetwork, type Packet, type Which } from './goldenNetwork.js';
-import { GoldenServer, type Surroundings, type Time } from './goldenServer.js';
-import { changes } from './goldenWords.js';
+import { type ClientPacket, GoldenClient, responseOf } from './goldenClient.js';
+import { GoldenNetwork, type MessageSelection, type Packet } from './goldenNetwork.js';
+import { GoldenServer, type ServerEnvironment, type SharedTime } from './goldenServer.js';
+import { describeChanges } from './goldenWords.js';
 
 /** The machines that a script runs on. */
-export interface Machines {
+export interface GoldenMachines {
   readonly server: typeof serverMachine;
   readonly client: typeof clientMachine;
 }
@@ -23,17 +23,17 @@ export interface Machines {
 const messagesMax = 2_000;
 
 export class GoldenCluster {
-  readonly machines: Machines;
+  readonly machines: GoldenMachines;
   readonly servers = new Map<ServerId, GoldenServer>();
   readonly clients = new Map<string, GoldenClient>();
-  readonly time: Time = { nowMs: 0 };
+  readonly time: SharedTime = { nowMs: 0 };
   #settings: Partial<Settings> = {};
   readonly #snapshots = new Map<number, SnapshotContent>();
   readonly #network = new GoldenNetwork();
   readonly #trace: string[] = [];
   #isQuiet = false;
 
-  constructor(machines: Machines) {
+  constructor(machines: GoldenMachines) {
     this.machines = machines;
   }
 
@@ -44,22 +44,22 @@ export class GoldenCluster {
 
   // ---- servers and clients
 
-  founds(count: number, settings: Partial<Settings>): void {
+  bootstrap(count: number, settings: Partial<Settings>): void {
     this.#settings = { trailingEntriesMax: 0, ...settings };
-    const ids = Array.from({ length: count }, (_, at) => `S${at + 1}`);
+    const ids = Array.from({ length: count }, (_, index) => `S${index + 1}`);
     for (const id of ids) this.servers.set(id, this.#serverOf(id, ids, { term: 1, log: [1] }));
   }
 
   /** Replaces a server with one that starts from this log, term and vote. */
-  gives(id: ServerId, given: Given & { readonly log: readonly number[] }): void {
+  setServerState(id: ServerId, setup: Given & { readonly log: readonly number[] }): void {
     this.server(id);
-    this.servers.set(id, this.#serverOf(id, [...this.servers.keys()], given));
+    this.servers.set(id, this.#serverOf(id, [...this.servers.keys()], setup));
   }
 
   /** Creates a server with an empty log, which can be added to the cluster. */
-  joins(id: ServerId): void {
-    const nothing = { term: 0, log: [], snapshot: noSnapshot };
-    this.servers.set(id, this.#serverOf(id, [], nothing));
+  addEmptyServer(id: ServerId): void {
+    const emptyState = { term: 0, log: [], snapshot: noSnapshot };
+    this.servers.set(id, this.#serverOf(id, [], emptyState));
   }
 
   server(id: string): GoldenServer {
@@ -70,8 +70,8 @@ export class GoldenCluster {
   }
 
   client(id: string): GoldenClient {
-    const known = this.clients.get(id);
-    if (known !== undefined) return known;
+    const existing = this.clients.get(id);
+    if (existing !== undefined) return existing;
     const client = new GoldenClient(id, {
       client: this.machines.client,
       time: this.time,
@@ -82,7 +82,7 @@ export class GoldenCluster {
     return client;
   }
 
-  restarts(id: ServerId): void {
+  restart(id: ServerId): void {
     const server = this.servers.get(id);
     if (server?.isUp !== false) throw new Error(`${id} is not down`);
     server.restarts();
@@ -91,32 +91,34 @@ export class GoldenCluster {
   // ---- messages
 
   /** Delivers the messages in flight from `from` to `to`, or to any recipient. */
-  delivers(from: string, to: string | undefined, which: Which): void {
-    for (const packet of this.#network.take(from, to, which)) this.#delivers(packet, to);
+  deliver(from: string, to: string | undefined, selection: MessageSelection): void {
+    for (const packet of this.#network.take(from, to, selection)) this.#deliverPacket(packet, to);
   }
 
   /** Delivers all messages that are in flight now, but not those that they cause. */
-  deliversAll(): void {
-    for (const packet of this.#network.takeAll()) this.#delivers(packet);
+  deliverAll(): void {
+    for (const packet of this.#network.takeAll()) this.#deliverPacket(packet);
   }
 
   /** Delivers the last delivered message of a link again. */
-  deliversAgain(from: string, to: string): void {
-    this.#delivers(this.#network.lastDelivery(from, to), to);
+  deliverAgain(from: string, to: string): void {
+    this.#deliverPacket(this.#network.lastDelivery(from, to), to);
   }
 
   /** Duplicates the messages in flight on a link. */
-  doubles(from: string, to: string): void {
+  duplicate(from: string, to: string): void {
     this.#network.double(from, to);
   }
 
-  drops(from: string, to: string | undefined, which: Which): void {
-    for (const { content, to: whom } of this.#network.take(from, to, which)) {
-      this.#trace.push(`${content.type} from ${from}${whom ? ` to ${whom}` : ''} is lost`);
+  drop(from: string, to: string | undefined, selection: MessageSelection): void {
+    for (const { content, to: recipient } of this.#network.take(from, to, selection)) {
+      this.#trace.push(
+        `${content.type} from ${from}${recipient ? ` to ${recipient}` : ''} is lost`,
+      );
     }
   }
 
-  dropsAll(): void {
+  dropAll(): void {
     this.#network.loseAll();
   }
 
@@ -124,22 +126,22 @@ export class GoldenCluster {
    * Delivers messages and completes writes among these servers until nothing is left. Their
    * messages to other servers are lost. The trace shows only each server's net change.
    */
-  settles(ids: readonly ServerId[]): void {
+  settle(ids: readonly ServerId[]): void {
     this.#quietly(() => {
-      for (let count = 0; this.#goesOn(ids); count++) {
+      for (let count = 0; this.#stepOnce(ids); count++) {
         if (count === messagesMax) throw new Error('they do not settle');
       }
     });
   }
 
   /** Elects the first of these servers, and lets all of them learn its commit index. */
-  elects(ids: readonly ServerId[]): void {
+  elect(ids: readonly ServerId[]): void {
     this.#quietly(() => {
       const first = this.server(ids[0]!);
-      first.happens({ type: 'timer.election', atMs: this.time.nowMs });
-      this.settles(ids);
-      first.happens({ type: 'timer.heartbeat', atMs: this.time.nowMs });
-      this.settles(ids);
+      first.step({ type: 'timer.election', atMs: this.time.nowMs });
+      this.settle(ids);
+      first.step({ type: 'timer.heartbeat', atMs: this.time.nowMs });
+      this.settle(ids);
     });
   }
 
@@ -148,57 +150,64 @@ export class GoldenCluster {
   #serverOf(
     id: ServerId,
     voters: readonly ServerId[],
-    { log, ...given }: Given & { readonly log: readonly number[] },
+    { log, ...setup }: Given & { readonly log: readonly number[] },
   ): GoldenServer {
-    const entries = log.map((term, at) => {
-      if (at === 0) return configurationEntry(1, term, members(voters));
-      return entry(at + 1, term, new Uint8Array(0));
+    const entries = log.map((term, index) => {
+      if (index === 0) return configurationEntry(1, term, members(voters));
+      return entry(index + 1, term, new Uint8Array(0));
     });
-    const around: Surroundings = {
+    const environment: ServerEnvironment = {
       machine: this.machines.server,
       time: this.time,
       snapshots: this.#snapshots,
       send: (to, content) => this.#network.send({ from: id, to, content }),
-      tell: (line) => void (this.#isQuiet || this.#trace.push(line)),
+      trace: (line) => void (this.#isQuiet || this.#trace.push(line)),
       announce: (line) => void this.#trace.push(line),
     };
-    return new GoldenServer({ id, voters, settings: this.#settings, ...given, entries }, around);
+    return new GoldenServer(
+      { id, voters, settings: this.#settings, ...setup, entries },
+      environment,
+    );
   }
 
   /** Completes one write or delivers one message among these servers. False if none is left. */
-  #goesOn(ids: readonly ServerId[]): boolean {
+  #stepOnce(ids: readonly ServerId[]): boolean {
     const servers = ids.map((id) => this.server(id));
-    const writer = servers.find(({ disk }) => disk.waiting.length > 0);
-    const storer = servers.find(({ disk }) => disk.chunk !== undefined);
-    if (writer !== undefined) writer.saves();
-    else if (storer !== undefined) storer.stores();
+    const withPendingWrite = servers.find(({ disk }) => disk.pendingWrites.length > 0);
+    const withPendingChunk = servers.find(({ disk }) => disk.chunk !== undefined);
+    if (withPendingWrite !== undefined) withPendingWrite.saveWrites();
+    else if (withPendingChunk !== undefined) withPendingChunk.storeChunk();
     else {
       const packet = this.#network.takeOldest(
         ({ from, to }) => ids.includes(from) && to !== undefined && this.servers.has(to),
       );
       if (packet === undefined) return false;
-      if (ids.includes(packet.to!)) this.#delivers(packet);
+      if (ids.includes(packet.to!)) this.#deliverPacket(packet);
     }
     return true;
   }
 
-  #delivers(packet: Packet, whom?: string): void {
+  #deliverPacket(packet: Packet, recipient?: string): void {
     const { from, content } = packet;
-    const to = packet.to ?? whom;
+    const to = packet.to ?? recipient;
     if (to === undefined) throw new Error(`a call goes to a server: deliver ${from} S1`);
     this.#network.noteDelivery(packet, to);
-    if (content.type === 'answer') this.client(to).hears(content);
-    else if (content.type === 'call') this.#calls(from, to, content);
+    if (content.type === 'answer') this.client(to).receive(content);
+    else if (content.type === 'call') this.#handleCall(from, to, content);
     else if (this.servers.get(to)?.isUp) this.server(to).receives(content);
   }
 
-  #calls(from: string, to: string, { number, attempt, call }: ClientPacket & { call: Call }): void {
+  #handleCall(
+    from: string,
+    to: string,
+    { number, attempt, call }: ClientPacket & { call: Call },
+  ): void {
     const { kind, ...rest } = call;
     if (kind === 'query') throw new Error('queries are reads: read S1');
-    this.server(to).isAsked({ kind, ...rest }, (outcome) => {
-      const answer = answerOf(outcome);
-      const what = answer.type === 'done' ? `done at ${answer.index}` : answer.type;
-      this.#trace.push(`${to} -> ${from}: ${what}`);
+    this.server(to).propose({ kind, ...rest }, (outcome) => {
+      const answer = responseOf(outcome);
+      const summary = answer.type === 'done' ? `done at ${answer.index}` : answer.type;
+      this.#trace.push(`${to} -> ${from}: ${summary}`);
       this.#network.send({
         from: to,
         to: from,
@@ -217,7 +226,7 @@ export class GoldenCluster {
     this.#isQuiet = false;
     const announced = this.#trace.splice(start);
     for (const [server, view] of before) {
-      const change = changes(view, server.view);
+      const change = describeChanges(view, server.view);
       if (change !== '') this.#trace.push(`${server.id}: ${change}`);
     }
     this.#trace.push(...announced);

@@ -16,7 +16,7 @@ import * as snapshots from '../../../machines/rules/snapshots.js';
 import { allMutants as mutants } from '../../mutants/allMutants.js';
 import { type Mutant, provide } from '../../mutants/mutant.js';
 
-type Lack = Pick<Mutant, 'machine' | 'part'>;
+type ConditionMutant = Pick<Mutant, 'machine' | 'part'>;
 
 interface VoteArguments {
   readonly context: ServerContext;
@@ -28,19 +28,22 @@ interface ChangeArguments {
   readonly event: EventOf<'ChangeMembers'>;
 }
 
-const guard = (name: string, asks: (args: VoteArguments) => boolean): Lack => ({
-  machine: provide({ guards: { [name]: asks } }),
+const guard = (name: string, predicate: (args: VoteArguments) => boolean): ConditionMutant => ({
+  machine: provide({ guards: { [name]: predicate } }),
 });
 
-const action = (name: string, step: (context: ServerContext, event: never) => Outcome): Lack => ({
+const action = (
+  name: string,
+  step: (context: ServerContext, event: never) => Outcome,
+): ConditionMutant => ({
   machine: provide({ actions: { [name]: rule(step) } }),
 });
 
 /** Reuses a mutant from `properties/mutants`. */
-const knownBug = (id: string): Lack => mutants.find((mutant) => mutant.id === id)!;
+const knownBug = (id: string): ConditionMutant => mutants.find((mutant) => mutant.id === id)!;
 
 /** The mutant for each condition, by name. */
-export const withoutCondition: Readonly<Record<string, Lack>> = {
+export const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
   'isVoteFree in mayGrantVote': guard('mayGrantVote', ({ context, event }) =>
     election.isUpToDate(context, event),
   ),
@@ -60,7 +63,7 @@ export const withoutCondition: Readonly<Record<string, Lack>> = {
   'hasLostQuorum in the leader': knownBug('B14'),
 
   'awaits in acceptEntries': action('acceptEntries', acceptUnsaved),
-  'truncate in acceptEntries': action('acceptEntries', acceptBehindEnd),
+  'truncate in acceptEntries': action('acceptEntries', acceptWithoutTruncating),
   'withoutKnown in acceptEntries': knownBug('B19'),
   'matchIndex in acceptEntries': action('acceptEntries', claimWholeLog),
   'leaderCommit in acceptEntries': action('acceptEntries', learnNoCommit),
@@ -70,14 +73,14 @@ export const withoutCondition: Readonly<Record<string, Lack>> = {
   'currentTerm in advanceCommitIndex': knownBug('B16'),
   'durableIndex in advanceCommitIndex': knownBug('B24'),
 
-  'resendChunk in sendHeartbeats': action('sendHeartbeats', beatOnly),
+  'resendChunk in sendHeartbeats': action('sendHeartbeats', heartbeatWithoutChunks),
   'commitIndex in isCovered': knownBug('B53'),
   'keepsSuffix in installSnapshot': action('installSnapshot', discardLog),
   'termAt in installSnapshot': knownBug('B51'),
 
   'round in startReadRound': knownBug('B36'),
   'noOpIndex in startReadRound': knownBug('B34'),
-  'round in recordMatch': action('recordMatch', takeForLatestRound),
+  'round in recordMatch': action('recordMatch', assumeLatestRound),
   'answeredSentMs in holdsLease': knownBug('B38'),
   'hasToldTimeoutNow in holdsLease': knownBug('B40'),
 
@@ -88,7 +91,7 @@ export const withoutCondition: Readonly<Record<string, Lack>> = {
     machine: provide({
       guards: {
         mayChange: ({ context, event }: ChangeArguments) =>
-          changing.mayChange(withNobodyRetired(context), event),
+          changing.mayChange(withoutRetired(context), event),
       },
     }),
   },
@@ -106,14 +109,14 @@ export const withoutCondition: Readonly<Record<string, Lack>> = {
       event.term > context.currentTerm &&
       election.isUpToDate(context, event),
   ),
-  'isQuorum of both halves in advanceCommitIndex': action('recordMatch', askNewMembersOnly),
+  'isQuorum of both halves in advanceCommitIndex': action('recordMatch', countNewMembersOnly),
 
   'remember in Sessions': knownBug('B65'),
   'firstUnacknowledged in Sessions': {
     part: {
-      of: Sessions.prototype,
+      target: Sessions.prototype,
       method: 'admit',
-      by: (admit) =>
+      wrap: (admit) =>
         function (entry) {
           return admit.call(this, { ...entry, firstUnacknowledged: 1 });
         },
@@ -121,9 +124,9 @@ export const withoutCondition: Readonly<Record<string, Lack>> = {
   },
   'sessions in the snapshot': {
     part: {
-      of: Applier.prototype,
+      target: Applier.prototype,
       method: 'become',
-      by: (become) =>
+      wrap: (become) =>
         function (head) {
           return become.call(this, { ...head, sessions: [] });
         },
@@ -136,21 +139,24 @@ function acceptUnsaved(context: ServerContext, event: EventOf<'AppendEntriesRequ
   return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
 }
 
-function acceptBehindEnd(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
-  const known = event.entries.filter(({ index }) => index <= context.log.lastIndex);
-  const entries = event.entries.slice(known.length);
-  const prevLogIndex = event.prevLogIndex + known.length;
+function acceptWithoutTruncating(
+  context: ServerContext,
+  event: EventOf<'AppendEntriesRequest'>,
+): Outcome {
+  const existing = event.entries.filter(({ index }) => index <= context.log.lastIndex);
+  const entries = event.entries.slice(existing.length);
+  const prevLogIndex = event.prevLogIndex + existing.length;
   return following.acceptEntries(context, { ...event, prevLogIndex, entries });
 }
 
 function claimWholeLog(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
   const { patch, effects } = following.acceptEntries(context, event);
   const { lastIndex: matchIndex } = patch.log ?? context.log;
-  const claims = (effect: Effect): Effect =>
+  const withMatchIndex = (effect: Effect): Effect =>
     effect.type === 'send' && effect.message.type === 'AppendEntriesResponse'
       ? { ...effect, message: { ...effect.message, matchIndex } }
       : effect;
-  return { patch, effects: effects.map(claims) };
+  return { patch, effects: effects.map(withMatchIndex) };
 }
 
 function keepMembers(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
@@ -168,7 +174,10 @@ function learnNoCommit(context: ServerContext, event: EventOf<'AppendEntriesRequ
   return following.acceptEntries(context, { ...event, leaderCommit: 0 });
 }
 
-function beatOnly(context: ServerContext, event: EventOf<'timer.heartbeat'>): Outcome {
+function heartbeatWithoutChunks(
+  context: ServerContext,
+  event: EventOf<'timer.heartbeat'>,
+): Outcome {
   const { patch, effects } = leading.sendHeartbeats(context, event);
   return { patch, effects: effects.filter(({ type }) => type !== 'sendChunk') };
 }
@@ -177,22 +186,22 @@ function discardLog(context: ServerContext, event: EventOf<'snapshotStored'>): O
   return snapshots.installSnapshot({ ...context, log: Log.empty() }, event);
 }
 
-function takeForLatestRound(
+function assumeLatestRound(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
 ): Outcome {
   return leading.recordMatch(context, { ...event, round: context.leadership!.round });
 }
 
-function withNobodyRetired(context: ServerContext): ServerContext {
+function withoutRetired(context: ServerContext): ServerContext {
   return { ...context, configuration: { ...context.configuration, retired: [] } };
 }
 
-function askNewMembersOnly(
+function countNewMembersOnly(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
 ): Outcome {
-  const { configuration: c } = context;
-  const configuration = { ...c, voters: c.voters.slice(0, 1) };
+  const { configuration: current } = context;
+  const configuration = { ...current, voters: current.voters.slice(0, 1) };
   return leading.recordMatch({ ...context, configuration }, event);
 }

@@ -9,64 +9,64 @@ export class GoldenDisk {
   /** The number of the last durable write. */
   saved = 0;
   /** The pending writes, in order. */
-  waiting: readonly Persist[] = [];
+  pendingWrites: readonly Persist[] = [];
   /** A snapshot chunk that is not stored yet. */
   chunk: StoreChunk | undefined;
-  #kept: Given;
+  #durable: Given;
 
-  constructor(given: Given & { readonly entries: readonly Entry[] }) {
-    this.#kept = { base: logStart, ...given };
+  constructor(setup: Given & { readonly entries: readonly Entry[] }) {
+    this.#durable = { base: logStart, ...setup };
   }
 
   /** The state that a server recovers from this disk. */
-  get kept(): Given {
-    const { snapshot, entries = [] } = this.#kept;
+  get recoveredState(): Given {
+    const { snapshot, entries = [] } = this.#durable;
     const base = snapshot?.base ?? logStart;
     const isBehind = (entries.at(-1)?.index ?? 0) < base.index && this.#base.index < base.index;
-    return isBehind ? { ...this.#kept, base, entries: [] } : this.#kept;
+    return isBehind ? { ...this.#durable, base, entries: [] } : this.#durable;
   }
 
   /** Makes all pending writes durable. */
   save(): void {
-    for (const write of this.waiting) this.#save(write);
-    this.waiting = [];
+    for (const write of this.pendingWrites) this.#save(write);
+    this.pendingWrites = [];
   }
 
   /** Stores a snapshot. */
-  keep(snapshot: Snapshot): void {
-    this.#kept = { ...this.#kept, snapshot };
+  storeSnapshot(snapshot: Snapshot): void {
+    this.#durable = { ...this.#durable, snapshot };
   }
 
   /** Drops the pending writes. A restarted server numbers its writes from the start. */
   crash(): void {
-    this.waiting = [];
+    this.pendingWrites = [];
     this.chunk = undefined;
     this.saved = 0;
   }
 
   /** Drops the entries up to `index`, if that entry is durable. */
   compact(index: number): void {
-    const entries = this.#kept.entries ?? [];
+    const entries = this.#durable.entries ?? [];
     const last = entries.find((entry) => entry.index === index);
     if (last === undefined) return;
     const { term, stampMs } = last;
     const rest = entries.filter((entry) => entry.index > index);
-    this.#kept = { ...this.#kept, base: { index, term, stampMs }, entries: rest };
+    this.#durable = { ...this.#durable, base: { index, term, stampMs }, entries: rest };
   }
 
   get #base(): LogBase {
-    return this.#kept.base ?? logStart;
+    return this.#durable.base ?? logStart;
   }
 
   #save({ number, currentTerm, votedFor, base, entries }: Persist): void {
-    const { entries: before = [], ...kept } = base
-      ? { ...this.#kept, base, entries: [] }
-      : this.#kept;
+    const { entries: before = [], ...state } = base
+      ? { ...this.#durable, base, entries: [] }
+      : this.#durable;
     const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
     const log = [...before.filter(({ index }) => index < first), ...entries];
     this.saved = number;
     const vote = votedFor === undefined ? {} : { votedFor };
-    const { votedFor: _, ...rest } = kept;
-    this.#kept = { ...rest, ...vote, term: currentTerm, entries: log };
+    const { votedFor: _, ...rest } = state;
+    this.#durable = { ...rest, ...vote, term: currentTerm, entries: log };
   }
 }

@@ -10,40 +10,40 @@ export interface Packet {
 }
 
 /** Selects all messages of a link, or only the oldest or the newest. */
-export type Which = 'all' | 'oldest' | 'newest';
+export type MessageSelection = 'all' | 'oldest' | 'newest';
 
 export class GoldenNetwork {
-  #underWay: readonly Packet[] = [];
+  #inFlight: readonly Packet[] = [];
   /** The last delivered message of each link. */
   readonly #delivered = new Map<string, Packet>();
 
   send(packet: Packet): void {
-    this.#underWay = [...this.#underWay, packet];
+    this.#inFlight = [...this.#inFlight, packet];
   }
 
   /** Removes and returns the selected messages, in sending order. Throws if there are none. */
-  take(from: string, to: string | undefined, which: Which): readonly Packet[] {
-    const isMeant = (packet: Packet) =>
+  take(from: string, to: string | undefined, selection: MessageSelection): readonly Packet[] {
+    const matches = (packet: Packet) =>
       packet.from === from && (to === undefined || (packet.to ?? to) === to);
-    const all = this.#underWay.filter(isMeant);
-    const some = { all, oldest: all.slice(0, 1), newest: all.slice(-1) }[which];
-    if (some.length === 0) {
+    const all = this.#inFlight.filter(matches);
+    const selected = { all, oldest: all.slice(0, 1), newest: all.slice(-1) }[selection];
+    if (selected.length === 0) {
       throw new Error(`no message in flight from ${from} to ${to ?? 'any server'}`);
     }
-    return this.#taken(some);
+    return this.#remove(selected);
   }
 
   /** Removes and returns all messages that have a recipient. Throws if there are none. */
   takeAll(): readonly Packet[] {
-    const all = this.#underWay.filter(({ to }) => to !== undefined);
+    const all = this.#inFlight.filter(({ to }) => to !== undefined);
     if (all.length === 0) throw new Error('no message in flight');
-    return this.#taken(all);
+    return this.#remove(all);
   }
 
   /** Removes and returns the oldest message that `matches`, if any. */
-  takeOldest(isMeant: (packet: Packet) => boolean): Packet | undefined {
-    const oldest = this.#underWay.find(isMeant);
-    return oldest && this.#taken([oldest])[0];
+  takeOldest(matches: (packet: Packet) => boolean): Packet | undefined {
+    const oldest = this.#inFlight.find(matches);
+    return oldest && this.#remove([oldest])[0];
   }
 
   /** Duplicates the messages in flight on a link. */
@@ -54,7 +54,7 @@ export class GoldenNetwork {
 
   /** Drops all messages in flight. */
   loseAll(): void {
-    this.#underWay = [];
+    this.#inFlight = [];
   }
 
   noteDelivery(packet: Packet, to: string): void {
@@ -68,8 +68,8 @@ export class GoldenNetwork {
     return packet;
   }
 
-  #taken(packets: readonly Packet[]): readonly Packet[] {
-    this.#underWay = this.#underWay.filter((packet) => !packets.includes(packet));
+  #remove(packets: readonly Packet[]): readonly Packet[] {
+    this.#inFlight = this.#inFlight.filter((packet) => !packets.includes(packet));
     return packets;
   }
 }

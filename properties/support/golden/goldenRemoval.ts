@@ -14,36 +14,36 @@ import { raft } from '../../../machines/raft.js';
 import { server } from '../../../machines/server.js';
 import type { Mutant } from '../../mutants/mutant.js';
 import { type State, withoutOnePart } from '../chartMutants.js';
-import type { Machines } from './goldenCluster.js';
+import type { GoldenMachines } from './goldenCluster.js';
 import { withoutCondition } from './goldenConditions.js';
 
 /** Machines with one part removed, or with a method replaced. */
-export type Removal = Machines & Pick<Mutant, 'part'>;
+export type Removal = GoldenMachines & Pick<Mutant, 'part'>;
 
 /** The unmodified machines. */
-export const whole: Machines = { server, client: clientMachine };
+export const intactMachines: GoldenMachines = { server, client: clientMachine };
 
 const roles: Readonly<Record<string, State>> = { follower, preCandidate, candidate, leader };
 const everyRole = 'every role';
 
 /** Returns the machines without the named part. For an unknown name, throws with the known ones. */
-export function without(name: string): Removal {
+export function machinesWithout(name: string): Removal {
   const condition = withoutCondition[name];
   if (condition !== undefined) {
     const { machine = server, part } = condition;
-    return { ...whole, server: machine, ...(part && { part }) };
+    return { ...intactMachines, server: machine, ...(part && { part }) };
   }
-  const chart = [...Object.keys(roles), everyRole, 'client'].find((it) =>
-    name.startsWith(`${it} `),
+  const chart = [...Object.keys(roles), everyRole, 'client'].find((chartName) =>
+    name.startsWith(`${chartName} `),
   );
   const parts = chart === undefined ? [] : [...withoutOnePart(stateOf(chart))];
-  const found = parts.find(({ lacks }) => `${chart} ${lacks}` === name);
-  if (found === undefined) {
-    const lines = parts.map(({ lacks }) => `${chart} ${lacks}`);
-    const known = chart === undefined ? Object.keys(withoutCondition) : lines;
-    throw new Error(`nothing is called "${name}"; there are:\n  ${known.join('\n  ')}`);
+  const match = parts.find(({ lacks }) => `${chart} ${lacks}` === name);
+  if (match === undefined) {
+    const partNames = parts.map(({ lacks }) => `${chart} ${lacks}`);
+    const knownNames = chart === undefined ? Object.keys(withoutCondition) : partNames;
+    throw new Error(`nothing is called "${name}"; there are:\n  ${knownNames.join('\n  ')}`);
   }
-  return { ...whole, ...withState(chart!, found.rest) };
+  return { ...intactMachines, ...withState(chart!, match.rest) };
 }
 
 function stateOf(chart: string): State {
@@ -52,7 +52,7 @@ function stateOf(chart: string): State {
   return roles[chart]!;
 }
 
-function withState(chart: string, state: State): Partial<Machines> {
+function withState(chart: string, state: State): Partial<GoldenMachines> {
   if (chart === 'client') {
     const machine = createMachine(state as never).provide(clientMachine.implementations as never);
     return { client: machine as unknown as typeof clientMachine };

@@ -8,7 +8,7 @@
 export interface ScriptCommand {
   readonly words: readonly string[];
   /** The comments and blank lines before the next command. */
-  readonly remarks: readonly string[];
+  readonly comments: readonly string[];
   /** The line number in the file, from 1. */
   readonly line: number;
 }
@@ -24,7 +24,7 @@ export interface GoldenScript {
 }
 
 /** The result of running a script. */
-export interface Played {
+export interface ScriptResult {
   /** The trace lines of each command. */
   readonly traces: readonly (readonly string[])[];
   /** The error of the command after the last trace, if it failed. */
@@ -47,51 +47,56 @@ export function parseScript(text: string): GoldenScript {
   if (!/§|Figure \d/u.test(head.join(' '))) {
     throw new Error('a script opens with a sentence, and says where it stands: (§5.2)');
   }
-  const starts = lines.flatMap((line, at) => (isCommand(line) ? [at] : []));
+  const starts = lines.flatMap((line, index) => (isCommand(line) ? [index] : []));
   return {
     head,
     removes: lines[removes]!.slice(removesMark.length),
     preface: lines.slice(removes + 1, first).filter((line) => !line.startsWith(withoutMark)),
-    commands: starts.map((at, i) => commandOf(lines.slice(at, starts[i + 1]), at + 1)),
+    commands: starts.map((index, i) => parseCommand(lines.slice(index, starts[i + 1]), index + 1)),
   };
 }
 
 /** Prints a script with its traces, and with the first difference that the removal causes. */
-export function printScript(script: GoldenScript, now: Played, without: Played): string {
-  const lines = script.commands.flatMap(({ words, remarks }, at) => [
+export function printScript(
+  script: GoldenScript,
+  intact: ScriptResult,
+  mutated: ScriptResult,
+): string {
+  const lines = script.commands.flatMap(({ words, comments }, index) => [
     `> ${words.join(' ')}`,
-    ...(now.traces[at] ?? []),
-    ...remarks,
+    ...(intact.traces[index] ?? []),
+    ...comments,
   ]);
   const { head, removes, preface } = script;
-  const other = firstDifference(script, now, without) ?? 'it makes no difference';
-  const marks = [`${removesMark}${removes}`, `${withoutMark} ${other}`];
+  const difference = firstDifference(script, intact, mutated) ?? 'it makes no difference';
+  const marks = [`${removesMark}${removes}`, `${withoutMark} ${difference}`];
   return `${[...head, ...marks, ...preface, ...lines].join('\n')}\n`;
 }
 
 /** Describes the first difference between two results. Undefined if they are equal. */
 export function firstDifference(
   { commands }: GoldenScript,
-  now: Played,
-  without: Played,
+  intact: ScriptResult,
+  mutated: ScriptResult,
 ): string | undefined {
-  for (const [at, { words }] of commands.entries()) {
-    const lines = without.traces[at];
-    if (lines === undefined) return `"${words.join(' ')}" fails: ${without.failure}`;
-    const expected = now.traces[at] ?? [];
+  for (const [index, { words }] of commands.entries()) {
+    const lines = mutated.traces[index];
+    if (lines === undefined) return `"${words.join(' ')}" fails: ${mutated.failure}`;
+    const expected = intact.traces[index] ?? [];
     const length = Math.max(lines.length, expected.length);
     for (let i = 0; i < length; i++) {
       if (lines[i] === expected[i]) continue;
-      const other = lines[i] === undefined ? `nothing${i > 0 ? ' more' : ''}` : `"${lines[i]}"`;
-      return `"${words.join(' ')}" gives ${other}`;
+      const difference =
+        lines[i] === undefined ? `nothing${i > 0 ? ' more' : ''}` : `"${lines[i]}"`;
+      return `"${words.join(' ')}" gives ${difference}`;
     }
   }
   return undefined;
 }
 
-function commandOf([command, ...rest]: readonly string[], line: number): ScriptCommand {
-  const remarks = rest.filter((text) => text === '' || text.startsWith('#'));
-  return { words: command!.slice(1).trim().split(/ +/u), remarks, line };
+function parseCommand([command, ...rest]: readonly string[], line: number): ScriptCommand {
+  const comments = rest.filter((text) => text === '' || text.startsWith('#'));
+  return { words: command!.slice(1).trim().split(/ +/u), comments, line };
 }
 
 function isCommand(line: string): boolean {

@@ -15,233 +15,252 @@ import { members } from '../script.js';
 import { type Given, Stage } from '../stage.js';
 import { GoldenDisk } from './goldenDisk.js';
 import { GoldenState } from './goldenState.js';
-import { changes, place, type View, viewOf, wordsOf } from './goldenWords.js';
+import {
+  describeChanges,
+  describeMessage,
+  formatPosition,
+  type ServerView,
+  viewOf,
+} from './goldenWords.js';
 
 /** The time that all clocks share, in ms. */
-export interface Time {
+export interface SharedTime {
   nowMs: number;
 }
 
 /** The services that the cluster provides to a server. */
-export interface Surroundings {
+export interface ServerEnvironment {
   readonly machine: typeof serverMachine;
-  readonly time: Time;
+  readonly time: SharedTime;
   /** The content of all snapshots by last index, shared by all servers. */
   readonly snapshots: Map<number, SnapshotContent>;
   /** Puts a message on the network. */
   send(to: ServerId, message: Message): void;
   /** Adds a trace line that `settle` and `elect` suppress. */
-  tell(line: string): void;
+  trace(line: string): void;
   /** Adds a trace line that is never suppressed. */
   announce(line: string): void;
 }
 
 /** Every snapshot is sent in two chunks. */
-const pieceBytes = 10;
-const piecesOfSnapshot = 2;
+const chunkBytes = 10;
+const chunksPerSnapshot = 2;
 
 export class GoldenServer {
   readonly id: ServerId;
   readonly disk: GoldenDisk;
-  stage: Stage;
+  harness: Stage;
   isUp = true;
-  readonly #around: Surroundings;
+  readonly #environment: ServerEnvironment;
   #state = new GoldenState();
   /** Messages that wait for a write. */
-  #held: Send[] = [];
+  #blockedSends: Send[] = [];
   #reads = 0;
   /** Responses to clients, delayed until the step's other trace lines are written. */
-  readonly #answers: (() => void)[] = [];
+  readonly #pendingResponses: (() => void)[] = [];
 
-  constructor(given: Given & { id: ServerId; entries: readonly Entry[] }, around: Surroundings) {
-    this.id = given.id;
-    this.#around = around;
-    this.disk = new GoldenDisk(given);
-    this.stage = new Stage(this.disk.kept, around.machine);
+  constructor(
+    setup: Given & { id: ServerId; entries: readonly Entry[] },
+    environment: ServerEnvironment,
+  ) {
+    this.id = setup.id;
+    this.#environment = environment;
+    this.disk = new GoldenDisk(setup);
+    this.harness = new Stage(this.disk.recoveredState, environment.machine);
   }
 
-  get view(): View {
-    return viewOf(this.stage, this.#state.commands);
+  get view(): ServerView {
+    return viewOf(this.harness, this.#state.commands);
   }
 
   // ---- inputs
 
   receives(message: Message): void {
-    const { context } = this.stage;
-    const lines = this.happens({ ...message, atMs: this.#around.time.nowMs });
+    const { context } = this.harness;
+    const lines = this.step({ ...message, atMs: this.#environment.time.nowMs });
     if (lines > 0) return;
-    const isSame = Object.entries(this.stage.context).every(
+    const isSame = Object.entries(this.harness.context).every(
       ([name, value]) => context[name as keyof typeof context] === value,
     );
-    const how = isSame ? 'ignores' : 'notes';
-    this.#around.tell(`${this.id}: ${how} ${message.type} from ${message.from}`);
+    const verb = isSame ? 'ignores' : 'notes';
+    this.#environment.trace(`${this.id}: ${verb} ${message.type} from ${message.from}`);
   }
 
   /** Steps the server and performs the effects. Returns the number of trace lines. */
-  happens(event: ServerEvent): number {
+  step(event: ServerEvent): number {
     const before = this.view;
-    this.stage.nowMs = this.#around.time.nowMs;
-    this.stage.step(event);
-    const { effects } = this.stage;
+    this.harness.nowMs = this.#environment.time.nowMs;
+    this.harness.step(event);
+    const { effects } = this.harness;
     const writes = effects.filter((effect): effect is Persist => effect.type === 'persist');
-    this.disk.waiting = [...this.disk.waiting, ...writes];
-    for (const effect of effects) this.#applies(effect);
-    const change = changes(before, this.view);
-    const said = [change, ...writes.map(({ number }) => `(write ${number})`)].join(' ').trim();
-    if (said !== '') this.#around.tell(`${this.id}: ${said}`);
-    const lines = (said === '' ? 0 : 1) + this.#says(effects);
-    for (const answer of this.#answers.splice(0)) answer();
+    this.disk.pendingWrites = [...this.disk.pendingWrites, ...writes];
+    for (const effect of effects) this.#perform(effect);
+    const change = describeChanges(before, this.view);
+    const changeLine = [change, ...writes.map(({ number }) => `(write ${number})`)]
+      .join(' ')
+      .trim();
+    if (changeLine !== '') this.#environment.trace(`${this.id}: ${changeLine}`);
+    const lines = (changeLine === '' ? 0 : 1) + this.#sendMessages(effects);
+    for (const respond of this.#pendingResponses.splice(0)) respond();
     return lines;
   }
 
   /** Makes all writes durable, and sends the messages that waited for them. */
-  saves(): void {
-    const last = this.disk.waiting.at(-1);
+  saveWrites(): void {
+    const last = this.disk.pendingWrites.at(-1);
     if (last === undefined) throw new Error(`${this.id} has nothing to save`);
     this.disk.save();
-    const free = this.#held.filter(({ awaits }) => awaits <= last.number);
-    this.#held = this.#held.filter(({ awaits }) => awaits > last.number);
-    const leave = [...grouped(free.map(({ to, message }) => [message.type, to]))];
-    const leaving = leave.map(([type, to]) => {
+    const unblocked = this.#blockedSends.filter(({ awaits }) => awaits <= last.number);
+    this.#blockedSends = this.#blockedSends.filter(({ awaits }) => awaits > last.number);
+    const recipientsByType = [
+      ...groupRecipients(unblocked.map(({ to, message }) => [message.type, to])),
+    ];
+    const departures = recipientsByType.map(([type, to]) => {
       const ids = [...new Set(to)];
       const count = to.length > ids.length ? ` (${to.length})` : '';
       return `${type}${count} leaves for ${ids.join(' ')}`;
     });
-    this.#around.tell([`${this.id}: saved ${last.number}`, ...leaving].join(', '));
-    for (const { to, message } of free) this.#around.send(to, message);
+    this.#environment.trace([`${this.id}: saved ${last.number}`, ...departures].join(', '));
+    for (const { to, message } of unblocked) this.#environment.send(to, message);
     const { number, lastIndex } = last;
-    this.happens({ type: 'persisted', number, lastIndex, atMs: this.#around.time.nowMs });
+    this.step({ type: 'persisted', number, lastIndex, atMs: this.#environment.time.nowMs });
   }
 
   /** Stores the received snapshot chunk. The last chunk commits the snapshot. */
-  stores(): void {
+  storeChunk(): void {
     const { chunk } = this.disk;
     if (chunk === undefined) throw new Error(`${this.id} has no snapshot chunk to store`);
     const { base, offset, bytes, isLast } = chunk;
     this.disk.chunk = undefined;
-    const atMs = this.#around.time.nowMs;
+    const atMs = this.#environment.time.nowMs;
     const end = offset + bytes.length;
-    this.#around.tell(`${this.id}: stored snapshot ${place(base)} up to offset ${end}`);
+    this.#environment.trace(
+      `${this.id}: stored snapshot ${formatPosition(base)} up to offset ${end}`,
+    );
     if (!isLast) {
-      this.happens({ type: 'chunkStored', base, offset: end, atMs });
+      this.step({ type: 'chunkStored', base, offset: end, atMs });
       return;
     }
-    const { configuration } = this.#around.snapshots.get(base.index)!;
+    const { configuration } = this.#environment.snapshots.get(base.index)!;
     const snapshot = { base, configuration };
-    if (base.index > this.stage.context.commitIndex) this.disk.keep(snapshot);
-    this.happens({ type: 'snapshotStored', snapshot, atMs });
+    if (base.index > this.harness.context.commitIndex) this.disk.storeSnapshot(snapshot);
+    this.step({ type: 'snapshotStored', snapshot, atMs });
   }
 
   /** Proposes an entry. `settle` receives the outcome. */
-  isAsked(proposal: Proposal, settle: Settle = () => {}): void {
-    const { nowMs: atMs } = this.#around.time;
-    const { lastIndex } = this.stage.context.log;
-    this.happens({ type: 'ClientRequest', proposals: [proposal], wallMs: atMs, atMs });
-    const { log, currentTerm } = this.stage.context;
+  propose(proposal: Proposal, settle: Settle = () => {}): void {
+    const { nowMs: atMs } = this.#environment.time;
+    const { lastIndex } = this.harness.context.log;
+    this.step({ type: 'ClientRequest', proposals: [proposal], wallMs: atMs, atMs });
+    const { log, currentTerm } = this.harness.context;
     if (log.lastIndex === lastIndex) return settle(notDone('no leader'));
-    this.#state.await(log.lastIndex, currentTerm, (outcome) => {
-      this.#answers.push(() => settle(outcome));
+    this.#state.awaitOutcome(log.lastIndex, currentTerm, (outcome) => {
+      this.#pendingResponses.push(() => settle(outcome));
     });
   }
 
   /** Requests a read. */
-  isRead(): void {
-    const { nowMs: atMs } = this.#around.time;
+  requestRead(): void {
+    const { nowMs: atMs } = this.#environment.time;
     this.#reads++;
-    this.happens({ type: 'ReadRequest', batch: this.#reads, atMs });
+    this.step({ type: 'ReadRequest', batch: this.#reads, atMs });
   }
 
   /** Requests a membership change, and traces the reason if it is rejected. */
-  isToChangeTo(wanted: readonly ServerId[]): void {
-    const { nowMs: atMs } = this.#around.time;
+  requestMembers(wanted: readonly ServerId[]): void {
+    const { nowMs: atMs } = this.#environment.time;
     const known = members([
-      ...new Set([...wanted, ...serversOf(this.stage.context.configuration)]),
+      ...new Set([...wanted, ...serversOf(this.harness.context.configuration)]),
     ]);
     const event = { type: 'ChangeMembers', wanted, known, founding: '', atMs } as const;
-    const { context } = this.stage;
-    if (this.happens({ ...event, ifIndex: undefined }) > 0) return;
-    const objection =
+    const { context } = this.harness;
+    if (this.step({ ...event, ifIndex: undefined }) > 0) return;
+    const rejection =
       context.leadership && objectionToChange(context, { ...event, ifIndex: undefined });
-    this.#around.tell(`${this.id}: ${objection ?? 'changes no members'}`);
+    this.#environment.trace(`${this.id}: ${rejection ?? 'changes no members'}`);
   }
 
   /** Takes a snapshot of everything applied. */
   takesSnapshot(): void {
     const content = this.#state.freeze();
-    this.#around.snapshots.set(content.base.index, content);
+    this.#environment.snapshots.set(content.base.index, content);
     const snapshot = { base: content.base, configuration: content.configuration };
-    this.disk.keep(snapshot);
-    this.happens({ type: 'snapshotTaken', snapshot, atMs: this.#around.time.nowMs });
+    this.disk.storeSnapshot(snapshot);
+    this.step({ type: 'snapshotTaken', snapshot, atMs: this.#environment.time.nowMs });
   }
 
   /** Loses all pending writes, and the messages that wait for them. */
   crashes(): void {
-    const numbers = this.disk.waiting.map(({ number }) => number);
-    if (numbers.length > 0) this.#around.tell(`${this.id}: write ${numbers.join(', ')} is lost`);
+    const numbers = this.disk.pendingWrites.map(({ number }) => number);
+    if (numbers.length > 0)
+      this.#environment.trace(`${this.id}: write ${numbers.join(', ')} is lost`);
     this.disk.crash();
-    this.#held = [];
+    this.#blockedSends = [];
     this.isUp = false;
   }
 
   /** Restarts from the durable state. */
   restarts(): void {
     this.isUp = true;
-    this.stage = new Stage(this.disk.kept, this.#around.machine);
+    this.harness = new Stage(this.disk.recoveredState, this.#environment.machine);
     this.#state = new GoldenState();
-    const { base } = this.stage.context.snapshot;
-    if (base.index > 0) this.#becomes(base);
-    this.#around.announce(`${this.id}: ${changes(undefined, this.view)}`);
+    const { base } = this.harness.context.snapshot;
+    if (base.index > 0) this.#restoreSnapshot(base);
+    this.#environment.announce(`${this.id}: ${describeChanges(undefined, this.view)}`);
   }
 
   // ---- effects
 
-  #becomes({ index }: LogBase): void {
-    this.#state.become(this.#around.snapshots.get(index)!);
+  #restoreSnapshot({ index }: LogBase): void {
+    this.#state.restore(this.#environment.snapshots.get(index)!);
   }
 
-  #applies(effect: Effect): void {
+  #perform(effect: Effect): void {
     if (effect.type === 'storeChunk') this.disk.chunk = effect;
-    if (effect.type === 'restore') this.#becomes(effect.base);
+    if (effect.type === 'restore') this.#restoreSnapshot(effect.base);
     if (effect.type === 'compact') this.disk.compact(effect.index);
-    if (effect.type === 'apply') this.#state.apply(this.stage.context.log, effect.commitIndex);
+    if (effect.type === 'apply') this.#state.apply(this.harness.context.log, effect.commitIndex);
   }
 
   /** Sends and traces messages, one line per distinct message. Returns the number of lines. */
-  #says(effects: readonly Effect[]): number {
-    const said: [string, ServerId][] = [];
+  #sendMessages(effects: readonly Effect[]): number {
+    const messages: [string, ServerId][] = [];
     let confirmed = 0;
     for (const effect of effects) {
       if (effect.type === 'confirmReads') {
         confirmed++;
-        this.#around.announce(
+        this.#environment.announce(
           `${this.id}: read ${effect.batch} sees all up to ${effect.readIndex}`,
         );
       }
       if (effect.type !== 'send' && effect.type !== 'sendChunk') continue;
-      const send = effect.type === 'send' ? effect : filledIn(effect);
+      const send = effect.type === 'send' ? effect : withChunkBytes(effect);
       const isHeld = send.awaits > this.disk.saved;
-      said.push([
-        `${wordsOf(send.message)}${isHeld ? `, after write ${send.awaits}` : ''}`,
+      messages.push([
+        `${describeMessage(send.message)}${isHeld ? `, after write ${send.awaits}` : ''}`,
         send.to,
       ]);
-      if (isHeld) this.#held.push(send);
-      else this.#around.send(send.to, send.message);
+      if (isHeld) this.#blockedSends.push(send);
+      else this.#environment.send(send.to, send.message);
     }
-    const lines = grouped(said);
-    for (const [line, to] of lines) this.#around.tell(`${this.id} -> ${to.join(' ')}: ${line}`);
+    const lines = groupRecipients(messages);
+    for (const [line, to] of lines)
+      this.#environment.trace(`${this.id} -> ${to.join(' ')}: ${line}`);
     return lines.size + confirmed;
   }
 }
 
 /** Groups the recipients by message text. */
-function grouped(said: readonly (readonly [string, ServerId])[]): Map<string, ServerId[]> {
+function groupRecipients(
+  messages: readonly (readonly [string, ServerId])[],
+): Map<string, ServerId[]> {
   const groups = new Map<string, ServerId[]>();
-  for (const [words, to] of said) groups.set(words, [...(groups.get(words) ?? []), to]);
+  for (const [words, to] of messages) groups.set(words, [...(groups.get(words) ?? []), to]);
   return groups;
 }
 
-function filledIn({ to, message }: SendChunk): Send {
-  const isLast = message.offset + pieceBytes === piecesOfSnapshot * pieceBytes;
-  const filled = { ...message, bytes: new Uint8Array(pieceBytes), isLast };
+function withChunkBytes({ to, message }: SendChunk): Send {
+  const isLast = message.offset + chunkBytes === chunksPerSnapshot * chunkBytes;
+  const filled = { ...message, bytes: new Uint8Array(chunkBytes), isLast };
   return { type: 'send', to, message: filled, awaits: 0 };
 }

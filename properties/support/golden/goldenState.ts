@@ -32,7 +32,7 @@ export class GoldenState {
   });
 
   /** Registers `settle` for the outcome of the entry at this index and term. */
-  await(index: number, term: number, settle: Settle): void {
+  awaitOutcome(index: number, term: number, settle: Settle): void {
     this.#pending.add(index, term, settle);
   }
 
@@ -46,7 +46,7 @@ export class GoldenState {
   }
 
   /** Replaces the state with that of a snapshot. */
-  become(content: SnapshotContent): void {
+  restore(content: SnapshotContent): void {
     this.#applier.become(content);
     this.#pending.covered(content.base.index);
     this.commands = [...content.state].map((bytes) => decoder.decode(bytes));

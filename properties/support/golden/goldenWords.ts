@@ -9,7 +9,7 @@ import type { Message } from '../../../machines/messages.js';
 import type { Stage } from '../stage.js';
 
 /** The part of a server's state that a trace shows. */
-export interface View {
+export interface ServerView {
   readonly role: string;
   readonly term: number;
   readonly votedFor: ServerId | undefined;
@@ -32,15 +32,15 @@ const roleNames: Readonly<Record<string, string>> = {
   'leader transferring': 'leader that hands over',
 };
 
-export function viewOf(stage: Stage, applied: readonly string[]): View {
-  const { context, value } = stage;
+export function viewOf(harness: Stage, applied: readonly string[]): ServerView {
+  const { context, value } = harness;
   const state = typeof value === 'string' ? value : Object.entries(value)[0]!.join(' ');
   const { base } = context.log;
   return {
     role: roleNames[state] ?? state,
     term: context.currentTerm,
     votedFor: context.votedFor,
-    log: [...(base.index > 0 ? [`[${base.index}]`] : []), ...stage.logTerms].join(' '),
+    log: [...(base.index > 0 ? [`[${base.index}]`] : []), ...harness.logTerms].join(' '),
     commit: context.commitIndex,
     members: context.configuration.level > 1 ? membersOf(context.configuration) : '',
     applied,
@@ -51,36 +51,36 @@ export function viewOf(stage: Stage, applied: readonly string[]): View {
 function membersOf({ voters, members }: Configuration): string {
   const learners = members.filter(({ role }) => role === 'learner').map(({ id }) => id);
   const [present = [], outgoing] = voters;
-  const more = learners.length > 0 ? ` and learners ${learners.join(' ')}` : '';
-  const both = outgoing === undefined ? '' : ` with ${outgoing.join(' ')}`;
-  return `members ${present.join(' ')}${more}${both}`;
+  const learnersText = learners.length > 0 ? ` and learners ${learners.join(' ')}` : '';
+  const outgoingText = outgoing === undefined ? '' : ` with ${outgoing.join(' ')}`;
+  return `members ${present.join(' ')}${learnersText}${outgoingText}`;
 }
 
 /** Describes the differences between two views in one line. Empty if there are none. */
-export function changes(before: View | undefined, after: View): string {
+export function describeChanges(before: ServerView | undefined, after: ServerView): string {
   const { role, term, votedFor, log, commit, members, applied } = after;
-  const said: string[] = [];
-  if (role !== before?.role) said.push(role);
-  if (term !== before?.term) said.push(`term ${term}`);
-  if (votedFor !== before?.votedFor && votedFor !== undefined) said.push(`votedFor ${votedFor}`);
-  if (log !== before?.log) said.push(`log ${log}`);
-  if (commit !== (before?.commit ?? 0)) said.push(`commit ${commit}`);
-  if (members !== (before?.members ?? '')) said.push(members);
-  const known = before?.applied ?? [];
-  if (applied === known) return said.join(', ');
-  const isMore = known.every((command, at) => command === applied[at]);
-  const fresh = isMore ? applied.slice(known.length) : applied;
-  if (fresh.length > 0) said.push(`${isMore ? 'applies' : 'state'} ${fresh.join(' ')}`);
-  return said.join(', ');
+  const parts: string[] = [];
+  if (role !== before?.role) parts.push(role);
+  if (term !== before?.term) parts.push(`term ${term}`);
+  if (votedFor !== before?.votedFor && votedFor !== undefined) parts.push(`votedFor ${votedFor}`);
+  if (log !== before?.log) parts.push(`log ${log}`);
+  if (commit !== (before?.commit ?? 0)) parts.push(`commit ${commit}`);
+  if (members !== (before?.members ?? '')) parts.push(members);
+  const appliedBefore = before?.applied ?? [];
+  if (applied === appliedBefore) return parts.join(', ');
+  const isExtension = appliedBefore.every((command, index) => command === applied[index]);
+  const fresh = isExtension ? applied.slice(appliedBefore.length) : applied;
+  if (fresh.length > 0) parts.push(`${isExtension ? 'applies' : 'state'} ${fresh.join(' ')}`);
+  return parts.join(', ');
 }
 
 /** Formats a log position as `index:term`. */
-export function place({ index, term }: Pick<LogBase, 'index' | 'term'>): string {
+export function formatPosition({ index, term }: Pick<LogBase, 'index' | 'term'>): string {
   return `${index}:${term}`;
 }
 
 /** Formats a message with its relevant fields. */
-export function wordsOf(message: Message): string {
+export function describeMessage(message: Message): string {
   return `${message.type} ${[`term ${message.term}`, ...details(message)].join(', ')}`;
 }
 
@@ -97,10 +97,10 @@ function details(message: Message): readonly string[] {
     case 'AppendEntriesRequest':
       return appendDetails(message);
     case 'AppendEntriesResponse':
-      return [...answerDetails(message), ...round(message)];
+      return [...responseDetails(message), ...round(message)];
     case 'InstallSnapshotRequest':
       return [
-        `snapshot ${place(message.base)}`,
+        `snapshot ${formatPosition(message.base)}`,
         `offset ${message.offset}`,
         ...(message.isLast ? ['done'] : []),
       ];
@@ -113,19 +113,19 @@ function details(message: Message): readonly string[] {
   }
 }
 
-type Of<T extends Message['type']> = Extract<Message, { type: T }>;
+type MessageOf<T extends Message['type']> = Extract<Message, { type: T }>;
 
-function appendDetails(message: Of<'AppendEntriesRequest'>): readonly string[] {
+function appendDetails(message: MessageOf<'AppendEntriesRequest'>): readonly string[] {
   const { prevLogIndex, prevLogTerm, entries, leaderCommit } = message;
   return [
     `prev ${prevLogIndex}:${prevLogTerm}`,
-    ...(entries.length > 0 ? [`entries ${entries.map(place).join(' ')}`] : []),
+    ...(entries.length > 0 ? [`entries ${entries.map(formatPosition).join(' ')}`] : []),
     `commit ${leaderCommit}`,
     ...round(message),
   ];
 }
 
-function answerDetails(message: Of<'AppendEntriesResponse'>): readonly string[] {
+function responseDetails(message: MessageOf<'AppendEntriesResponse'>): readonly string[] {
   const { success, matchIndex, conflictTerm, conflictIndex } = message;
   if (success) return [`success, match ${matchIndex}`];
   return conflictTerm === 0
@@ -133,7 +133,10 @@ function answerDetails(message: Of<'AppendEntriesResponse'>): readonly string[] 
     : [`failure at ${matchIndex}, there is term ${conflictTerm} from ${conflictIndex} on`];
 }
 
-function lastEntry({ lastLogIndex, lastLogTerm }: Of<'PreVoteRequest' | 'RequestVoteRequest'>) {
+function lastEntry({
+  lastLogIndex,
+  lastLogTerm,
+}: MessageOf<'PreVoteRequest' | 'RequestVoteRequest'>) {
   return `last entry ${lastLogIndex}:${lastLogTerm}`;
 }
 
