@@ -50,14 +50,20 @@ export function withMemberChanges<C>(
     sketches: fc.array(changeSketch(forMs), { minLength: 1, maxLength: 8, size: 'max' }),
     rejoins: fc.array(rejoinWindow(forMs), { maxLength: 1, size: 'max' }),
   });
-  return fc.tuple(baseSchedules, drawn).map(([schedule, { isChanging, size, spareCount, sketches, rejoins }]) => {
-    if (!isChanging) return schedule;
-    const servers = hasFixedSize ? schedule.servers : size;
-    const founders = Math.max(1, servers - spareCount);
-    const windows = [...schedule.windows, ...changeWindows(sketches, founders, servers), ...rejoins];
-    const allowed = windows.filter(({ fault: { kind } }) => faults.includes(kind));
-    return { ...schedule, servers, founders, windows: allowed.sort((a, b) => a.at - b.at) };
-  });
+  return fc
+    .tuple(baseSchedules, drawn)
+    .map(([schedule, { isChanging, size, spareCount, sketches, rejoins }]) => {
+      if (!isChanging) return schedule;
+      const servers = hasFixedSize ? schedule.servers : size;
+      const founders = Math.max(1, servers - spareCount);
+      const windows = [
+        ...schedule.windows,
+        ...changeWindows(sketches, founders, servers),
+        ...rejoins,
+      ];
+      const allowed = windows.filter(({ fault: { kind } }) => faults.includes(kind));
+      return { ...schedule, servers, founders, windows: allowed.sort((a, b) => a.at - b.at) };
+    });
 }
 
 function changeSketch(forMs: number): fc.Arbitrary<ChangeSketch> {
@@ -81,14 +87,21 @@ function rejoinWindow(forMs: number): fc.Arbitrary<FaultWindow> {
 }
 
 /** Converts changes to fault windows, assuming that each succeeds. One member always remains. */
-function changeWindows(sketches: readonly ChangeSketch[], founders: number, servers: number): FaultWindow[] {
+function changeWindows(
+  sketches: readonly ChangeSketch[],
+  founders: number,
+  servers: number,
+): FaultWindow[] {
   let members = Array.from({ length: founders }, (_, number) => number);
   let nextSpare = founders;
   return sketches
     .toSorted((a, b) => a.at - b.at)
     .flatMap(({ at, dur, leaveCount, joinCount, from, isReverted }) => {
       const before = members;
-      const joining = Array.from({ length: Math.min(joinCount, servers - nextSpare) }, () => nextSpare++);
+      const joining = Array.from(
+        { length: Math.min(joinCount, servers - nextSpare) },
+        () => nextSpare++,
+      );
       const rotated = [...members.slice(from % members.length), ...members];
       const order = [...new Set(rotated)];
       members = [...order.slice(Math.min(leaveCount, order.length - 1)), ...joining].sort(

@@ -43,24 +43,30 @@ export function snapshotWithReads<C>(
       chunkBytesMax: fc.constantFrom(20, 50, 200),
       leases: fc.constantFrom({}, { leaseReads: true }, shortLeases),
     })
-    .map(({ at, follower, outageMs, commands, queries, diskDelayMs, ...rest }): FaultTemplate<C> => {
-      const returnMs = at + outageMs;
-      const { chunkBytesMax, leases, meanMs, leaderFault, leaderFaultAfterMs, leaderFaultMs } = rest;
-      return {
-        servers: 3,
-        settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0, chunkBytesMax, ...leases },
-        windows: [
-          during(at, outageMs, { kind: rest.outageKind, server: follower }),
-          during(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
-          during(returnMs, 600, { kind: 'latency', meanMs }),
-          during(returnMs + leaderFaultAfterMs, leaderFaultMs, { kind: leaderFault, server: 'leader' }),
-        ],
-        load: [
-          ...commandsOf(at + 5, Math.max(1, Math.floor(outageMs / commands.length)), commands),
-          ...readsOf<C>(returnMs, rest.readingMs / queries.length, queries),
-        ],
-      };
-    });
+    .map(
+      ({ at, follower, outageMs, commands, queries, diskDelayMs, ...rest }): FaultTemplate<C> => {
+        const returnMs = at + outageMs;
+        const { chunkBytesMax, leases, meanMs, leaderFault, leaderFaultAfterMs, leaderFaultMs } =
+          rest;
+        return {
+          servers: 3,
+          settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0, chunkBytesMax, ...leases },
+          windows: [
+            during(at, outageMs, { kind: rest.outageKind, server: follower }),
+            during(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
+            during(returnMs, 600, { kind: 'latency', meanMs }),
+            during(returnMs + leaderFaultAfterMs, leaderFaultMs, {
+              kind: leaderFault,
+              server: 'leader',
+            }),
+          ],
+          load: [
+            ...commandsOf(at + 5, Math.max(1, Math.floor(outageMs / commands.length)), commands),
+            ...readsOf<C>(returnMs, rest.readingMs / queries.length, queries),
+          ],
+        };
+      },
+    );
 }
 
 /**
@@ -83,26 +89,28 @@ export function abortedTransfer<C>(
       laterMs: fc.integer({ min: 200, max: 900 }),
       laterFault: fc.constantFrom(...(['isolate', 'mute', 'deafen', 'transfer'] as const)),
     })
-    .map(({ at, blockingFault, beforeMs, extraMs, commands, queries, ...rest }): FaultTemplate<C> => {
-      // The leader aborts the transfer after `electionTimeoutMaxMs`.
-      const { electionTimeoutMaxMs, laterMs, laterFault } = rest;
-      const blockedMs = beforeMs + electionTimeoutMaxMs + extraMs;
-      return {
-        servers: 3,
-        settings: { leaseReads: true, electionTimeoutMaxMs },
-        windows: [
-          during(at - beforeMs, blockedMs, blockingFault),
-          during(at, 1, { kind: 'transfer', server: 'leader' }),
-          during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
-        ],
-        load: [
-          // These commands leave the successor behind at the moment when it is chosen.
-          ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
-          ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
-          ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
-        ],
-      };
-    });
+    .map(
+      ({ at, blockingFault, beforeMs, extraMs, commands, queries, ...rest }): FaultTemplate<C> => {
+        // The leader aborts the transfer after `electionTimeoutMaxMs`.
+        const { electionTimeoutMaxMs, laterMs, laterFault } = rest;
+        const blockedMs = beforeMs + electionTimeoutMaxMs + extraMs;
+        return {
+          servers: 3,
+          settings: { leaseReads: true, electionTimeoutMaxMs },
+          windows: [
+            during(at - beforeMs, blockedMs, blockingFault),
+            during(at, 1, { kind: 'transfer', server: 'leader' }),
+            during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
+          ],
+          load: [
+            // These commands leave the successor behind at the moment when it is chosen.
+            ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
+            ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
+            ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
+          ],
+        };
+      },
+    );
 }
 
 /** Generates a fault that keeps TimeoutNow from reaching the successor. */

@@ -46,13 +46,11 @@ const commands: Readonly<Record<string, Command>> = {
   snapshot: (cluster, [id]) => cluster.server(id!).takesSnapshot(),
   /** `disk S1 full`, or `stalled`, or `ok`. */
   disk: (cluster, [id, disk]) =>
-    void cluster
-      .server(id!)
-      .step({
-        type: 'diskChanged',
-        disk: disk as 'ok' | 'stalled' | 'full',
-        ...currentTime(cluster),
-      }),
+    void cluster.server(id!).step({
+      type: 'diskChanged',
+      disk: disk as 'ok' | 'stalled' | 'full',
+      ...currentTime(cluster),
+    }),
   crash: (cluster, [id]) => cluster.server(id!).crashes(),
   restart: (cluster, [id]) => cluster.restart(id!),
 
