@@ -8,8 +8,7 @@
  * report which transitions a step took.
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { canReceive, type MachineModel, type ModelState } from './model.js';
-import { clockBeforeNextTimer } from './modelClock.js';
+import { canReceive, clockBeforeNextTimer, type MachineModel, type ModelState } from './model.js';
 import { eventsText, historyText } from './stateText.js';
 
 /** An event and the state that it leads to. */

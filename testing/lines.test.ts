@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createMachine } from 'xstate';
-import { transitionNames } from './lines.js';
+import { transitionNames } from './model.js';
 
 describe('the transitions of a chart', () => {
   it('are named by state, event and position, including eventless and delayed ones', () => {

@@ -14,18 +14,52 @@ import {
   activeNodes,
   implementationsOf,
   inertScope,
+  type OwnParams,
   onLinesTaken,
+  ownActions,
   ownEvent,
   type Performed,
 } from '../machines/xstateInternals.js';
-import { transitionNames } from './lines.js';
-import {
-  clockAfter,
-  clockAtNextTimer,
-  initialClock,
-  type ModelClock,
-  type ModelTimer,
-} from './modelClock.js';
+
+export interface ModelTimer {
+  readonly event: EventObject;
+  readonly id: string | undefined;
+  readonly dueMs: number;
+}
+
+export interface ModelClock {
+  readonly nowMs: number;
+  /** The armed timers, ordered by due time. */
+  readonly timers: readonly ModelTimer[];
+}
+
+const initialClock: ModelClock = { nowMs: 0, timers: [] };
+
+/** Returns the clock after a step's actions have armed or cancelled timers. */
+function clockAfter(clock: ModelClock, performed: readonly Performed[]): ModelClock {
+  let { timers } = clock;
+  for (const { type, params } of performed) {
+    const { event, id, sendId, delay } = Object(params) as OwnParams;
+    if (type === ownActions.cancel) {
+      const last = timers.findLast((timer) => timer.id === sendId);
+      timers = timers.filter((timer) => timer !== last);
+    } else if (type === ownActions.raise && delay !== undefined) {
+      timers = [...timers, { event, id, dueMs: clock.nowMs + delay }];
+    }
+  }
+  return { ...clock, timers: timers.toSorted((a, b) => a.dueMs - b.dueMs) };
+}
+
+/** Advances the clock to its next timer and removes that timer. */
+function clockAtNextTimer({ nowMs, timers }: ModelClock): ModelClock {
+  return { nowMs: Math.max(nowMs, timers[0]!.dueMs), timers: timers.slice(1) };
+}
+
+/** Advances the clock to 1 ms before its next timer. */
+export function clockBeforeNextTimer(clock: ModelClock): ModelClock {
+  const nowMs = Math.max(clock.nowMs, (clock.timers[0]?.dueMs ?? 0) - 1);
+  return { ...clock, nowMs };
+}
 
 /** A state of the model, with the transitions (`lines`) that led to it from the previous state. */
 export interface ModelState {
@@ -130,4 +164,32 @@ export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot):
   if (builtIn?.kind === 'after') return false;
   if (builtIn?.isOfActor !== true) return true;
   return activeNodes(snapshot).some(({ invoke }) => invoke.some(({ id }) => id === builtIn.about));
+}
+
+type StateNode = AnyStateMachine['root'];
+
+/**
+ * Returns every transition of a machine with its name, in chart order. The name consists of state,
+ * event and position, as in `open: pay line 1`; diagrams use the same names. If two states share a
+ * key, the state's id is used, as in `order.open: pay line 1`.
+ */
+export function transitionNames(
+  machine: AnyStateMachine,
+): ReadonlyMap<AnyTransitionDefinition, string> {
+  const states = statesIn(machine.root);
+  const nameOf = ({ key, id }: StateNode) =>
+    states.filter((other) => other.key === key).length > 1 ? id : key;
+  return new Map(states.flatMap((state) => namedTransitionsIn(state, nameOf(state))));
+}
+
+function statesIn(state: StateNode): readonly StateNode[] {
+  return [state, ...Object.values(state.states as Record<string, StateNode>).flatMap(statesIn)];
+}
+
+function namedTransitionsIn({ transitions, always = [] }: StateNode, name: string) {
+  return [...transitions, ['always', always] as const].flatMap(([event, candidates]) =>
+    candidates.map(
+      (transition, index) => [transition, `${name}: ${event} line ${index + 1}`] as const,
+    ),
+  );
 }

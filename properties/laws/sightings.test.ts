@@ -6,9 +6,7 @@ import type { Leadership } from '../../machines/leadership.js';
 import { Log } from '../../machines/log.js';
 import { entriesAfter, logBase, snapshotAt } from '../support/script.js';
 import { ScriptedDiskRun } from '../support/writingRun.js';
-import { electionSightings } from './electionSightings.js';
-import { logSightings } from './logSightings.js';
-import { leadershipSightings } from './officeSightings.js';
+import { electionSightings, leadershipSightings, logSightings } from './electionSightings.js';
 
 /** Returns the counters that are not zero. */
 function nonZeroCounts(run: ScriptedDiskRun): Record<string, number> {

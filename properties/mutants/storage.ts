@@ -1,7 +1,7 @@
 /** Mutants of the log store and its crash recovery. */
-import { diskSchedules } from './diskSchedules.js';
+
 import type { Mutant } from './mutant.js';
-import { mutantSchedules } from './mutantSchedules.js';
+import { diskSchedules, mutantSchedules } from './mutantSchedules.js';
 
 export const storageMutants: readonly Mutant[] = [
   {

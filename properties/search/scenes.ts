@@ -4,13 +4,126 @@
  * durations are random, and shrinking can remove any part.
  */
 import * as fc from 'fast-check';
-import type { FaultKind } from '../../sim/faults/fault.js';
+import type { Deed, Fault, FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 import { quietMsOf } from '../laws/quietTime.js';
 import { targetedSchedules } from './aimedSchedules.js';
-import { crashesAtRotation, longBacklog } from './backlogScenes.js';
-import { snapshotWithReads, abortedTransfer } from './readScenes.js';
-import { arrayOf, type FaultTemplate } from './sceneParts.js';
+
+/** Leases that expire before the next heartbeat. */
+const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
+
+/** Faults for a leader that is serving reads. Pauses are most likely, since they leave it stale. */
+const leaderFaultKinds = [
+  ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
+];
+
+/**
+ * A returning follower receives a snapshot in chunks while clients read. Meanwhile the leader is
+ * paused or cut off, or transfers leadership.
+ */
+function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
+  return fc
+    .record({
+      at,
+      outageKind: fc.constantFrom(...(['isolate', 'crash', 'deafen'] as const)),
+      follower: fc.constantFrom<Target>(0, 1, 2, 'upToDate', 'follower'),
+      outageMs: fc.integer({ min: 60, max: 400 }),
+      commands: arrayOf(command, 3, 12),
+      queries: arrayOf(query, 20, 50),
+      readingMs: fc.integer({ min: 300, max: 900 }),
+      leaderFault: fc.constantFrom(...leaderFaultKinds),
+      leaderFaultAfterMs: fc.integer({ min: 0, max: 500 }),
+      leaderFaultMs: fc.integer({ min: 20, max: 500 }),
+      diskDelayMs: fc.constantFrom(0, 5, 20),
+      meanMs: fc.constantFrom(1, 8, 25),
+      chunkBytesMax: fc.constantFrom(20, 50, 200),
+      leases: fc.constantFrom({}, { leaseReads: true }, shortLeases),
+    })
+    .map(
+      ({ at, follower, outageMs, commands, queries, diskDelayMs, ...rest }): FaultTemplate<C> => {
+        const returnMs = at + outageMs;
+        const { chunkBytesMax, leases, meanMs, leaderFault, leaderFaultAfterMs, leaderFaultMs } =
+          rest;
+        return {
+          servers: 3,
+          settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0, chunkBytesMax, ...leases },
+          windows: [
+            during(at, outageMs, { kind: rest.outageKind, server: follower }),
+            during(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
+            during(returnMs, 600, { kind: 'latency', meanMs }),
+            during(returnMs + leaderFaultAfterMs, leaderFaultMs, {
+              kind: leaderFault,
+              server: 'leader',
+            }),
+          ],
+          load: [
+            ...commandsOf(at + 5, Math.max(1, Math.floor(outageMs / commands.length)), commands),
+            ...readsOf<C>(returnMs, rest.readingMs / queries.length, queries),
+          ],
+        };
+      },
+    );
+}
+
+/**
+ * A leader that serves lease reads starts a transfer, which fails because TimeoutNow arrives late
+ * or never. Clients keep reading, also after the transfer is aborted.
+ */
+function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
+  return fc
+    .record({
+      at,
+      blockingFault: timeoutNowBlocker(),
+      beforeMs: fc.nat(40),
+      extraMs: fc.integer({ min: 20, max: 400 }),
+      electionTimeoutMaxMs: fc.constantFrom(210, 210, 300, 400),
+      commands: arrayOf(command, 0, 16),
+      queries: arrayOf(query, 10, 50),
+      laterMs: fc.integer({ min: 200, max: 900 }),
+      laterFault: fc.constantFrom(...(['isolate', 'mute', 'deafen', 'transfer'] as const)),
+    })
+    .map(
+      ({ at, blockingFault, beforeMs, extraMs, commands, queries, ...rest }): FaultTemplate<C> => {
+        // The leader aborts the transfer after `electionTimeoutMaxMs`.
+        const { electionTimeoutMaxMs, laterMs, laterFault } = rest;
+        const blockedMs = beforeMs + electionTimeoutMaxMs + extraMs;
+        return {
+          servers: 3,
+          settings: { leaseReads: true, electionTimeoutMaxMs },
+          windows: [
+            during(at - beforeMs, blockedMs, blockingFault),
+            during(at, 1, { kind: 'transfer', server: 'leader' }),
+            during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
+          ],
+          load: [
+            // These commands leave the successor behind at the moment when it is chosen.
+            ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
+            ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
+            ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
+          ],
+        };
+      },
+    );
+}
+
+/** Generates a fault that keeps TimeoutNow from reaching the successor. */
+function timeoutNowBlocker(): fc.Arbitrary<Fault> {
+  const lost: Fault = { kind: 'lossOf', type: 'TimeoutNowRequest', percent: 100 };
+  return fc.oneof(
+    fc.constant(lost),
+    fc.constant(lost),
+    fc.record({
+      kind: fc.constantFrom(...(['deafen', 'isolate', 'pause', 'clog', 'stallDisk'] as const)),
+      server: fc.constant<Target>('upToDate'),
+    }),
+    fc.record({
+      kind: fc.constant('slowLink' as const),
+      server: fc.constant<Target>('leader'),
+      to: fc.constantFrom(0, 0, 1),
+      extraMs: fc.integer({ min: 200, max: 900 }),
+    }),
+  );
+}
 
 /** Default length of a run, in virtual ms. */
 export const forMsDefault = 4_000;
@@ -86,4 +199,148 @@ function clampFaults(schedule: Schedule<number>): Schedule<number> {
     dur: Math.min(window.dur, Math.max(0, forMs - window.at)),
   }));
   return { ...schedule, windows };
+}
+
+/** A partial schedule whose faults, load and settings are designed to work together. */
+export type FaultTemplate<C> = Partial<Schedule<C>> & Pick<Schedule<C>, 'windows' | 'load'>;
+
+/** Generators of the clients' commands and queries. */
+export interface RequestGenerators<C> {
+  readonly command: fc.Arbitrary<C>;
+  readonly query: fc.Arbitrary<unknown>;
+}
+
+/** A fault that starts at `at` and lasts for `dur` ms. */
+export function during(at: number, dur: number, fault: Fault): FaultWindow {
+  return { at, dur, fault };
+}
+
+/** Two clients take turns sending these commands. */
+export function commandsOf<C>(
+  startMs: number,
+  everyMs: number,
+  commands: readonly C[],
+): LoadItem<C>[] {
+  return commands.map((command, n) => ({ at: startMs + n * everyMs, client: n % 2, command }));
+}
+
+/** Five clients take turns sending these queries, so that some still use a deposed leader. */
+export function readsOf<C>(
+  startMs: number,
+  everyMs: number,
+  queries: readonly unknown[],
+): LoadItem<C>[] {
+  return queries.map((query, n) => {
+    const item = { at: startMs + n * everyMs, client: n % 5 };
+    return query === undefined ? item : { ...item, query };
+  });
+}
+
+/** Generates an array of `minLength` to `maxLength` elements. */
+export function arrayOf<T>(
+  element: fc.Arbitrary<T>,
+  minLength: number,
+  maxLength: number,
+): fc.Arbitrary<T[]> {
+  return fc.array(element, { minLength, maxLength, size: 'max' });
+}
+
+/** Servers crash just when their log rotates to a new segment or deletes an old one. */
+function crashesAtRotation<C>(at: fc.Arbitrary<number>, { command }: RequestGenerators<C>) {
+  const crash = fc.record({
+    kind: fc.constantFrom(...(['crash', 'crash', 'kill', 'stall'] as const)),
+    when: fc.constantFrom<Deed>('turner', 'turner', 'remover', 'remover', 'snapshotter', 'writer'),
+    afterMs: fc.integer({ min: 0, max: 300 }),
+    dur: fc.integer({ min: 1, max: 80 }),
+  });
+  return fc
+    .record({
+      at,
+      crashes: arrayOf(crash, 3, 10),
+      commands: arrayOf(command, 20, 60),
+      everyMs: fc.integer({ min: 1, max: 30 }),
+      segmentRecordsMax: fc.constantFrom(1, 2, 3, 5, 8, undefined),
+      snapshotAfterEntries: fc.constantFrom(1, 2, 5, 10),
+      trailingEntriesMax: fc.constantFrom(0, 0, 3),
+      turns: fc.constantFrom(
+        undefined,
+        { entriesPerTurnMax: 1 },
+        { entriesPerTurnMax: 3, turnMs: 2 },
+      ),
+    })
+    .map(
+      ({
+        at,
+        crashes,
+        commands,
+        everyMs,
+        segmentRecordsMax,
+        turns,
+        ...settings
+      }): FaultTemplate<C> => {
+        let crashAtMs = at;
+        const windows = crashes.map(({ kind, when, afterMs, dur }) => {
+          crashAtMs += afterMs;
+          return during(crashAtMs, dur, { kind, server: when });
+        });
+        return {
+          segmentBytes: 2_048,
+          segmentRecordsMax,
+          turns,
+          settings,
+          windows,
+          load: commandsOf(at - 100, everyMs, commands),
+        };
+      },
+    );
+}
+
+/**
+ * Many entries commit at once while servers apply only a few per tick. Meanwhile leaders fail, and
+ * a follower that was isolated catches up through the log or a snapshot.
+ */
+function longBacklog<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
+  return fc
+    .record({
+      at,
+      isolatedMs: fc.integer({ min: 20, max: 400 }),
+      faults: arrayOf(backlogFault(), 0, 3),
+      commands: arrayOf(command, 20, 60),
+      queries: arrayOf(query, 5, 30),
+      entriesPerTurnMax: fc.constantFrom(1, 1, 2, 5),
+      restoredBytesPerTurnMax: fc.constantFrom(10, 100, 1_000),
+      turnMs: fc.constantFrom(0.25, 1, 3, 8),
+      snapshotAfterEntries: fc.constantFrom(500_000, 5, 20),
+      trailingEntriesMax: fc.constantFrom(4_096, 0, 0),
+    })
+    .map(({ at, isolatedMs, faults, commands, queries, ...rest }): FaultTemplate<C> => {
+      const { snapshotAfterEntries, trailingEntriesMax, ...turns } = rest;
+      return {
+        turns,
+        settings: { snapshotAfterEntries, trailingEntriesMax },
+        windows: [
+          during(at - 10, isolatedMs, { kind: 'isolate', server: 'upToDate' }),
+          ...faults.map(({ kind, server, afterMs, dur }) =>
+            during(at + afterMs, dur, { kind, server }),
+          ),
+        ],
+        load: [
+          ...commandsOf(at, 0.5, commands.slice(10)),
+          ...commandsOf(at + isolatedMs, 10, commands.slice(0, 10)),
+          ...readsOf<C>(at + 5, 12, queries),
+        ],
+      };
+    });
+}
+
+/** A fault that hits a server while it has a backlog of entries to apply. */
+function backlogFault() {
+  return fc.record({
+    kind: fc.constantFrom(
+      ...(['isolate', 'crash', 'kill', 'transfer', 'deafen', 'pause'] as const),
+    ),
+    server: fc.constantFrom<Target>('leader', 'leader', 'elected', 'upToDate', 'committer', 0),
+    afterMs: fc.integer({ min: 0, max: 250 }),
+    dur: fc.integer({ min: 10, max: 400 }),
+  });
 }

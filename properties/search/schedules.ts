@@ -9,15 +9,20 @@ import type { ClientSettings } from '../../machines/client/clientContext.js';
 import type { Settings } from '../../machines/settings.js';
 import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faults as faultRules, survivable } from '../../sim/faults/faults.js';
-import type { LoadItem, Schedule } from '../../sim/schedule.js';
+import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
 import { lastingMs, quietMsOf } from '../laws/quietTime.js';
 import { fastTimeouts } from './aimedWindows.js';
-import { faultOf, faultWindow, type Sketch, type SketchedKind, sketch } from './faultSketches.js';
-import { clientRequest, clientStop } from './loadItem.js';
+import {
+  arbitraryTime,
+  faultOf,
+  faultWindow,
+  type Sketch,
+  type SketchedKind,
+  sketch,
+} from './faultSketches.js';
 import { isSketched, withMemberChanges } from './memberChanges.js';
 import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './scenes.js';
 import { arbitraryChain, type FaultChain } from './story.js';
-import { swarmSettings } from './swarmSettings.js';
 
 export interface ScheduleOptions<C = number> {
   /**
@@ -272,3 +277,54 @@ const fewRecords: readonly WalLimits[] = [
   { segmentBytes: 2_048, segmentRecordsMax: 1 },
   { segmentBytes: 2_048, segmentRecordsMax: 3 },
 ];
+
+/** Generates the shutdown of a client that has a session. */
+function clientStop(forMs: number): fc.Arbitrary<{ at: number; client: number; stop: true }> {
+  return fc.record({
+    at: arbitraryTime(forMs),
+    client: fc.integer({ min: sessionClientsFrom, max: 9 }),
+    stop: fc.constant(true as const),
+  });
+}
+
+function clientRequest<C>(
+  forMs: number,
+  command: fc.Arbitrary<C>,
+  query: fc.Arbitrary<unknown>,
+): fc.Arbitrary<LoadItem<C>> {
+  const timeAndClient = { at: arbitraryTime(forMs), client: fc.nat(9) };
+  const abortAfterMs = fc.option(fc.integer({ min: 1, max: 400 }), { freq: 8 });
+  const item = fc.oneof(
+    { arbitrary: fc.record({ ...timeAndClient, abortAfterMs, command }), weight: 3 },
+    { arbitrary: fc.record({ ...timeAndClient, abortAfterMs, query }), weight: 1 },
+  );
+  return item.map(({ abortAfterMs, ...rest }) => {
+    const request =
+      'query' in rest && rest.query === undefined ? { at: rest.at, client: rest.client } : rest;
+    return abortAfterMs === null ? request : { ...request, abortAfterMs };
+  });
+}
+
+/**
+ * Generates settings for swarm testing. Few runs get the production values: most have one entry per
+ * message, a window of one, frequent snapshots, tiny chunks, or a narrow election timeout range.
+ */
+function swarmSettings(): fc.Arbitrary<Partial<Settings>> {
+  return fc
+    .record({
+      entriesPerMessageMax: fc.constantFrom(1_024, 1, 2),
+      messagesInFlightMax: fc.constantFrom(64, 1, 3),
+      electionTimeoutMaxMs: fc.constantFrom(400, 210),
+      snapshotAfterEntries: fc.constantFrom(500_000, 1, 5, 20),
+      trailingEntriesMax: fc.constantFrom(4_096, 0, 3),
+      chunkBytesMax: fc.constantFrom(128 * 1_024, 50, 200),
+      bytesPerMessageMax: fc.constantFrom(256 * 1_024, 1),
+      uncommittedBytesMax: fc.constantFrom(64 * 1_024 * 1_024, 64 * 1_024 * 1_024, 8),
+      leaseReads: fc.boolean(),
+      hasFastTimeouts: fc.boolean(),
+    })
+    .map(({ hasFastTimeouts, electionTimeoutMaxMs, ...rest }) => ({
+      ...rest,
+      ...(hasFastTimeouts ? fastTimeouts : { electionTimeoutMaxMs }),
+    }));
+}

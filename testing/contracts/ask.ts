@@ -20,3 +20,16 @@ export function codeOf(error: Error | undefined): string | undefined {
   const { code } = (error ?? {}) as { readonly code?: unknown };
   return typeof code === 'string' ? code : undefined;
 }
+
+/** Throws unless `condition` is true. `expectation` describes the condition in the error. */
+export function check(condition: boolean, expectation: string): asserts condition {
+  if (!condition) throw new Error(`does not hold: ${expectation}`);
+}
+
+export function encodeUtf8(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}
+
+export function decodeUtf8(bytes: Uint8Array): string {
+  return new TextDecoder().decode(bytes);
+}

@@ -8,7 +8,7 @@ import type {
   ForwardStream,
   Transport,
 } from '../../actors/transport/transport.js';
-import { check } from './check.js';
+import { check } from './ask.js';
 import type { ContractTests } from './runner.js';
 import { asked, eventually, openPair, stopped, type TransportPair } from './transportPair.js';
 

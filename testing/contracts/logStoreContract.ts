@@ -6,8 +6,7 @@ import type {
   SnapshotWriter,
 } from '../../actors/store/logStore.js';
 import { entryKinds } from '../../machines/entry.js';
-import { ask, codeOf, errorOf } from './ask.js';
-import { check } from './check.js';
+import { ask, check, codeOf, errorOf } from './ask.js';
 import { compactionTests, logAfterSnapshotTests, snapshotTests } from './logStoreSnapshots.js';
 import {
   appendDurably,

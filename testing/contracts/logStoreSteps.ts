@@ -2,9 +2,7 @@
 import type { Identity, LogStore, Recovered, Write } from '../../actors/store/logStore.js';
 import { type Entry, type EntryKind, proposal } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
-import { ask } from './ask.js';
-import { encodeUtf8 } from './bytesOf.js';
-import { check } from './check.js';
+import { ask, check, encodeUtf8 } from './ask.js';
 
 /** The identity of the stores under test. */
 export const identity: Identity = { clusterId: 'cluster', serverId: 's1', storeId: 'store-1' };

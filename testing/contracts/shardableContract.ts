@@ -2,7 +2,7 @@
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardPiece } from '../../services/shards/shardable.js';
 import type { Shards } from '../../services/shards/shardRanges.js';
-import { check } from './check.js';
+import { check } from './ask.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 
 type Machine = Shardable<any, any, any, any>;

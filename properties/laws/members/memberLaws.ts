@@ -1,9 +1,162 @@
 /** The invariants of membership changes (§6, thesis §4). */
-import type { Law } from '../../../sim/law.js';
-import { changesEnd } from './changesEnd.js';
-import { oneChangeAtATime } from './oneChangeAtATime.js';
-import { onlyVotersLead } from './onlyVotersLead.js';
-import { retiredForGood } from './retiredForGood.js';
+import type { Step } from '../../../actors/serverActor.js';
+import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
+import type { ServerContext } from '../../../machines/context.js';
+import type { ServerId } from '../../../machines/entry.js';
+import type { Law, Watch } from '../../../sim/law.js';
+import { voterSetsOf } from './halvesOf.js';
+
+/**
+ * An id names one store forever. Once a removal is committed, every later configuration excludes
+ * the id and lists it as retired. Otherwise a late response from the old server could be mistaken
+ * for one from the new server.
+ */
+const retiredForGood: Law = {
+  name: 'Retired for Good',
+  sentence: 'The id of a removed server never becomes a member again.',
+  watch: () => new RetiredWatch(),
+};
+
+class RetiredWatch implements Watch {
+  readonly sometimes = { 'a server was removed for good': 0 };
+  /** The retired ids in the latest committed configuration, which is at `#index`. */
+  #retired: readonly ServerId[] = [];
+  #index = 0;
+  /** The configuration that was checked last. */
+  #lastChecked: Configuration | undefined;
+
+  step(server: ServerId, { after }: Step): string | undefined {
+    const { configuration: config, commitIndex } = after.context;
+    if (config === this.#lastChecked || config.index <= this.#index || commitIndex < config.index)
+      return undefined;
+    this.#lastChecked = config;
+    const present = [...config.members, ...config.outgoing].map(({ id }) => id);
+    const returned = this.#retired.find((id) => present.includes(id));
+    if (returned !== undefined)
+      return `${returned} was removed, and is a member again at ${config.index}`;
+    const forgotten = this.#retired.find((id) => !config.retired.includes(id));
+    if (forgotten !== undefined) {
+      return `${server} does not know at ${config.index} that ${forgotten} was removed`;
+    }
+    if (config.retired.length > this.#retired.length)
+      this.sometimes['a server was removed for good']++;
+    this.#retired = config.retired;
+    this.#index = config.index;
+    return undefined;
+  }
+}
+
+/**
+ * Bounded liveness: an undisturbed cluster leaves its joint configuration, even if the leader
+ * changes (§6). A change that waits for a learner to catch up may keep waiting.
+ */
+const changesEnd: Law = {
+  name: 'Changes End',
+  sentence: 'An undisturbed cluster does not stay in a joint configuration.',
+  watch() {
+    return {
+      sometimes: {},
+      changesOver: (areOver) =>
+        areOver ? undefined : 'the cluster is still in a joint configuration',
+    };
+  },
+};
+
+/**
+ * A leader appends a configuration only after it has committed the previous one (§6) and an entry
+ * of its own term (Ongaro's correction to the thesis). Consecutive configurations share a voter
+ * set, so their quorums intersect.
+ */
+const oneChangeAtATime: Law = {
+  name: 'One Change at a Time',
+  sentence:
+    'A leader changes the members only after committing the previous change and an entry ' +
+    'of its own term, and consecutive configurations share a voter set.',
+  watch: () => new OneChangeWatch(),
+};
+
+class OneChangeWatch implements Watch {
+  readonly sometimes = {
+    'members changed': 0,
+    'newcomers caught up, and got a vote': 0,
+    'two majorities had to agree': 0,
+    'a later leader went on with a change': 0,
+    'a change was taken back': 0,
+    'one server was left': 0,
+  };
+
+  step(server: ServerId, { before, after, effects }: Step): string | undefined {
+    const { leadership, configuration: previous, commitIndex } = before!.context;
+    if (leadership === undefined || after.context.configuration === previous) return undefined;
+    for (const effect of effects) {
+      if (effect.type !== 'persist') continue;
+      const entry = effect.entries.find(({ kind }) => kind === 'configuration');
+      if (entry === undefined) continue;
+      const description = `${server} changes the members at ${entry.index}`;
+      if (commitIndex < previous.index)
+        return `${description}, but ${previous.index} is not committed`;
+      if (commitIndex < leadership.noOpIndex) return `${description} before its no-op commits`;
+      const next = decodeConfiguration(entry.index, entry.bytes);
+      if (!shareVoterSet(previous, next)) return `${description} without a shared voter set`;
+      this.#count(previous, next, leadership.noOpIndex);
+    }
+    return undefined;
+  }
+
+  #count(previous: Configuration, next: Configuration, noOpIndex: number): void {
+    const { sometimes } = this;
+    sometimes['members changed']++;
+    const isLearning = previous.members.some(({ role }) => role === 'learner');
+    if (isLearning && next.outgoing.length > 0) sometimes['newcomers caught up, and got a vote']++;
+    if (isLearning && next.outgoing.length === 0) sometimes['a change was taken back']++;
+    if (previous.outgoing.length > 0) sometimes['two majorities had to agree']++;
+    if (previous.wanted.length > 0 && previous.index < noOpIndex) {
+      sometimes['a later leader went on with a change']++;
+    }
+    if (next.outgoing.length === 0 && next.members.length === 1) sometimes['one server was left']++;
+  }
+}
+
+function shareVoterSet(a: Configuration, b: Configuration): boolean {
+  const voterSets = voterSetsOf(b).map(String);
+  return voterSetsOf(a).some((voters) => voterSets.includes(String(voters)));
+}
+
+/**
+ * A candidate is a voter in the latest configuration of its log, not a learner (thesis §4.2.1). A
+ * removed server may still campaign until its removal is committed (thesis §4.2.2).
+ */
+const onlyVotersLead: Law = {
+  name: 'Only Voters Lead',
+  sentence: 'A candidate is a voter, or its removal is not committed yet.',
+  watch() {
+    const sometimes = { 'a server was elected that did not found the cluster': 0 };
+    const isVoter = ({ id, configuration: config, commitIndex }: ServerContext) =>
+      voterSetsOf(config).some((voters) => voters.includes(id)) ||
+      (config.retired.includes(id) && config.index > commitIndex);
+    return {
+      sometimes,
+      step(server, { before, after }) {
+        const { currentTerm, leadership, votedFor, configuration } = after.context;
+        const { currentTerm: wasTerm, leadership: previousLeadership } = before!.context;
+        const startsCampaign = currentTerm > wasTerm && votedFor === server;
+        const isElected = leadership !== undefined && previousLeadership === undefined;
+        if (!startsCampaign && !isElected) return undefined;
+        if (!isVoter(after.context)) {
+          return `${server} campaigns in term ${currentTerm}, but is not a voter`;
+        }
+        if (isElected && configuration.founding !== '' && !isInitialMember(server, configuration)) {
+          sometimes['a server was elected that did not found the cluster']++;
+        }
+        return undefined;
+      },
+    };
+  },
+};
+
+function isInitialMember(server: string, { founding }: { readonly founding: string }): boolean {
+  return founding.split(',').includes(server);
+}
 
 export const memberLaws: readonly Law[] = [
   onlyVotersLead,

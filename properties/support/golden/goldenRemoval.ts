@@ -3,19 +3,225 @@
  * a chart (`follower RequestVoteRequest line 3, guard mayGrantVote`) or a condition (`isUpToDate in
  * mayGrantVote`). The removal must change the script's trace.
  */
+
 import { createMachine } from 'xstate';
+import { Applier } from '../../../actors/applying/applier.js';
+import { Sessions } from '../../../actors/applying/sessions.js';
 import { candidate } from '../../../machines/candidate.js';
 import { clientMachine } from '../../../machines/client/client.js';
-import { initialContext } from '../../../machines/context.js';
+import {
+  type EventOf,
+  initialContext,
+  type Outcome,
+  type ServerContext,
+} from '../../../machines/context.js';
+import type { Effect } from '../../../machines/effects.js';
 import { follower } from '../../../machines/follower.js';
 import { leader } from '../../../machines/leader.js';
+import { Log } from '../../../machines/log.js';
 import { preCandidate } from '../../../machines/preCandidate.js';
 import { raft } from '../../../machines/raft.js';
+import { rule } from '../../../machines/rule.js';
+import * as changing from '../../../machines/rules/changing.js';
+import * as election from '../../../machines/rules/election.js';
+import * as following from '../../../machines/rules/following.js';
+import * as leading from '../../../machines/rules/leading.js';
+import * as snapshots from '../../../machines/rules/snapshots.js';
 import { server } from '../../../machines/server.js';
-import type { Mutant } from '../../mutants/mutant.js';
+import { allMutants as mutants } from '../../mutants/allMutants.js';
+import { type Mutant, provide } from '../../mutants/mutant.js';
 import { type State, withoutOnePart } from '../chartMutants.js';
 import type { GoldenMachines } from './goldenCluster.js';
-import { withoutCondition } from './goldenConditions.js';
+
+type ConditionMutant = Pick<Mutant, 'machine' | 'part'>;
+
+interface VoteArguments {
+  readonly context: ServerContext;
+  readonly event: EventOf<'RequestVoteRequest'>;
+}
+
+interface ChangeArguments {
+  readonly context: ServerContext;
+  readonly event: EventOf<'ChangeMembers'>;
+}
+
+const guard = (name: string, predicate: (args: VoteArguments) => boolean): ConditionMutant => ({
+  machine: provide({ guards: { [name]: predicate } }),
+});
+
+const action = (
+  name: string,
+  step: (context: ServerContext, event: never) => Outcome,
+): ConditionMutant => ({
+  machine: provide({ actions: { [name]: rule(step) } }),
+});
+
+/** Reuses a mutant from `properties/mutants`. */
+const knownBug = (id: string): ConditionMutant => mutants.find((mutant) => mutant.id === id)!;
+
+/** The mutant for each condition, by name. */
+const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
+  'isVoteFree in mayGrantVote': guard('mayGrantVote', ({ context, event }) =>
+    election.isUpToDate(context, event),
+  ),
+  'isUpToDate in mayGrantVote': guard('mayGrantVote', ({ context, event }) =>
+    election.isVoteFree(context, event),
+  ),
+  'isUpToDate in mayGrantPreVote': guard(
+    'mayGrantPreVote',
+    ({ context, event }) => event.term > context.currentTerm,
+  ),
+  'isTransfer in isDisturbing': guard('isDisturbing', ({ context, event }) =>
+    election.hearsFromLeader(context, event),
+  ),
+  'lastLogTerm in isUpToDate': knownBug('B8'),
+  'awaits in grantVote': knownBug('B1'),
+  'includes in countVote': knownBug('B6'),
+  'hasLostQuorum in the leader': knownBug('B14'),
+
+  'awaits in acceptEntries': action('acceptEntries', acceptUnsaved),
+  'truncate in acceptEntries': action('acceptEntries', acceptWithoutTruncating),
+  'withoutKnown in acceptEntries': knownBug('B19'),
+  'matchIndex in acceptEntries': action('acceptEntries', claimWholeLog),
+  'leaderCommit in acceptEntries': action('acceptEntries', learnNoCommit),
+  'configuration in acceptEntries': action('acceptEntries', keepMembers),
+  'commitIndex in acceptEntries': knownBug('B18'),
+  'conflictTerm in backTrack': action('backTrack', backTrackByOne),
+  'currentTerm in advanceCommitIndex': knownBug('B16'),
+  'durableIndex in advanceCommitIndex': knownBug('B24'),
+
+  'resendChunk in sendHeartbeats': action('sendHeartbeats', heartbeatWithoutChunks),
+  'commitIndex in isCovered': knownBug('B53'),
+  'keepsSuffix in installSnapshot': action('installSnapshot', discardLog),
+  'termAt in installSnapshot': knownBug('B51'),
+
+  'round in startReadRound': knownBug('B36'),
+  'noOpIndex in startReadRound': knownBug('B34'),
+  'round in recordMatch': action('recordMatch', assumeLatestRound),
+  'answeredSentMs in holdsLease': knownBug('B38'),
+  'hasToldTimeoutNow in holdsLease': knownBug('B40'),
+
+  'matchIndex in toldSuccessor': knownBug('B64'),
+
+  'isAtRest in mayChange': guard('mayChange', () => true),
+  'retired in mayChange': {
+    machine: provide({
+      guards: {
+        mayChange: ({ context, event }: ChangeArguments) =>
+          changing.mayChange(withoutRetired(context), event),
+      },
+    }),
+  },
+  'hasCaughtUp in isChangeDue': guard(
+    'isChangeDue',
+    ({ context: { configuration, commitIndex } }) =>
+      configuration.wanted.length > 0 && configuration.index <= commitIndex,
+  ),
+  'any leader in isChangeDue': knownBug('B48'),
+  'retired in mayCampaign': knownBug('members-last-entry'),
+  'learners in mayGrantPreVote': guard(
+    'mayGrantPreVote',
+    ({ context, event }) =>
+      election.mayCampaign(context) &&
+      event.term > context.currentTerm &&
+      election.isUpToDate(context, event),
+  ),
+  'isQuorum of both halves in advanceCommitIndex': action('recordMatch', countNewMembersOnly),
+
+  'remember in Sessions': knownBug('B65'),
+  'firstUnacknowledged in Sessions': {
+    part: {
+      target: Sessions.prototype,
+      method: 'admit',
+      wrap: (admit) =>
+        function (entry) {
+          return admit.call(this, { ...entry, firstUnacknowledged: 1 });
+        },
+    },
+  },
+  'sessions in the snapshot': {
+    part: {
+      target: Applier.prototype,
+      method: 'become',
+      wrap: (become) =>
+        function (head) {
+          return become.call(this, { ...head, sessions: [] });
+        },
+    },
+  },
+};
+
+function acceptUnsaved(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+  const { patch, effects } = following.acceptEntries(context, event);
+  return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
+}
+
+function acceptWithoutTruncating(
+  context: ServerContext,
+  event: EventOf<'AppendEntriesRequest'>,
+): Outcome {
+  const existing = event.entries.filter(({ index }) => index <= context.log.lastIndex);
+  const entries = event.entries.slice(existing.length);
+  const prevLogIndex = event.prevLogIndex + existing.length;
+  return following.acceptEntries(context, { ...event, prevLogIndex, entries });
+}
+
+function claimWholeLog(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+  const { patch, effects } = following.acceptEntries(context, event);
+  const { lastIndex: matchIndex } = patch.log ?? context.log;
+  const withMatchIndex = (effect: Effect): Effect =>
+    effect.type === 'send' && effect.message.type === 'AppendEntriesResponse'
+      ? { ...effect, message: { ...effect.message, matchIndex } }
+      : effect;
+  return { patch, effects: effects.map(withMatchIndex) };
+}
+
+function keepMembers(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+  const { patch, effects } = following.acceptEntries(context, event);
+  const { configuration } = context;
+  return { patch: { ...patch, configuration }, effects };
+}
+
+function backTrackByOne(context: ServerContext, event: EventOf<'AppendEntriesResponse'>): Outcome {
+  const conflictIndex = event.matchIndex;
+  return leading.backTrack(context, { ...event, conflictTerm: 0, conflictIndex });
+}
+
+function learnNoCommit(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+  return following.acceptEntries(context, { ...event, leaderCommit: 0 });
+}
+
+function heartbeatWithoutChunks(
+  context: ServerContext,
+  event: EventOf<'timer.heartbeat'>,
+): Outcome {
+  const { patch, effects } = leading.sendHeartbeats(context, event);
+  return { patch, effects: effects.filter(({ type }) => type !== 'sendChunk') };
+}
+
+function discardLog(context: ServerContext, event: EventOf<'snapshotStored'>): Outcome {
+  return snapshots.installSnapshot({ ...context, log: Log.empty() }, event);
+}
+
+function assumeLatestRound(
+  context: ServerContext,
+  event: EventOf<'AppendEntriesResponse'>,
+): Outcome {
+  return leading.recordMatch(context, { ...event, round: context.leadership!.round });
+}
+
+function withoutRetired(context: ServerContext): ServerContext {
+  return { ...context, configuration: { ...context.configuration, retired: [] } };
+}
+
+function countNewMembersOnly(
+  context: ServerContext,
+  event: EventOf<'AppendEntriesResponse'>,
+): Outcome {
+  const { configuration: current } = context;
+  const configuration = { ...current, voters: current.voters.slice(0, 1) };
+  return leading.recordMatch({ ...context, configuration }, event);
+}
 
 /** Machines with one part removed, or with a method replaced. */
 export type Removal = GoldenMachines & Pick<Mutant, 'part'>;

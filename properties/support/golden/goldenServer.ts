@@ -1,20 +1,21 @@
 /**
  * A server in a golden script: its statechart, with a disk and a network that the script drives.
  */
+import { Applier } from '../../../actors/applying/applier.js';
 import { notDone, type Settle } from '../../../actors/outcome.js';
+import { PendingProposals } from '../../../actors/pending/pendingProposals.js';
 import type { SnapshotContent } from '../../../actors/snapshots/snapshotFormat.js';
 import { serversOf } from '../../../machines/configuration.js';
-import type { ServerEvent } from '../../../machines/context.js';
-import type { Effect, Persist, Send, SendChunk } from '../../../machines/effects.js';
+import type { ServerEvent, Snapshot } from '../../../machines/context.js';
+import type { Effect, Persist, Send, SendChunk, StoreChunk } from '../../../machines/effects.js';
 import type { Entry, Proposal, ServerId } from '../../../machines/entry.js';
-import type { LogBase } from '../../../machines/log.js';
+import { type Log, type LogBase, logStart } from '../../../machines/log.js';
 import type { Message } from '../../../machines/messages.js';
 import { objectionToChange } from '../../../machines/rules/changing.js';
 import type { server as serverMachine } from '../../../machines/server.js';
+import { ManualClock } from '../manualClock.js';
 import { members } from '../script.js';
 import { type Given, Stage } from '../stage.js';
-import { GoldenDisk } from './goldenDisk.js';
-import { GoldenState } from './goldenState.js';
 import {
   describeChanges,
   describeMessage,
@@ -22,6 +23,119 @@ import {
   type ServerView,
   viewOf,
 } from './goldenWords.js';
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** A server's applied state: a list of commands, fed by the production applier. */
+class GoldenState {
+  /** The applied commands, in order. */
+  commands: readonly string[] = [];
+  /** Proposals never time out here; the script controls the client's timeouts. */
+  readonly #pending = new PendingProposals(new ManualClock(), Number.POSITIVE_INFINITY);
+  readonly #applier = new Applier({
+    stateMachine: {
+      apply: (bytes) => {
+        // The entries of a script's initial log are empty, and are not traced.
+        if (bytes.length > 0) this.commands = [...this.commands, decoder.decode(bytes)];
+        return this.commands.length;
+      },
+      snapshot: () => this.commands.map((command) => encoder.encode(command)),
+      restore: () => {},
+    },
+    encodeValue: (value) => encoder.encode(String(value)),
+    applied: (entry, outcome) => this.#pending.applied(entry, outcome),
+    monotonicMs: () => 0,
+  });
+
+  /** Registers `settle` for the outcome of the entry at this index and term. */
+  awaitOutcome(index: number, term: number, settle: Settle): void {
+    this.#pending.add(index, term, settle);
+  }
+
+  apply(log: Log, commitIndex: number): void {
+    this.#applier.apply(log, commitIndex);
+  }
+
+  /** Returns the state as a snapshot. */
+  freeze(): SnapshotContent {
+    return this.#applier.freeze();
+  }
+
+  /** Replaces the state with that of a snapshot. */
+  restore(content: SnapshotContent): void {
+    this.#applier.become(content);
+    this.#pending.covered(content.base.index);
+    this.commands = [...content.state].map((bytes) => decoder.decode(bytes));
+  }
+}
+
+/** A server's disk: its durable state and its pending writes. */
+class GoldenDisk {
+  /** The number of the last durable write. */
+  saved = 0;
+  /** The pending writes, in order. */
+  pendingWrites: readonly Persist[] = [];
+  /** A snapshot chunk that is not stored yet. */
+  chunk: StoreChunk | undefined;
+  #durable: Given;
+
+  constructor(setup: Given & { readonly entries: readonly Entry[] }) {
+    this.#durable = { base: logStart, ...setup };
+  }
+
+  /** The state that a server recovers from this disk. */
+  get recoveredState(): Given {
+    const { snapshot, entries = [] } = this.#durable;
+    const base = snapshot?.base ?? logStart;
+    const isBehind = (entries.at(-1)?.index ?? 0) < base.index && this.#base.index < base.index;
+    return isBehind ? { ...this.#durable, base, entries: [] } : this.#durable;
+  }
+
+  /** Makes all pending writes durable. */
+  save(): void {
+    for (const write of this.pendingWrites) this.#save(write);
+    this.pendingWrites = [];
+  }
+
+  /** Stores a snapshot. */
+  storeSnapshot(snapshot: Snapshot): void {
+    this.#durable = { ...this.#durable, snapshot };
+  }
+
+  /** Drops the pending writes. A restarted server numbers its writes from the start. */
+  crash(): void {
+    this.pendingWrites = [];
+    this.chunk = undefined;
+    this.saved = 0;
+  }
+
+  /** Drops the entries up to `index`, if that entry is durable. */
+  compact(index: number): void {
+    const entries = this.#durable.entries ?? [];
+    const last = entries.find((entry) => entry.index === index);
+    if (last === undefined) return;
+    const { term, stampMs } = last;
+    const rest = entries.filter((entry) => entry.index > index);
+    this.#durable = { ...this.#durable, base: { index, term, stampMs }, entries: rest };
+  }
+
+  get #base(): LogBase {
+    return this.#durable.base ?? logStart;
+  }
+
+  #save({ number, currentTerm, votedFor, base, entries }: Persist): void {
+    const { entries: before = [], ...state } = base
+      ? { ...this.#durable, base, entries: [] }
+      : this.#durable;
+    const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
+    const log = [...before.filter(({ index }) => index < first), ...entries];
+    this.saved = number;
+    const vote = votedFor === undefined ? {} : { votedFor };
+    const { votedFor: _, ...rest } = state;
+    this.#durable = { ...rest, ...vote, term: currentTerm, entries: log };
+  }
+}
 
 /** The time that all clocks share, in ms. */
 export interface SharedTime {
