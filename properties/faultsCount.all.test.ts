@@ -9,7 +9,7 @@ import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
 import { allLaws } from './laws/allLaws.js';
 import { required, requiredOfLongCampaigns } from './laws/required.js';
-import { commandsEvery, faultAt, faultFree } from './mutants/calmSchedule.js';
+import { commandsEvery, faultAt, faultFree } from './mutants/baseSchedule.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 import { mutantSchedules } from './mutants/mutantSchedules.js';
 import { type Campaign, campaign } from './search/campaign.js';

@@ -7,7 +7,7 @@ import { playScenario } from '../sim/scenarios/lab/playScenario.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';
 import { clientLaws } from './laws/clients/clientLaws.js';
 import { raftLaws } from './laws/raft/raftLaws.js';
-import { playedRows } from './support/labRows.js';
+import { playedRows } from './support/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
 /** A few fast rows from each lab. */

@@ -7,7 +7,7 @@ import { clientLaws } from './laws/clients/clientLaws.js';
 import { raftLaws } from './laws/raft/raftLaws.js';
 import { playShardScenario } from './shardScenarios/lab/playShardScenario.js';
 import { shardScenarios } from './shardScenarios/shardScenarios.js';
-import { playedRows } from './support/labRows.js';
+import { playedRows } from './support/scenarioRows.js';
 
 const laws = [...raftLaws, ...clientLaws];
 /** A few fast rows from each lab. */

@@ -5,7 +5,7 @@
 import type { Simulation } from '../sim/simulation.js';
 import { LawBrokenInTest } from './lawBrokenInTest.js';
 import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
-import { nextEventLoopTick } from './nodeTurn.js';
+import { nextEventLoopTick } from './nodeTick.js';
 
 /** Maximum number of event-loop ticks to wait for a resource that is due soon. */
 const ticksMax = 20;

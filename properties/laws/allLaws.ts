@@ -9,11 +9,11 @@ import { clientLaws } from './clients/clientLaws.js';
 import { everyRequestSettles } from './clients/everyRequestSettles.js';
 import { linearizability } from './clients/linearizability.js';
 import { diskLaws } from './disks/diskLaws.js';
-import { electionSightings, leadershipSightings, logSightings } from './electionSightings.js';
 import { memberLaws } from './members/memberLaws.js';
 import { progress } from './progress.js';
 import { raftLaws } from './raft/raftLaws.js';
 import { successorIsReady } from './raft/successorIsReady.js';
+import { electionSightings, leadershipSightings, logSightings } from './sightings.js';
 
 /** Returns the invariants that hold for any state machine, plus linearizability given a `model`. */
 export function lawsFor(model?: Model<any, any, any>): readonly Law[] {

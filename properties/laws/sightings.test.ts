@@ -5,8 +5,8 @@ import type { Installation } from '../../machines/installation.js';
 import type { Leadership } from '../../machines/leadership.js';
 import { Log } from '../../machines/log.js';
 import { entriesAfter, logBase, snapshotAt } from '../support/script.js';
-import { ScriptedDiskRun } from '../support/writingRun.js';
-import { electionSightings, leadershipSightings, logSightings } from './electionSightings.js';
+import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
+import { electionSightings, leadershipSightings, logSightings } from './sightings.js';
 
 /** Returns the counters that are not zero. */
 function nonZeroCounts(run: ScriptedDiskRun): Record<string, number> {

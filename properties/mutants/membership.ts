@@ -4,7 +4,7 @@ import type { EventOf, ServerContext } from '../../machines/context.js';
 import * as changing from '../../machines/rules/changing.js';
 import { Hands } from '../../sim/network/peerIdentity.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { commandsEvery, faultAt, faultFree } from './calmSchedule.js';
+import { commandsEvery, faultAt, faultFree } from './baseSchedule.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 

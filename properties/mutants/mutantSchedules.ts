@@ -9,7 +9,7 @@ import {
   faultFree,
   readsEveryMs,
   sessionCommands,
-} from './calmSchedule.js';
+} from './baseSchedule.js';
 
 /** The schedules for mutants of snapshots, sessions and the log store. */
 export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {

@@ -3,7 +3,6 @@
  * reachable transition.
  */
 import { describe, expect, it } from 'vitest';
-import { targetedSchedules, targetedSeedCount } from './aimedSchedules.js';
 import { search } from './assertLaws.js';
 import { drawn } from './campaign.js';
 import {
@@ -13,9 +12,10 @@ import {
   runsToCover,
   type TargetedResult,
 } from './coverage.js';
+import { forMsDefault } from './faultTemplates.js';
 import { countedBy, play } from './play.js';
-import { forMsDefault } from './scenes.js';
 import { schedules } from './schedules.js';
+import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
 import { assertCovered, unreachable } from './unreachable.js';
 

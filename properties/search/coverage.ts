@@ -4,8 +4,8 @@
  */
 
 import { allLaws } from '../laws/allLaws.js';
-import { targetedSchedules, targetedSeedCount } from './aimedSchedules.js';
 import { countedBy, play } from './play.js';
+import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachable.js';
 

@@ -9,7 +9,7 @@ import { Simulation, simulate } from '../../sim/simulation.js';
 import type { TraceEvent } from '../../sim/trace.js';
 import { allLaws } from '../laws/allLaws.js';
 import type { Case } from './campaign.js';
-import { subchartCoverage } from './partCharts.js';
+import { subchartCoverage } from './subchartCoverage.js';
 import type { TransitionCounter } from './transitionCounter.js';
 
 /** A small state machine in which every result depends on all earlier commands. */

@@ -11,7 +11,7 @@ import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faults as faultRules, survivable } from '../../sim/faults/faults.js';
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
 import { lastingMs, quietMsOf } from '../laws/quietTime.js';
-import { fastTimeouts } from './aimedWindows.js';
+import { arbitraryChain, type FaultChain } from './faultChains.js';
 import {
   arbitraryTime,
   faultOf,
@@ -20,9 +20,9 @@ import {
   type SketchedKind,
   sketch,
 } from './faultSketches.js';
+import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './faultTemplates.js';
 import { isSketched, withMemberChanges } from './memberChanges.js';
-import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './scenes.js';
-import { arbitraryChain, type FaultChain } from './story.js';
+import { fastTimeouts } from './scheduleBuilders.js';
 
 export interface ScheduleOptions<C = number> {
   /**

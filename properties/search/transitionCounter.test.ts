@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
 import { progressMachine, unknownProgress } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
-import { ScriptedDiskRun } from '../support/writingRun.js';
+import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
 import { play, search } from './assertLaws.js';
-import { subchartCoverage } from './partCharts.js';
+import { subchartCoverage } from './subchartCoverage.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
 import { assertCovered, NotCovered, unreachable } from './unreachable.js';
 

@@ -1,6 +1,6 @@
 /** Tests of the invariant that checks why transitions are unreachable. */
 import { describe, expect, it } from 'vitest';
-import { ScriptedDiskRun } from '../support/writingRun.js';
+import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
 import { unreachableLines } from './unreachable.js';
 
 const transfer = { to: 'b', sinceMs: 0, isTold: false };

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { Disk, GrowingFile, ReadableFile, Release } from '../../actors/store/disk.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { ask } from './ask.js';
-import { type ContractFault, failureOf, faulty } from './breaks.fixture.js';
 import { diskContract } from './diskContract.js';
 import type { DiskUnderTest } from './diskUnderTest.js';
+import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';
 
 /** A correct disk with an injected fault that persists across crashes. */
 async function diskWith(fault: ContractFault<Disk>[2]): Promise<DiskUnderTest> {

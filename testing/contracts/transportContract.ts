@@ -2,9 +2,9 @@
 import type { Transport, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
 import { check } from './ask.js';
-import { responseTests, streamClosingTests } from './forwardFacts.js';
-import { joiningTests, reachTests } from './membersFacts.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
+import { responseTests, streamClosingTests } from './transportForwarding.js';
+import { joiningTests, reachTests } from './transportMembership.js';
 import {
   converse,
   eventually,

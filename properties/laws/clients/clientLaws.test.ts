@@ -5,7 +5,7 @@ import type { Entry } from '../../../machines/entry.js';
 import type { Watch } from '../../../sim/law.js';
 import { play } from '../../search/assertLaws.js';
 import { entry } from '../../support/script.js';
-import { ScriptedRun } from '../../support/toldRun.js';
+import { ScriptedRun } from '../../support/scriptedRun.js';
 import { progress } from '../progress.js';
 import { successorIsReady } from '../raft/successorIsReady.js';
 import { clientLaws } from './clientLaws.js';

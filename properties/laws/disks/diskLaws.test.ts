@@ -4,7 +4,7 @@ import { unfounded } from '../../../actors/store/wal/walFolder.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import { entriesAfter, logBase } from '../../support/script.js';
-import { ScriptedDiskRun } from '../../support/writingRun.js';
+import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
 import { diskLaws } from './diskLaws.js';
 import { durableCommits } from './durableCommits.js';
 import { durableVotes } from './durableVotes.js';

@@ -7,7 +7,7 @@ import type { Step } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isQuorum } from '../../../machines/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { voterSetsOf } from '../members/halvesOf.js';
+import { voterSetsOf } from '../members/voterSets.js';
 import { DurableDisks } from './durableDisks.js';
 
 export const durableCommits: Law = {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../machines/leadership.js';
 import type { Progress } from '../../../machines/progress.js';
 import { unknownProgress } from '../../../machines/progress.js';
-import { ScriptedDiskRun } from '../../support/writingRun.js';
+import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
 import { trueProgress } from './trueProgress.js';
 
 /** A leader's state, with its own durable index and its progress for `b`. */

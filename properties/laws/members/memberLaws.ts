@@ -4,7 +4,7 @@ import { type Configuration, decodeConfiguration } from '../../../machines/confi
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { voterSetsOf } from './halvesOf.js';
+import { voterSetsOf } from './voterSets.js';
 
 /**
  * An id names one store forever. Once a removal is committed, every later configuration excludes

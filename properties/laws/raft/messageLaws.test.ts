@@ -7,13 +7,13 @@ import type { Leadership } from '../../../machines/leadership.js';
 import type { AppendEntriesResponse, Message } from '../../../machines/messages.js';
 import { unknownProgress } from '../../../machines/progress.js';
 import { entry, logBase } from '../../support/script.js';
-import { ScriptedDiskRun } from '../../support/writingRun.js';
+import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
+import { chunksInOrder } from './chunksInOrder.js';
 import { committedEntriesMatch } from './committedEntriesMatch.js';
 import { electionTimeouts } from './electionTimeouts.js';
 import { faithfulMessages } from './faithfulMessages.js';
 import { fitLeaders } from './fitLeaders.js';
-import { obeysTimeoutNow } from './leadersWord.js';
-import { chunksInOrder } from './piecesInOrder.js';
+import { obeysTimeoutNow } from './obeysTimeoutNow.js';
 
 const append = {
   type: 'AppendEntriesRequest',

@@ -3,6 +3,7 @@
  */
 import type { Law } from '../../../sim/law.js';
 import { unreachableLines } from '../../search/unreachable.js';
+import { chunksInOrder } from './chunksInOrder.js';
 import { committedEntriesMatch } from './committedEntriesMatch.js';
 import { configurationFollowsTheLog } from './configurationFollowsTheLog.js';
 import { electionSafety } from './electionSafety.js';
@@ -12,12 +13,11 @@ import { faithfulMessages } from './faithfulMessages.js';
 import { fitLeaders } from './fitLeaders.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';
 import { leaderCompleteness } from './leaderCompleteness.js';
-import { obeysTimeoutNow } from './leadersWord.js';
 import { logMatching } from './logMatching.js';
 import { logTime } from './logTime.js';
 import { monotonicIndexes } from './monotonicIndexes.js';
 import { monotonicTerm } from './monotonicTerm.js';
-import { chunksInOrder } from './piecesInOrder.js';
+import { obeysTimeoutNow } from './obeysTimeoutNow.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 import { readsAreFresh } from './readsAreFresh.js';
 import { stateMachineSafety } from './stateMachineSafety.js';

@@ -11,7 +11,7 @@ import type { Given } from '../stage.js';
 import { type ClientPacket, GoldenClient, responseOf } from './goldenClient.js';
 import { GoldenNetwork, type MessageSelection, type Packet } from './goldenNetwork.js';
 import { GoldenServer, type ServerEnvironment, type SharedTime } from './goldenServer.js';
-import { describeChanges } from './goldenWords.js';
+import { describeChanges } from './goldenTrace.js';
 
 /** The machines that a script runs on. */
 export interface GoldenMachines {

@@ -22,7 +22,7 @@ import {
   formatPosition,
   type ServerView,
   viewOf,
-} from './goldenWords.js';
+} from './goldenTrace.js';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -19,7 +19,7 @@ import {
   snapshotsOnly,
   threeServerSchedule,
   untilEndMs,
-} from './aimedWindows.js';
+} from './scheduleBuilders.js';
 
 /** Each schedule is tried with the seeds from 1 to this number. */
 export const targetedSeedCount = 60;

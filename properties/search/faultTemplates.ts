@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import type { Deed, Fault, FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
 import { quietMsOf } from '../laws/quietTime.js';
-import { targetedSchedules } from './aimedSchedules.js';
+import { targetedSchedules } from './targetedSchedules.js';
 
 /** Leases that expire before the next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
