@@ -127,8 +127,8 @@ const oneOutcome: Law = {
 
 class CourierWatch implements Watch {
   readonly sometimes = {
-    'an activity was done twice': 0,
-    'another server has done it again': 0,
+    'an activity ran twice': 0,
+    'an activity ran again on another server': 0,
     'all were delivered': 0,
     'states were compared': 0,
   };
@@ -166,8 +166,9 @@ class CourierWatch implements Watch {
       const before = seen.get(name);
       seen.set(name, execution);
       if (before === undefined) continue;
-      this.sometimes['an activity was done twice']++;
-      if (before.server !== execution.server) this.sometimes['another server has done it again']++;
+      this.sometimes['an activity ran twice']++;
+      if (before.server !== execution.server)
+        this.sometimes['an activity ran again on another server']++;
     }
   }
 }

@@ -136,8 +136,8 @@ class BellWatch implements Watch {
     'a timer fired': 0,
     'a timer fired in a later term than it was armed in': 0,
     'a machine threw': 0,
-    'an event came to an instance that was final': 0,
-    'an instance began anew': 0,
+    'a final instance received an event': 0,
+    'an instance was recreated': 0,
   };
   /** For each bell, the term of each `set`. */
   readonly #terms = new Map<string, number[]>();
@@ -154,14 +154,14 @@ class BellWatch implements Watch {
     if (outcome.type !== 'done' && outcome.type !== 'answered') return undefined;
     if (error !== undefined) return undefined;
     if (machine === 'bell') return this.#checkBell(instanceKey, resultOf(outcome), entry.term);
-    if (this.#finalKeys.delete(instanceKey)) this.sometimes['an instance began anew']++;
+    if (this.#finalKeys.delete(instanceKey)) this.sometimes['an instance was recreated']++;
     return undefined;
   }
 
   #countError(instanceKey: string, error: string): void {
     if (!error.includes('is final')) this.sometimes['a machine threw']++;
     else {
-      this.sometimes['an event came to an instance that was final']++;
+      this.sometimes['a final instance received an event']++;
       this.#finalKeys.add(instanceKey);
     }
   }

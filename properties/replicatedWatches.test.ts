@@ -50,14 +50,14 @@ const command = fc.record({
 });
 
 const sometimes = {
-  'changes were told': 0,
-  'several changes were told at once': 0,
-  'changes were forgotten': 0,
-  'a change was told that a timer had made': 0,
-  'a refusal was told': 0,
-  'an end was told': 0,
-  'a watch went on with another server': 0,
-  'a watch waited in vain': 0,
+  'changes were delivered': 0,
+  'several changes were delivered at once': 0,
+  'changes were compacted': 0,
+  'a change by a timer was delivered': 0,
+  'a rejection was delivered': 0,
+  'a removal was delivered': 0,
+  'a watch moved to another server': 0,
+  'a watch returned no changes': 0,
 };
 
 /** Records the changes to the instance that any server reports during a run. */
@@ -109,7 +109,7 @@ function watchIn(
   servers: number,
 ): WatchResponse[] {
   const { clock, network } = simulation.surroundings;
-  const moved = () => sometimes['a watch went on with another server']++;
+  const moved = () => sometimes['a watch moved to another server']++;
   const port = new ClientPort({ client, servers, clock, network, sending: () => {}, moved });
   const watches = new WatchRequests({ port, clock: rightClock(clock) });
   const responses: WatchResponse[] = [];
@@ -131,7 +131,7 @@ function check(responses: readonly WatchResponse[], changes: readonly Update[]):
     const { version } = answer;
     expect(version).toBeGreaterThanOrEqual(after ?? 0);
     if ('compacted' in answer) {
-      if (after !== undefined) sometimes['changes were forgotten']++;
+      if (after !== undefined) sometimes['changes were compacted']++;
       const last = changes.findLast((change) => change.version <= version);
       expect(answer.snapshot).toEqual(last?.state);
       continue;
@@ -140,13 +140,13 @@ function check(responses: readonly WatchResponse[], changes: readonly Update[]):
       (change) => change.version > after! && change.version <= version,
     );
     expect(answer.changes).toEqual(expected.map(toJson));
-    sometimes[expected.length > 0 ? 'changes were told' : 'a watch waited in vain']++;
-    if (expected.length > 1) sometimes['several changes were told at once']++;
+    sometimes[expected.length > 0 ? 'changes were delivered' : 'a watch returned no changes']++;
+    if (expected.length > 1) sometimes['several changes were delivered at once']++;
     for (const { state, emitted, rejected } of expected) {
-      if (state === undefined) sometimes['an end was told']++;
-      else if (rejected !== undefined) sometimes['a refusal was told']++;
+      if (state === undefined) sometimes['a removal was delivered']++;
+      else if (rejected !== undefined) sometimes['a rejection was delivered']++;
       else if (state.value === 'off' && emitted.length === 0)
-        sometimes['a change was told that a timer had made']++;
+        sometimes['a change by a timer was delivered']++;
     }
   }
 }

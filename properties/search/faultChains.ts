@@ -48,9 +48,9 @@ export function arbitraryChain<C>(
   return fc
     .record({
       at: fc.integer({ min: 100, max: Math.max(101, Math.floor(forMs / 2)) }),
-      acts: fc.array(arbitraryLink(command, query), { minLength: 2, maxLength: 4, size: 'max' }),
+      links: fc.array(arbitraryLink(command, query), { minLength: 2, maxLength: 4, size: 'max' }),
     })
-    .map(({ at, acts }) => placeInTime(at, acts));
+    .map(({ at, links }) => placeInTime(at, links));
 }
 
 function arbitraryLink<C>(

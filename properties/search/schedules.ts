@@ -234,7 +234,7 @@ function windowsOf<C>(
   forMs: number,
   faults: readonly FaultKind[],
 ): FaultWindow[] {
-  const sketches = [...windows, ...chains.flatMap(({ links: acts }) => acts)];
+  const sketches = [...windows, ...chains.flatMap(({ links }) => links)];
   return [
     ...(kinds.length === 0 ? [] : sketches.map((sketch) => faultWindow(sketch, kinds))),
     ...(isHarsh ? harshWindows(forMs).filter(({ fault }) => faults.includes(fault.kind)) : []),

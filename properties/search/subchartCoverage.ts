@@ -20,9 +20,8 @@ export function subchartCoverage(counter: TransitionCounter): Law {
   const step = (_server: string, { event, before, after }: Step): undefined => {
     const [previous, current] = [before!.context, after.context];
     if (previous.installation !== current.installation) {
-      counter.take(
-        `${previous.installation?.state ?? 'idle'}: ${installationTransition(event?.type, current)}`,
-      );
+      const state = previous.installation?.state ?? 'idle';
+      counter.take(`${state}: ${installationTransition(event?.type, current)}`);
     }
     if (previous.leadership === undefined || current.leadership === undefined) return;
     if (previous.configuration !== current.configuration) {
@@ -52,7 +51,8 @@ function changeTransition(
   const state = changeState(previous);
   if (event !== 'ChangeMembers') return `${state}: committed line 1`;
   const positions = { settled: 1, joint: 2, learning: 3 } as const;
-  return `${state}: ChangeMembers line ${state === 'settled' ? positions[changeState(current)] : 1}`;
+  const position = state === 'settled' ? positions[changeState(current)] : 1;
+  return `${state}: ChangeMembers line ${position}`;
 }
 
 function installationTransition(

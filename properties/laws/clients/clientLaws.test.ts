@@ -57,7 +57,7 @@ describe('Exactly Once', () => {
     const cachedOutcome = { type: 'answered', answer: answer(5) } as const;
     expect(returnsCached(watch, copyAt(8), cachedOutcome)).toBeUndefined();
     expect(returnsCached(watch, copyAt(9), { ...cachedOutcome, answer: answer(6) })).toContain(
-      'as of 6',
+      'result of entry 6',
     );
     expect(watch.sometimes['a command was answered from the table']).toBe(2);
   });

@@ -45,6 +45,7 @@ class ExactlyOnceWatch implements Watch {
     this.sometimes['a command was answered from the table']++;
     const firstIndex = this.#appliedAt.get(name);
     if (firstIndex === outcome.answer.index) return undefined;
-    return `${server} answered ${name} as of ${outcome.answer.index}; it was applied at ${firstIndex}`;
+    const cached = `the result of entry ${outcome.answer.index}`;
+    return `${server} returned ${cached} for ${name}, which was applied at ${firstIndex}`;
   }
 }

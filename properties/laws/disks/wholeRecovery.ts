@@ -31,12 +31,12 @@ class WholeRecoveryWatch implements Watch {
   readonly #disks = new DurableDisks();
 
   started(server: ServerId, step: Step): string | undefined {
-    const expectedDisk = this.#disks.started(server, step);
-    if (expectedDisk === undefined) return undefined;
-    const { pending } = expectedDisk;
-    const survivedCount = countSurvivingWrites(expectedDisk, step.after.context);
+    const expected = this.#disks.started(server, step);
+    if (expected === undefined) return undefined;
+    const { pending } = expected;
+    const survivedCount = countSurvivingWrites(expected, step.after.context);
     if (survivedCount === undefined)
-      return this.#describeMismatch(server, expectedDisk, step.after.context);
+      return this.#describeMismatch(server, expected, step.after.context);
     if (survivedCount < pending.length)
       this.sometimes['a crash lost what was written and not synced']++;
     if (survivedCount > 0)
@@ -49,14 +49,14 @@ class WholeRecoveryWatch implements Watch {
   }
 
   folderCopied(server: ServerId, recovered: Recovered): string | undefined {
-    const expectedDisk = this.#disks.of(server);
-    if (expectedDisk === undefined) return undefined;
+    const expected = this.#disks.of(server);
+    if (expected === undefined) return undefined;
     const { currentTerm, votedFor, base, entries, snapshot = logStart } = recovered;
     const log = Log.empty(base).append(entries);
     const starting = { currentTerm, votedFor, log, snapshot: { base: snapshot } };
     this.sometimes['a copy was recovered when a segment had begun or gone']++;
-    return countSurvivingWrites(expectedDisk, starting) === undefined
-      ? this.#describeMismatch(server, expectedDisk, starting)
+    return countSurvivingWrites(expected, starting) === undefined
+      ? this.#describeMismatch(server, expected, starting)
       : undefined;
   }
 
@@ -68,8 +68,8 @@ class WholeRecoveryWatch implements Watch {
     this.sometimes['recovery cut a torn batch off']++;
   }
 
-  #describeMismatch(server: ServerId, expectedDisk: DurableDisk, state: RecoveredState): string {
-    const savedText = `term ${expectedDisk.currentTerm} and the log up to ${expectedDisk.lastIndex}`;
+  #describeMismatch(server: ServerId, expected: DurableDisk, state: RecoveredState): string {
+    const savedText = `term ${expected.currentTerm} and the log up to ${expected.lastIndex}`;
     const recoveredText = `in term ${state.currentTerm} with the log up to ${state.log.lastIndex}`;
     return `${server} had saved ${savedText}, but restarts ${recoveredText}, which it never wrote`;
   }
@@ -79,13 +79,10 @@ class WholeRecoveryWatch implements Watch {
  * Returns how many pending writes survived completely (a part of the next may have survived too).
  * Returns the largest count that matches the recovered state, or undefined if none does.
  */
-function countSurvivingWrites(
-  expectedDisk: DurableDisk,
-  state: RecoveredState,
-): number | undefined {
-  const disk = expectedDisk.copy();
+function countSurvivingWrites(expected: DurableDisk, state: RecoveredState): number | undefined {
+  const disk = expected.copy();
   let survivedCount = recoversTo(disk, state) ? 0 : undefined;
-  for (const [i, write] of expectedDisk.pending.entries()) {
+  for (const [i, write] of expected.pending.entries()) {
     const parts = DurableDisk.partsOf(write);
     for (const part of parts) {
       disk.apply(part);

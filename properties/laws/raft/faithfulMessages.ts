@@ -25,8 +25,9 @@ class FaithfulMessagesWatch implements Watch {
       this.#sent.add(messageText(effect.message, effect.to));
     }
     if (event === undefined || !isMessage(event)) return undefined;
-    if (!this.#sent.has(messageText(event, server))) {
-      return `${event.from} has not sent ${server} this ${event.type}: ${messageText(event, server)}`;
+    const text = messageText(event, server);
+    if (!this.#sent.has(text)) {
+      return `${event.from} has not sent ${server} this ${event.type}: ${text}`;
     }
     this.sometimes['a message arrived as it was sent']++;
     return undefined;

@@ -71,7 +71,8 @@ class MonotonicIndexesWatch implements Watch {
   }
 
   #describeRegression(server: ServerId, index: number): string {
-    return `${server} went back to entry ${index} after it had applied ${this.#indexesOf(server).applied}`;
+    const { applied } = this.#indexesOf(server);
+    return `${server} went back to entry ${index} after it had applied ${applied}`;
   }
 
   #indexesOf(server: ServerId): Indexes {
