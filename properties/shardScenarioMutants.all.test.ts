@@ -128,3 +128,7 @@ describe('a row of the shard scenario table fails with', () => {
     }
   }
 });
+
+it('every shard scenario mutant replaces a method that exists, even if it is not played', () => {
+  for (const mutant of scenarioMutants) expect(() => withMutant(mutant, () => {})).not.toThrow();
+});

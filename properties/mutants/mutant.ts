@@ -43,12 +43,16 @@ export function provide(implementations: object): typeof server {
 }
 
 /**
- * Calls `run` with the mutant's method replaced, then restores it. Text changes are not applied.
+ * Calls `run` with the mutant's method replaced, then restores it. Throws a TypeError if the method
+ * does not exist. Text changes are not applied.
  */
 export function withMutant<T>({ part }: Pick<Mutant, 'part'>, run: () => T): T {
   if (part === undefined) return run();
   const methods = part.target as Record<string, Method>;
-  const original = methods[part.method]!;
+  const original = methods[part.method];
+  if (typeof original !== 'function') {
+    throw new TypeError(`${part.target.constructor.name} has no method ${part.method}`);
+  }
   methods[part.method] = part.wrap(original);
   try {
     return run();
