@@ -58,7 +58,7 @@ describe('A golden script', () => {
     expect(runCommands('> cluster 3\n> timeout S4\n').failure).toBe('there is no server S4');
     expect(runCommands('> cluster 3\n> crash S1\n> timeout S1\n').failure).toBe('S1 is down');
     expect(runCommands('> cluster 3\n> persist S1\n').failure).toBe('S1 has nothing to save');
-    expect(runCommands('no snapshot chunk').failure).toContain('no piece of a snapshot');
+    expect(runCommands('> cluster 3\n> store S1\n').failure).toContain('no snapshot chunk');
     expect(runCommands('> wait 3 days\n').failure).toContain('ms, seconds, hours');
   });
 });
