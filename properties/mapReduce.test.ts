@@ -49,12 +49,12 @@ const kind = fc.constantFrom<BadRecord['kind']>('throws', 'ends', 'throwsOnce');
 /** Schedules whose input has records that make the map function fail. */
 const withBadRecords: fc.Arbitrary<JobSchedule> = fc
   .record({
-    places: fc.shuffledSubarray([...inputPlaces], { minLength: 1, maxLength: 3 }),
+    positions: fc.shuffledSubarray([...inputPlaces], { minLength: 1, maxLength: 3 }),
     kinds: fc.tuple(kind, kind, kind),
     isSkipping: fc.boolean(),
-    one: schedule,
+    jobSchedule: schedule,
   })
-  .map(({ places: positions, kinds, isSkipping, one: jobSchedule }) => {
+  .map(({ positions, kinds, isSkipping, jobSchedule }) => {
     const bad = positions.map((position, number) => ({ ...position, kind: kinds[number]! }));
     return { ...jobSchedule, isSkipping, bad };
   });

@@ -155,7 +155,7 @@ function shardsEvents(latest: ShardConfiguration, group: string): readonly Shard
       type: 'found',
       seeking,
       has: Object.fromEntries(
-        Object.keys({ ...groups, ...leaving }).map((one) => [one, { owned: [], open: [] }]),
+        Object.keys({ ...groups, ...leaving }).map((id) => [id, { owned: [], open: [] }]),
       ),
     },
     takeovers[0] === 2 && { type: 'learn', configuration: { ...unplanned, number: 3 } },

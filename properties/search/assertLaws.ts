@@ -204,7 +204,7 @@ function runContinuations<C, R>(
 export class NotTried extends Error {
   readonly missed: readonly string[];
   constructor(runs: number, missed: readonly string[]) {
-    super(`Never occurred in ${runs} runs:\n${missed.map((what) => `- ${what}`).join('\n')}`);
+    super(`Never occurred in ${runs} runs:\n${missed.map((name) => `- ${name}`).join('\n')}`);
     this.name = 'NotTried';
     this.missed = missed;
   }

@@ -43,7 +43,7 @@ export function withMemberChanges<C>(
   const kinds = faults.filter((kind) => !isSketched(kind));
   if (kinds.length === 0) return baseSchedules;
   const isOnlyKind = kinds.length === faults.length;
-  const drawn = fc.record({
+  const choices = fc.record({
     isChanging: fc.nat(2).map((roll) => roll === 2 || isOnlyKind),
     size: fc.constantFrom(...sizes),
     spareCount: fc.nat(4),
@@ -51,7 +51,7 @@ export function withMemberChanges<C>(
     rejoins: fc.array(rejoinWindow(forMs), { maxLength: 1, size: 'max' }),
   });
   return fc
-    .tuple(baseSchedules, drawn)
+    .tuple(baseSchedules, choices)
     .map(([schedule, { isChanging, size, spareCount, sketches, rejoins }]) => {
       if (!isChanging) return schedule;
       const servers = hasFixedSize ? schedule.servers : size;
@@ -73,7 +73,7 @@ function changeSketch(forMs: number): fc.Arbitrary<ChangeSketch> {
     leaveCount: fc.constantFrom(0, 1, 1, 1, 2, 6),
     joinCount: fc.constantFrom(0, 1, 1, 1, 2),
     from: fc.nat(6),
-    isReverted: fc.nat(5).map((drawn) => drawn === 5),
+    isReverted: fc.nat(5).map((choices) => choices === 5),
   });
 }
 

@@ -6,10 +6,10 @@ import { schedules } from './schedules.js';
 
 describe('the schedule generator', () => {
   it('accepts a single cluster size as a number', () => {
-    const drawn = (servers: number | readonly number[]) =>
+    const sampleSchedules = (servers: number | readonly number[]) =>
       fc.sample(schedules({ servers }), { seed: 1, numRuns: 5 });
-    expect(drawn(4).map(({ servers }) => servers)).toEqual([4, 4, 4, 4, 4]);
-    expect(drawn(4)).toEqual(drawn([4]));
+    expect(sampleSchedules(4).map(({ servers }) => servers)).toEqual([4, 4, 4, 4, 4]);
+    expect(sampleSchedules(4)).toEqual(sampleSchedules([4]));
   });
 
   it('rejects an unknown fault kind by name', () => {

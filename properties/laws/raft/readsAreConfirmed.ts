@@ -106,10 +106,13 @@ class ConfirmedReadsWatch implements Watch {
         const received = this.#lastReceived.get(`${server} ${event.from}`);
         if (event.term !== currentTerm || leadership === undefined || received?.term !== event.term)
           return;
-        const { acknowledgedSentMs: answered } = this.#leaderOf(server, currentTerm);
+        const { acknowledgedSentMs } = this.#leaderOf(server, currentTerm);
         // A response cannot acknowledge more than the follower has received.
         const sentMs = Math.min(event.sentMs, received.sentMs);
-        answered.set(event.from, Math.max(answered.get(event.from) ?? 0, sentMs));
+        acknowledgedSentMs.set(
+          event.from,
+          Math.max(acknowledgedSentMs.get(event.from) ?? 0, sentMs),
+        );
         return;
       }
       default:
@@ -177,13 +180,13 @@ class ConfirmedReadsWatch implements Watch {
 
 /** Whether a majority of each voter set has acknowledged a message sent at `sinceMs` or later. */
 function hasQuorumSince(
-  { acknowledgedSentMs: answered }: LeaderTerm,
+  { acknowledgedSentMs }: LeaderTerm,
   { id, configuration }: ServerContext,
   sinceMs: number,
 ) {
   return configuration.voters.every((voters) => {
     const acknowledging = voters.filter(
-      (voter) => voter === id || (answered.get(voter) ?? -1) >= sinceMs,
+      (voter) => voter === id || (acknowledgedSentMs.get(voter) ?? -1) >= sinceMs,
     );
     return acknowledging.length > voters.length / 2;
   });
