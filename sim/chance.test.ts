@@ -5,13 +5,13 @@ const many = 10_000;
 const numbers = Array.from({ length: many }, (_, i) => i);
 
 describe('a draw', () => {
-  it('is the same for the same seed and purpose, in whichever order draws are made', () => {
+  it('is the same for the same seed and purpose, regardless of the order of draws', () => {
     const forwards = numbers.map((i) => draw(1, purposes.latency, 2, i));
     const backwards = numbers.toReversed().map((i) => draw(1, purposes.latency, 2, i));
     expect(backwards.toReversed()).toEqual(forwards);
   });
 
-  it('is another for another seed, purpose, link or number', () => {
+  it('differs for a different seed, purpose, link or number', () => {
     const all = new Set<number>();
     for (const i of numbers.slice(0, 1_000)) {
       all.add(draw(1, purposes.latency, 2, i));
@@ -20,22 +20,22 @@ describe('a draw', () => {
       all.add(draw(1, purposes.latency, 3, i));
       all.add(draw(1, purposes.latency, 2, i, 1));
     }
-    // Of 5,000 draws out of 2^32, three in a thousand runs would have two alike.
+    // 5,000 random 32-bit values collide with a probability of about 0.3 %.
     expect(all.size).toBe(5_000);
   });
 
-  it('is a whole number of 32 bits, and has each of them half of the time', () => {
+  it('is a 32-bit integer with each bit set half of the time', () => {
     const ones = Array<number>(32).fill(0);
     for (const i of numbers) {
       const drawn = draw(7, purposes.disk, 0, i);
       expect(drawn).toBe(drawn >>> 0);
       for (let bit = 0; bit < 32; bit++) ones[bit]! += (drawn >>> bit) & 1;
     }
-    // Of 10,000 draws 5,000 are expected; five deviations (50) are 250.
+    // Each bit is expected 5,000 times in 10,000 draws; five standard deviations are 250.
     for (const count of ones) expect(Math.abs(count - many / 2)).toBeLessThan(250);
   });
 
-  it('says nothing about the next one', () => {
+  it('is independent of the previous draw', () => {
     let alike = 0;
     const lowBits = numbers.map((i) => draw(7, purposes.latency, 0, i) % 16);
     for (const i of numbers.slice(1)) if (lowBits[i] === lowBits[i - 1]) alike++;
@@ -43,8 +43,8 @@ describe('a draw', () => {
   });
 });
 
-describe('what happens by a percentage', () => {
-  it('happens so often', () => {
+describe('happens', () => {
+  it('is true for the given percentage of draws', () => {
     for (const percent of [0, 0.5, 1, 30, 60, 100]) {
       const happened = numbers.filter((i) => happens(percent, draw(3, purposes.loss, 1, i))).length;
       const expected = (many * percent) / 100;
@@ -54,8 +54,8 @@ describe('what happens by a percentage', () => {
   });
 });
 
-describe('the chance of a server', () => {
-  it('gives each purpose draws of its own: asking for one changes no other', () => {
+describe('serverRandom', () => {
+  it('keeps the draws for different purposes independent', () => {
     const [quiet, busy] = [serverRandom(1, 2), serverRandom(1, 2)];
     const alone = [1, 2, 3].map(() => quiet.integer(1_000, 'timer.election'));
     const among = [1, 2, 3].map(() => {
@@ -66,23 +66,23 @@ describe('the chance of a server', () => {
     expect(new Set(alone).size).toBe(3);
   });
 
-  it('is another on another server, and for another seed', () => {
+  it('differs between servers and between seeds', () => {
     const first = (seed: number, server: number) =>
       serverRandom(seed, server).integer(2 ** 30, 'timer.election');
     expect(new Set([first(1, 1), first(1, 2), first(2, 1), first(2, 2)]).size).toBe(4);
   });
 
-  it('stays below its bound, and reaches all that is below', () => {
+  it('returns every integer below its bound, and no other', () => {
     const random = serverRandom(1, 1);
     const drawn = new Set(numbers.map(() => random.integer(7, 'proof')));
     expect(drawn).toEqual(new Set([0, 1, 2, 3, 4, 5, 6]));
   });
 });
 
-describe('chance, otherwise', () => {
+describe('a seed salt', () => {
   const drawn = () => numbers.slice(0, 20).map((n) => draw(1, purposes.latency, 1, n));
 
-  it('is another for each future, and the same again afterwards', () => {
+  it('changes the draws for each future, and only while it is set', () => {
     const before = drawn();
     const [one, other] = [1, 2].map((future) => otherwise(future, drawn));
     expect(one).not.toEqual(before);
@@ -93,7 +93,7 @@ describe('chance, otherwise', () => {
     expect(drawn()).toEqual(before);
   });
 
-  it('is over when what ran under it throws', () => {
+  it('is reset when the callback throws', () => {
     const before = drawn();
     const fail = () => {
       throw new Error('no');

@@ -1,12 +1,12 @@
 /**
- * Chance without a sequence: every draw is a function of the seed and of *what it is for* (a link
- * and the number of a message on it, a server and the number of a timer), not of how many draws
- * came before. So a fault more or less changes nothing that it does not touch, which is what lets
- * schedules shrink, fork, and be compared.
+ * Stateless pseudo-random numbers. Each draw is a hash of the seed and a key (a link and the number
+ * of a message on it, a server and the number of a timer), not the next value of a sequence. Adding
+ * or removing a fault therefore leaves unrelated draws unchanged, so schedules can be shrunk,
+ * forked and compared.
  */
 import type { Random } from '../actors/random.js';
 
-/** What a draw is for: an arbitrary number for each kind, so that kinds never share draws. */
+/** An arbitrary number for each kind of draw, so that the kinds are independent. */
 export const purposes = {
   latency: 1,
   loss: 2,
@@ -23,13 +23,12 @@ export const purposes = {
   group: 13,
 } as const;
 
-/** Which other seed is drawn of at present; 0: none. */
+/** Mixed into the seed of every draw; 0 leaves the seed unchanged. */
 let otherness = 0;
 
 /**
- * Whatever is drawn while `run` runs is drawn as if of another seed, for each `future` (1 to
- * 2^32 - 1) another one; of the same at 0. This is how a run that has begun with one seed goes on
- * with another: those who draw hold the seed of its beginning, some of them since long ago.
+ * Calls `run` with `future` (1 to 2^32 - 1; 0 for none) mixed into the seed of every draw. This
+ * lets a fork diverge from its original run, although its components keep the original seed.
  */
 export function otherwise<T>(future: number, run: () => T): T {
   const before = otherness;
@@ -41,7 +40,7 @@ export function otherwise<T>(future: number, run: () => T): T {
   }
 }
 
-/** A whole number from 0 to 2^32 - 1, the same for the same arguments. */
+/** Returns an integer from 0 to 2^32 - 1 that depends only on the arguments and the seed salt. */
 export function draw(seed: number, purpose: number, a: number, b: number, c = 0): number {
   let x =
     Math.imul(seed ^ Math.imul(otherness, 0x2c1b3c6d) ^ 0x9e3779b9, 0x85ebca6b) ^
@@ -51,14 +50,13 @@ export function draw(seed: number, purpose: number, a: number, b: number, c = 0)
   return mixed(x ^ Math.imul(c + 0x61c88647, 0xc2b2ae3d)) >>> 0;
 }
 
-/** Whether something happens that does `percent` of the time. */
+/** Returns true for `percent` percent of all draws. */
 export function happens(percent: number, drawn: number): boolean {
   return drawn % 10_000 < percent * 100;
 }
 
 /**
- * Chance as one server sees it: its draws are keyed by purpose and by their number for this
- * purpose.
+ * The random source of one server. Draws are keyed by their purpose and a counter for that purpose.
  */
 export function serverRandom(seed: number, server: number): Random {
   const counts = new Map<string, number>();

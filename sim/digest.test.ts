@@ -16,7 +16,7 @@ describe('a digest', () => {
     expect(digestOf(1, 2, 3)).toBe(digestOf(1, 2, 3));
   });
 
-  it('tells other numbers, another order, and another count apart', () => {
+  it('depends on the values, their order and their count', () => {
     const digests = [
       digestOf(),
       digestOf(0),
@@ -31,24 +31,24 @@ describe('a digest', () => {
     expect(new Set(digests).size).toBe(digests.length);
   });
 
-  it('counts sixteenths, which is how finely virtual time is drawn', () => {
+  it('resolves sixteenths, the granularity of random delays', () => {
     expect(digestOf(1 + 1 / 16)).not.toBe(digestOf(1));
     expect(digestOf(1 + 1 / 64)).toBe(digestOf(1));
   });
 
-  it('takes in text by its characters', () => {
+  it('hashes text character by character', () => {
     expect(digestOf('ab')).toBe(digestOf('a', 'b'));
     expect(digestOf('ab')).not.toBe(digestOf('ba'));
     expect(digestOf('')).toBe(digestOf());
   });
 
-  it('does not meet another by accident', () => {
+  it('has no collisions among 20,000 similar inputs', () => {
     const digests = new Set<string>();
     for (let a = 0; a < 200; a++) for (let b = 0; b < 100; b++) digests.add(digestOf(7, a, b, 7));
     expect(digests.size).toBe(20_000);
   });
 
-  it('does not forget what came first, however much follows', () => {
+  it('depends on the first value, however many follow', () => {
     const noughts = Array<number>(10_000).fill(0);
     expect(digestOf(1, ...noughts)).not.toBe(digestOf(2, ...noughts));
   });

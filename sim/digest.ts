@@ -1,12 +1,12 @@
 /**
- * A digest of everything that happened in a run: two runs are the same to the byte if their digests
- * are.
+ * A 64-bit hash of the events of a run, used to check that two runs are identical. It is not
+ * cryptographic.
  */
 export class Digest {
   #a = 0x9e3779b9;
   #b = 0x85ebca6b;
 
-  /** Takes in a number; of fractions, sixteenths count. */
+  /** Adds a number, truncated to a multiple of 1/16. */
   add(value: number): void {
     const x = (value * 16) | 0;
     this.#a = Math.imul(this.#a ^ x, 0x21f0aaad) ^ (this.#a >>> 15);

@@ -1,9 +1,9 @@
-/** Snapshots as they are written, by their digests: to compare what servers make of one log. */
+/** Computes the digest of each snapshot as it is written, to compare snapshots across servers. */
 import type { LogStore, SnapshotWriter } from '../actors/store/logStore.js';
 import { Digest } from './digest.js';
 
 /**
- * The same store, which tells of every snapshot that it puts in place, and the digest of its bytes.
+ * Patches `store` to call `onCommitted` with the index and digest of each snapshot that it commits.
  */
 export function digestingSnapshots(
   store: LogStore,

@@ -1,11 +1,11 @@
-/** What a fork of a run may have otherwise than the run itself. */
+/** The options in which a fork may differ from its original run. */
 import type { SimulationOptions } from './simulationOptions.js';
 
 export interface ForkOptions
   extends Partial<Pick<SimulationOptions<unknown, unknown>, 'onEvent' | 'guards'>> {
   /**
-   * 1 to 2^32 - 1: from here on chance decides as if the seed were another one; the same number
-   * makes the same future (0: as the seed has it).
+   * A seed salt from 1 to 2^32 - 1 that applies from the fork point on. The same value gives the
+   * same continuation. Default 0: continue with the original seed.
    */
   readonly future?: number;
 }

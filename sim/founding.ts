@@ -1,4 +1,4 @@
-/** How the data folder of a machine begins: with its cluster, or as that of a newcomer. */
+/** Bootstraps the data folder of a simulated host, as an initial member or as a joining server. */
 import { found, randomName } from '../actors/founding.js';
 import { serverRandom } from './chance.js';
 import { SectorDisk } from './disks/disk.js';
@@ -9,8 +9,8 @@ import type { World } from './world.js';
 const clusterId = 'simulated';
 
 /**
- * Founds an empty folder: with the first entry, if its server is a founder, or else with a name
- * alone, until a leader says more. The name is another one for each `life` of a machine.
+ * Bootstraps an empty folder. An initial member gets the first log entry; any other server gets
+ * only an identity. The store id differs for each `incarnation` of the host.
  */
 export function foundFolder<C, R>(
   world: World<C, R>,
@@ -37,7 +37,7 @@ export function foundFolder<C, R>(
   });
 }
 
-/** What is in a folder that somebody has just founded anew for a machine, in its nth life. */
+/** Returns the files of a freshly bootstrapped folder for the given incarnation of a host. */
 export function foundedFiles<C, R>(
   world: World<C, R>,
   { id, number }: Pick<Machine, 'id' | 'number'>,

@@ -1,8 +1,7 @@
 /**
- * A machine of a run: a disk that outlives its processes, a clock of its own, and on it one process
- * after another, each the server actor that ships. What the machine suffers it suffers here: a
- * crash, the death of its process, a pause, a disk that is full or fails, a clock that is wrong, a
- * folder that is not what it was.
+ * A simulated machine: a disk that outlives its processes, a local clock, and one process at a time
+ * that runs the production `ServerActor`. Faults of one machine are injected here: power loss,
+ * process death, pauses, full or failing disks, clock errors and replaced data folders.
  */
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
 import type { RaftErrorCode } from '../actors/raftError.js';
@@ -33,9 +32,9 @@ import { LocalTime } from './time/localTime.js';
 import { Pace } from './time/pace.js';
 import type { World } from './world.js';
 
-/** A sync takes this long, and up to one ms more. */
+/** Minimum duration of an fsync, in ms. Up to 1 ms of jitter is added. */
 const syncMs = 0.5;
-/** An error with a code, of a server or of its disk. */
+/** An error from a server or its disk. */
 type CodedError = Error & { readonly code?: string };
 
 export class Host<C, R> implements SimulatedServer<C, R>, Machine {
@@ -43,26 +42,26 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
   readonly id: ServerId;
   readonly disk: SectorDisk;
   readonly folder: DataFolder;
-  /** What is wrong with its disk, its time, and its pace. */
+  /** The active faults of the disk, the clock and the process. */
   readonly troubles: DiskTroubles;
   readonly time: LocalTime;
   readonly pace: Pace;
   readonly waiting = new Set<Operation<C, R>>();
   actor: ServerActor | undefined;
   durableIndex = 0;
-  /** What it knew when it took its last step, whether it runs or not. */
+  /** The context after the server's last step. It is kept while the server is down. */
   known: ServerContext | undefined;
   readonly #world: World<C, R>;
   #incarnation = 0;
   #syncs = 0;
-  /** Its timers are as short as they may be. */
+  /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly impatience = new Set<Mattered>();
-  /** What happens in the midst of its next step, and at the next command that it applies. */
+  /** One-shot hooks that run during the next step, and when the next command is applied. */
   readonly #atStep = new Set<() => void>();
   readonly #atApply = new Set<() => void>();
-  /** Whether its process has stopped over its disk, or could not even start. */
+  /** Whether the process has stopped, or failed to start, because of a disk error. */
   #hasFailed = false;
-  /** How many faults have ended its process and not let it start again yet. */
+  /** The number of active faults that keep the process down. */
   #faultsDown = 0;
 
   constructor(world: World<C, R>, number: number, id: ServerId) {
@@ -85,20 +84,22 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     watchLog(this, world);
   }
 
-  /** Founds its folder, and starts its first process. */
+  /** Bootstraps the data folder and starts the first process. */
   found(): void {
     this.folder.found();
     foundFolder(this.#world, this, 0, () => this.#start());
   }
 
-  /** The process dies, and its folder is emptied, and founded anew under the same id. */
+  /** Kills the process and replaces its folder with a fresh one under the same server id. */
   foundAnew(mattered: Mattered): Heal {
     const files = foundedFiles(this.#world, this, this.#incarnation);
     const harm = { isDamage: false, mattered };
     return this.replaceFolder({ foundedFor: this.id, harm, files }, true);
   }
 
-  /** The machine loses power, and with it what its disk had not synced; heals as it starts. */
+  /**
+   * Simulates a power loss, which drops unsynced sectors at random. Healing restarts the server.
+   */
   crash(mattered: Mattered): Heal {
     if (!this.#end()) return nothingToHeal;
     mattered();
@@ -108,7 +109,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     return this.#startLater();
   }
 
-  /** The process dies; what it had written is still in the machine's memory. */
+  /** Kills the process. Unsynced writes survive in the page cache. */
   kill(mattered: Mattered = () => {}): Heal {
     if (!this.#end()) return nothingToHeal;
     mattered();
@@ -116,7 +117,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     return this.#startLater();
   }
 
-  /** The process dies, and somebody puts this in place of its folder; heals as it starts. */
+  /** Kills the process and replaces its data folder. Healing restarts the server. */
   replaceFolder(folder: Folder, isAnotherStore = false): Heal {
     this.#end();
     this.folder.replace(folder);
@@ -124,14 +125,14 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     return this.#startLater();
   }
 
-  /** Somebody starts another process on the folder, if this one runs: it has to be refused. */
+  /** Starts a second process on the folder of a running server, and checks that it is refused. */
   startSecondProcess(mattered: Mattered): void {
     const first = this.actor;
     if (first === undefined || first.isStopped) return;
     mattered();
     const isAlive = () => this.actor === first && !first.isStopped;
     const options = processOptions(this.#world, this, { number: 0, isAlive });
-    // Its ports are its own, or it would come no further than these.
+    // Uses a separate network, so that the second process gets as far as the folder lock.
     const transport = memoryNetwork(options.clock).transport(this.id);
     const second = new ServerActor({ ...options, transport });
     second.start((error) => {
@@ -143,20 +144,20 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     return this.pace.isPaused;
   }
 
-  /** Lets the process hear of something, as soon as it runs. */
+  /** Delivers an input to the process: at once, or later if the process is paused or slowed. */
   whenRunning(run: () => void): void {
     this.pace.when('inputs', run);
   }
 
-  /** The process stands still when it has decided what to do next, and before it does it. */
+  /** Pauses the process in its next step, after the transition and before its effects. */
   stall(mattered: Mattered): Heal {
     return once(this.#atStep, () => this.pace.pause(mattered));
   }
 
-  /** The process dies in the midst of the next command that it applies. */
+  /** Kills the process while it applies its next command. */
   exhaustMemory(mattered: Mattered): Heal {
     return once(this.#atApply, () => {
-      // Nobody hears what the rest of this step does.
+      // Ignore whatever the dying process does in the rest of this step.
       this.#incarnation++;
       const goOn = this.pace.pause(() => {});
       const start = this.#startLater();
@@ -164,19 +165,19 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
         this.kill(mattered)();
         goOn();
       });
-      // Whatever ends meanwhile, the dying process is gone before another one starts.
+      // Scheduled, so that the restart follows the kill even if the fault heals at once.
       return () => this.#world.clock.schedule(0, start);
     });
   }
 
-  /** Operations of its disk fail; a server that stops over it starts when they do no more. */
+  /** Makes disk operations fail. A server that stops as a result restarts when the fault heals. */
   failDisk(operation: DiskOperation, mattered: Mattered): Heal {
     return this.troubles.fail(operation, mattered, () => {
       if (this.#hasFailed) this.kill()();
     });
   }
 
-  /** Whether it can do its part: it runs, its disk serves, and it remembers what it promised. */
+  /** Whether the server is running, its disk works, and its durable state is intact. */
   get isFit(): boolean {
     const isRunning = this.actor?.isStopped === false && !this.isPaused;
     return isRunning && this.troubles.isSound && !this.folder.isRuined;
@@ -190,7 +191,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     return syncMs + (drawn % 16) / 16 + slowMs;
   }
 
-  /** Down from now on; answers how it starts again, if no other fault keeps it down. */
+  /** Keeps the server down. The returned function restarts it unless another fault is active. */
   #startLater(): Heal {
     this.#faultsDown++;
     let isOver = false;
@@ -217,8 +218,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
   }
 
   /**
-   * Whether this answer to a start is a refusal. Where one is due, nothing else will do but a disk
-   * that fails before, or is damaged.
+   * Returns whether the start was correctly refused. If a refusal with `expectedCode` is required,
+   * any other result is a violation, except for an I/O error or detected corruption.
    */
   #refuses(error: CodedError | undefined, due: RaftErrorCode | undefined): boolean {
     if (error !== undefined && (error.code === due || this.folder.isUnreadable(error.code))) {
@@ -229,7 +230,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
       if (error !== undefined) this.#failed(error);
       return false;
     }
-    const what = `${due} is due, and yet: ${error?.message ?? 'it starts'}`;
+    const what = `expected ${due}, but: ${error?.message ?? 'the server started'}`;
     this.#world.observer.failed(this, new Error(what));
     return false;
   }
@@ -264,14 +265,14 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     else if (event.type === 'persisted' && event.lastIndex > 0) this.durableIndex = event.lastIndex;
   }
 
-  /** A process applies a command. */
+  /** Called before the process applies a command. */
   applying(entry: AppliedEntry): void {
     if (this.#atApply.size === 0) return this.#world.observer.executed(this, entry);
     for (const happen of this.#atApply) happen();
     throw new Error('out of memory');
   }
 
-  /** A server may stop over a failed or damaged disk, and over nothing else. */
+  /** Handles a server failure. Any cause other than a failed or corrupt disk is a violation. */
   #failed(error: CodedError): void {
     if (this.folder.isUnreadable(error.code)) {
       this.#tellRefusal(error);
@@ -283,7 +284,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     else this.kill()();
   }
 
-  /** Ends the process. Answers whether there was one. */
+  /** Ends the current process. Returns false if there was none. */
   #end(): boolean {
     if (this.actor === undefined) return false;
     this.#incarnation++;

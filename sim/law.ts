@@ -1,84 +1,83 @@
 /**
- * A law: something that holds in every run, whatever goes wrong. Laws look at servers from outside,
- * at every step; a run that breaks one ends there. Each law also says what must have happened at
- * least sometimes for its holding to mean anything.
+ * Invariants ("laws"): properties that must hold in every run, under any faults. An invariant
+ * observes the servers from outside, and the first violation ends the run. Each invariant also
+ * counts the situations that exercise it, so that a vacuous pass can be detected.
  */
 import type { Applied, Step } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Operation } from './clients/operation.js';
 
-/** What can name a command: its place in the log, or its session and its sequence there. */
+/** Identifies a command, by its log position or by its session and sequence number. */
 export type CommandName =
   | { readonly index: number; readonly term: number }
   | { readonly sessionId: number; readonly sequence: number };
 
-/** What clients do and hear. */
+/** A client event that invariants can observe. */
 export type ClientHappening =
-  /** A command was answered, or given up. `names`: all under which it was ever sent. */
+  /** A command completed or was abandoned. `names` lists every identity it was sent under. */
   | {
       readonly type: 'settled';
       readonly client: number;
       readonly outcome: 'done' | 'notDone' | 'unknown';
       readonly names: readonly CommandName[];
-      /** Where it was applied, if it was. */
+      /** The log index at which the command was applied, if it was. */
       readonly index: number | undefined;
     }
-  /** A client goes on with another server. */
+  /** A client switched to another server. */
   | { readonly type: 'moved'; readonly client: number };
 
-/** A law at work on one run. Each answer is undefined, or how the law is broken, in a few words. */
+/**
+ * An invariant checker for one run. Each hook returns undefined, or a short description of the
+ * violation.
+ */
 export interface Watch {
   /** A server took a step. */
   step?(server: ServerId, step: Step): string | undefined;
   /** A server applied a committed entry. */
   applied?(server: ServerId, applied: Applied): string | undefined;
   /**
-   * The state machine of a server was given the command at this place: just before `applied`, and
-   * only where that was no copy.
+   * A server's state machine is about to execute the command at this log position. Called just
+   * before `applied`, and not for duplicates that a session filters out.
    */
   executed?(server: ServerId, index: number, term: number): string | undefined;
   /**
-   * The digest of what the state machine of a server holds once it has applied the entry at this
-   * place: told of every sixteenth entry, and of the last one when the run is over.
+   * Reports the digest of a server's state machine after the entry at `index`. Called for every
+   * sixteenth entry, and for the last one when the run ends.
    */
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
-  /** A client did or heard something. */
+  /** A client's command settled, or the client switched servers. */
   client?(happening: ClientHappening): string | undefined;
-  /** A server has put a snapshot in place, taken or received. */
+  /** A server has committed a snapshot to disk, either its own or one that it received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
-   * After the last fault the servers were left alone for the schedule's `quietMs`, or until a new
-   * entry was committed: after so many ms; undefined: none was.
+   * Liveness: after the last fault, the cluster took `tookMs` to commit a new entry. Undefined if
+   * it committed none within the schedule's `quietMs`.
    */
   leftAlone?(tookMs: number | undefined): string | undefined;
-  /**
-   * After that and as much time again: whether whoever leads needs but one majority. It does once a
-   * change of members is over.
-   */
+  /** Liveness: whether the leader has left joint consensus, at most `quietMs` after `leftAlone`. */
   changesOver?(areOver: boolean): string | undefined;
-  /** After that, and longer than any client is patient: what was asked and never settled. */
+  /** Liveness: the operations that are still pending after every client timeout has passed. */
   stillWaiting?(operations: readonly Operation[]): string | undefined;
-  /** The run is over, and no law was broken so far: all that clients asked for. */
+  /** The run has ended without a violation so far. `history` has all client operations. */
   ended?(history: readonly Operation[]): string | undefined;
-  /** A server starts, from what its disk held. */
+  /** A server has started from the state on its disk. */
   started?(server: ServerId, step: Step): string | undefined;
   /**
-   * Somebody has harmed the folder of a server, or put another in its place: it may start from less
-   * than it had saved, and may be running meanwhile. Others do not talk to it if that is another
-   * store by name.
+   * A server's data folder was damaged or replaced, so the server may restart with less than it had
+   * persisted. It may still be running. If the store id has changed, its peers reject it.
    */
   folderReplaced?(server: ServerId, isAnotherStore?: boolean): void;
   /**
-   * A segment of the log of a server has begun or gone: what it would find on its disk if it lost
-   * power at this moment.
+   * A server has created, switched or deleted a log segment. `recovered` is the state that it would
+   * recover after a power loss at this moment.
    */
   folderCopied?(server: ServerId, found: Recovered): string | undefined;
-  /** A server that starts has found the end of its log torn, and cut so many bytes off. */
+  /** A starting server has truncated a torn write of `bytes` bytes at the end of its log. */
   tornTailCut?(server: ServerId, bytes: number): void;
   /**
-   * A client's read was answered: what it saw, and what had been acknowledged to anyone when it was
-   * asked, and committed anywhere.
+   * A read has completed and saw the state at `appliedIndex`. The other two indexes are the highest
+   * acknowledged and the highest committed index when the read was issued.
    */
   readAnswered?(
     server: ServerId,
@@ -86,25 +85,26 @@ export interface Watch {
     acknowledgedIndex: number,
     committedIndex: number,
   ): string | undefined;
-  /** How often those things happened without which the law was not tried. */
+  /** Coverage counters: how often each situation that exercises the invariant occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 
+/** An invariant that the simulator checks in every run. */
 export interface Law {
   /** As in the paper, such as `Election Safety`. */
   readonly name: string;
-  /** What it says, in one sentence. */
+  /** The invariant, stated in one sentence. */
   readonly sentence: string;
-  /** Begins to watch a run. */
+  /** Creates the checker for one run. */
   watch(): Watch;
 }
 
-/** A law that did not hold. */
+/** A violation of an invariant. */
 export interface Violation {
   readonly law: string;
   readonly sentence: string;
   readonly detail: string;
-  /** Virtual ms. */
+  /** Virtual time, in ms. */
   readonly at: number;
   readonly server: ServerId;
 }

@@ -1,6 +1,6 @@
 /**
- * Who belongs to the cluster of a run, as the logs of its servers say: what a majority is, for
- * those who decide what may go wrong and what is owed.
+ * Tracks cluster membership from the servers' logs. The simulator needs the possible quorums to
+ * decide which faults are survivable and when progress can be expected.
  */
 import { configurationsInForce } from '../actors/membership/reach.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';
@@ -8,23 +8,22 @@ import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Halves } from '../machines/quorum.js';
 
-/** A server as far as this is concerned. */
 interface Member {
-  /** What it knew last, whether it runs or not. */
+  /** The server's last context, even if it is down. */
   readonly known: ServerContext | undefined;
 }
 
 export class Members {
-  /** Those that the cluster was founded with. */
+  /** The initial members. */
   readonly founders: readonly ServerId[];
-  /** The latest configuration that is committed, as far as anybody has known. */
+  /** The latest configuration that any server has known to be committed. */
   #committed: Configuration = noConfiguration;
 
   constructor(founders: readonly ServerId[]) {
     this.founders = founders;
   }
 
-  /** A server took a step; its leader knows of every configuration that is committed. */
+  /** Called after each step. Leaders see every committed configuration, so none is missed. */
   stepped({ configuration, commitIndex }: ServerContext): void {
     if (configuration.index > this.#committed.index && configuration.index <= commitIndex) {
       this.#committed = configuration;
@@ -32,8 +31,8 @@ export class Members {
   }
 
   /**
-   * All sets of voters of which a majority may be needed from now on: of what is committed, of what
-   * these servers have in their logs after it, and of what the change under way leads to.
+   * Returns every voter set whose majority may be needed from here on: those of the committed
+   * configuration, of later ones in the logs of `servers`, and the target of a pending change.
    */
   halvesOf(servers: readonly Member[]): Halves {
     const all = new Map([[this.#committed.index, [this.#committed]]]);

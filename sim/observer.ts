@@ -1,7 +1,4 @@
-/**
- * What is seen of a run from outside: every step goes to the laws, into the digest, and to whoever
- * traces.
- */
+/** Observes a run from outside: passes every step to the invariants, the digest and the tracer. */
 import type { Applied, Step } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
 import type { ServerId } from '../machines/entry.js';
@@ -13,16 +10,16 @@ import type { SimulatedServer } from './simulatedServer.js';
 import type { VirtualClock } from './time/virtualClock.js';
 import type { Tracer } from './tracer.js';
 
-/** A server as far as observers are concerned. */
+/** The server or client that an observation is attributed to. */
 interface Observed {
   readonly number: number;
   readonly id: ServerId;
 }
 
-/** So often states are compared while servers run, entries. */
+/** State machine digests are compared at every index that is a multiple of this. */
 const entriesPerLook = 16;
 
-/** A law at work. */
+/** An invariant and its checker for this run. */
 interface Watching {
   readonly law: Law;
   readonly watch: Watch;
@@ -33,7 +30,7 @@ const readableMessages = {
   sentence: 'No server sends what no server can read.',
 };
 
-/** Nothing that a simulated fault does to a disk may keep a server from starting. */
+/** No survivable disk fault may keep a server from starting. */
 const recovery = {
   name: 'Recovery',
   sentence:
@@ -45,12 +42,12 @@ export class Observer {
   readonly violations: Violation[] = [];
   readonly #clock: VirtualClock;
   readonly #watches: readonly Watching[];
-  /** Those whom steps and applied entries concern: most of what happens. */
+  /** The checkers with a `step` or `applied` hook, filtered once because these are the hot path. */
   readonly #steppers: readonly Watching[];
   readonly #appliers: readonly Watching[];
-  /** Whether anybody asks for the states of servers. */
+  /** Whether any checker has a `stateSeen` hook. */
   readonly #seesStates: boolean;
-  /** Whether anybody asks what they would find on their disks. */
+  /** Whether any checker has a `folderCopied` hook. */
   readonly #seesFolders: boolean;
   readonly #tracer: Tracer;
   readonly #digest = new Digest();
@@ -66,7 +63,7 @@ export class Observer {
     this.#tracer = tracer;
   }
 
-  /** Messages, timers and disk completions that were handed to a server. */
+  /** The number of messages, timers and disk completions delivered to servers. */
   get events(): number {
     return this.#events;
   }
@@ -75,7 +72,7 @@ export class Observer {
     return this.#digest.toString();
   }
 
-  /** How often those things happened without which the laws were not tried. */
+  /** The coverage counters of all invariants. */
   get sometimes(): Record<string, number> {
     return Object.assign({}, ...this.#watches.map(({ watch }) => watch.sometimes));
   }
@@ -102,50 +99,50 @@ export class Observer {
     if (applied.entry.index % entriesPerLook === 0) this.#seeState(server);
   }
 
-  /** The state machine of a server is given the command of this entry. */
+  /** A server's state machine is about to execute the command of this entry. */
   executed(server: Observed, { index, term }: { readonly index: number; readonly term: number }) {
     this.ask(server, (watch) => watch.executed?.(server.id, index, term));
   }
 
-  /** A client did or heard something. */
+  /** Reports a client event. */
   client(happening: ClientHappening): void {
     const { client: number } = happening;
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(happening));
   }
 
-  /** The servers were left alone, and went on after so many ms, or did not. */
+  /** Reports how long the cluster took to commit after the last fault; undefined if it did not. */
   leftAlone(tookMs: number | undefined): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.leftAlone?.(tookMs));
   }
 
-  /** They were left alone for longer, and no change of members is under way any more; or one is. */
+  /** Reports whether all membership changes have completed in the quiet period. */
   changesOver(areOver: boolean): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.changesOver?.(areOver));
   }
 
-  /** All is over and time was left: whose requests still wait. */
+  /** Reports the operations that are still pending at the end of the quiet period. */
   stillWaiting(operations: readonly Operation[]): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.stillWaiting?.(operations));
   }
 
-  /** The run is over, and no law was broken: this is all that clients asked for. */
+  /** Runs the final checks on the servers' states and the client history. */
   ended(history: readonly Operation[], servers: readonly SimulatedServer[]): void {
-    // One that stands still may do so in the midst of an entry.
+    // A paused server may have stopped halfway through applying an entry.
     for (const server of servers) if (!server.isPaused) this.#seeState(server);
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.ended?.(history));
   }
 
-  /** Somebody has harmed the folder of a server, or put another in its place. */
+  /** Reports that a server's data folder was damaged or replaced. */
   folderReplaced({ id }: Observed, isAnotherStore: boolean): void {
     for (const { watch } of this.#watches) watch.folderReplaced?.(id, isAnotherStore);
   }
 
-  /** A server that starts has cut so many bytes of a torn batch off the end of its log. */
+  /** Reports that a starting server has truncated a torn write at the end of its log. */
   tornTailCut({ id }: Observed, bytes: number): void {
     for (const { watch } of this.#watches) watch.tornTailCut?.(id, bytes);
   }
 
-  /** Segments of a server have changed; `recover` tells what it would find if it started now. */
+  /** Reports a change of log segments. `recover` returns the state that a restart would recover. */
   folderCopied(server: Observed, recover: () => Recovered): void {
     if (!this.#seesFolders) return;
     try {
@@ -156,21 +153,21 @@ export class Observer {
     }
   }
 
-  /** Holds every law against something that happened at a server. */
+  /** Calls `check` on every invariant's checker, and attributes any violation to `server`. */
   ask(server: Observed, about: (watch: Watch) => string | undefined): void {
     for (const { law, watch } of this.#watches) {
       this.#hold(law, server, () => about(watch));
     }
   }
 
-  /** A server stopped by itself, or did not start. */
+  /** Records a violation for a server that stopped by itself or failed to start. */
   failed(server: Observed, error: Error): void {
     if (!(error instanceof InvariantBroken)) return this.#broken(recovery, server, error.message);
     const asserted = { name: error.law, sentence: 'A server asserted it of itself.' };
     this.#broken(asserted, server, error.message);
   }
 
-  /** A server has sent what no server can read. */
+  /** Records a violation for a server that sent a message which cannot be decoded. */
   unreadable(server: Observed, reason: string): void {
     this.#broken(readableMessages, server, reason);
   }
@@ -184,7 +181,7 @@ export class Observer {
     this.ask(server, (watch) => watch.stateSeen?.(id, actor.lastApplied, state));
   }
 
-  /** A law that throws is broken: nobody could say that it held. */
+  /** Runs one check. A checker that throws counts as a violation. */
   #hold(law: Law, server: Observed, asked: () => string | undefined): void {
     let detail: string | undefined;
     try {

@@ -1,4 +1,6 @@
-/** What one process of a machine is made of: the server that ships, on what is there for it. */
+/**
+ * Builds the options of one simulated process: the production server on its host's simulated parts.
+ */
 import { type BytesStateMachine, onBytes } from '../actors/applying/bytesStateMachine.js';
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
 import type { Random } from '../actors/random.js';
@@ -17,41 +19,41 @@ import type { Pace } from './time/pace.js';
 import { processClock } from './time/processClock.js';
 import type { World } from './world.js';
 
-/** Segments are small, so that a run of seconds rolls a few. */
+/** Segments are small, so that a run of a few seconds rolls over several times. */
 const segmentBytesDefault = 256 * 1024;
 
-/** A request waits for a leader, and for its answer, for so long; runs are short. */
+/** Request timeout, in ms, including the wait for a leader. It is short because runs are short. */
 export const timeoutMs = 1_000;
 
-/** Watches wait for less than in earnest, as runs last seconds. */
+/** Long-poll time of watch requests, shorter than in production because runs are short. */
 export const watches = { holdMs: 400 };
 
-/** A machine, as far as its processes are concerned. */
+/** The parts of a host that its processes use. */
 export interface Machine {
   readonly number: number;
   readonly id: ServerId;
   readonly disk: SectorDisk;
   readonly time: LocalTime;
   readonly pace: Pace;
-  /** Those who want its timers as short as they may be. */
+  /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly impatience: ReadonlySet<Mattered>;
-  /** A process is about to apply a command; what this throws is the end of it. */
+  /** Called before a command is applied. Throws to simulate the death of the process. */
   applying(entry: AppliedEntry): void;
 }
 
-/** One process of a machine, by its number there. */
+/** One process of a host. `number` is its incarnation. */
 export interface MachineProcess {
   readonly number: number;
   readonly isAlive: () => boolean;
 }
 
-/** What is there in any case. */
+/** Options that `ServerActorOptions` may omit but that the simulator always sets. */
 interface ProcessClockAndCodec {
   readonly clock: Clock;
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** All but the transport. */
+/** Returns all server options except the transport. */
 export function processOptions<C, R>(
   world: World<C, R>,
   machine: Machine,
@@ -80,7 +82,9 @@ export function processOptions<C, R>(
   };
 }
 
-/** The log store of a machine: on its disk, and watched. */
+/**
+ * Creates a host's log store on its simulated disk, and reports its snapshots to the invariants.
+ */
 export function machineStore<C, R>(
   world: World<C, R>,
   machine: Pick<Machine, 'id' | 'number' | 'disk'>,
@@ -93,7 +97,7 @@ export function machineStore<C, R>(
   );
 }
 
-/** What a process sends while it stands still leaves when it goes on. */
+/** Wraps a transport so that messages sent during a pause leave when the process resumes. */
 export function pacedTransport(transport: Transport, pace: Pace): Transport {
   const send: Transport['send'] = (to, group, message) => {
     if (!pace.isPaused) transport.send(to, group, message);
@@ -102,6 +106,7 @@ export function pacedTransport(transport: Transport, pace: Pace): Transport {
   return { ...transport, send };
 }
 
+/** Makes every random timer draw return 0 while an `impatient` fault is active. */
 function hurried(random: Random, impatience: ReadonlySet<Mattered>): Random {
   return {
     integer: (below, purpose) => {
@@ -113,7 +118,7 @@ function hurried(random: Random, impatience: ReadonlySet<Mattered>): Random {
   };
 }
 
-/** The state machine, where somebody is told what it is really given. */
+/** Wraps a state machine to call `beforeApply` for each command that it executes. */
 function told(
   stateMachine: BytesStateMachine,
   applying: (entry: AppliedEntry) => void,

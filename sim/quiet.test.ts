@@ -4,7 +4,7 @@ import { benign } from './schedule.js';
 import { leaderOf } from './simulatedServer.js';
 import { Simulation } from './simulation.js';
 
-it('whoever tries a cluster that is left alone piles nothing up before slow disks', () => {
+it('probing for progress builds no backlog on servers with slow disks', () => {
   const settings = { electionTimeoutMinMs: 6_000, electionTimeoutMaxMs: 12_000 };
   const schedule = { ...benign(3, 40_000), slowDisksMs: [2_000, 2_000, 2_000], settings };
   const simulation = new Simulation({ schedule, seed: 1, stateMachine: runningSum, laws: [] });

@@ -1,6 +1,6 @@
 /**
- * The end of a run: nothing goes wrong any more than does already, and the servers are left alone.
- * What laws call progress shows then.
+ * The quiet period at the end of a run: no new faults begin, and the liveness properties are
+ * checked.
  */
 import { changeState } from '../machines/change.js';
 import type { ServerContext } from '../machines/context.js';
@@ -14,16 +14,16 @@ import type { Weather } from './network/activeFaults.js';
 import type { Observer } from './observer.js';
 import { leaderOf } from './simulatedServer.js';
 
-/** So often somebody tries whether a leader commits, once a cluster is left alone. */
+/** Interval between the proposals that probe for progress, in ms. */
 const probeMs = 20;
 
-/** As many entries may wait to be committed while somebody tries. */
+/** A server is not probed while it has this many uncommitted entries. */
 const waitingMax = 8;
 
-/** No client waits longer than this for an answer, virtual ms. */
+/** Upper bound of every client timeout, in virtual ms. */
 const patienceMs = 2_000;
 
-/** A run, as far as this is concerned. */
+/** The parts of a simulation that the quiet period uses. */
 export interface Quiet<C, R> {
   readonly nowMs: number;
   readonly isBroken: boolean;
@@ -34,15 +34,15 @@ export interface Quiet<C, R> {
   readonly clients: Clients<C, R>;
   readonly misfortunes: Misfortunes<C, R>;
   runUntil(ms: number): void;
-  /** Does something to this run, and to each that repeats it. */
+  /** Applies a change to this run, and records it so that forks replay it. */
   intervene(apply: (run: Quiet<C, R>) => void): void;
 }
 
 /**
- * Lets no more faults begin, waits for the end of those that end, and leaves the servers alone
- * until a new entry is committed, for `quietMs` at most, until a change of members is over, until
- * all clients know what became of their requests, and until they have stopped. Nothing is owed
- * where no majority is left that hears each other.
+ * Stops new faults, lets those that end within `quietMs` heal, and then checks in turn that a new
+ * entry is committed, that any membership change completes (`quietMs` for each), that all client
+ * operations settle, and that the clients can stop. Checks nothing unless a connected quorum is
+ * left.
  */
 export function leaveAlone<C, R>(run: Quiet<C, R>, quietMs: number): void {
   const { hosts, members, weather, observer, clients } = run;
@@ -63,7 +63,7 @@ export function leaveAlone<C, R>(run: Quiet<C, R>, quietMs: number): void {
   observer.leftAlone(hasProgress() ? run.nowMs - fromMs : undefined);
   if (run.isBroken) return;
   waitFor(run, quietMs, () => !isJoint(hosts));
-  // A change may have begun meanwhile that somebody asked for before, to members that are lost.
+  // A change requested earlier may have started meanwhile and added unreachable members.
   if (!canAgree()) return;
   observer.changesOver(!isJoint(hosts));
   letClientsSettle(run);
@@ -75,8 +75,8 @@ export function leaveAlone<C, R>(run: Quiet<C, R>, quietMs: number): void {
 }
 
 /**
- * Lets somebody ask for an entry again and again, until that is so, or for so long. Nobody asks
- * while many entries wait: slow disks would have ever more to write, and be blamed for it.
+ * Proposes entries until `isDone` returns true or `maxMs` has passed. Servers with a backlog are
+ * skipped: a slow disk would otherwise fall ever further behind and fail the check.
  */
 function waitFor<C, R>(run: Quiet<C, R>, maxMs: number, isSo: () => boolean): void {
   const fromMs = run.nowMs;
@@ -106,7 +106,7 @@ function highestCommit(hosts: readonly Host<any, any>[]): number {
   return Math.max(...hosts.map(({ actor }) => actor?.snapshot?.context.commitIndex ?? 0));
 }
 
-/** Whether whoever leads still needs two majorities. */
+/** Whether the leader's configuration is joint. */
 function isJoint(hosts: readonly Host<any, any>[]): boolean {
   const context = leaderOf(hosts)?.actor?.snapshot?.context;
   return context !== undefined && changeState(context.configuration) === 'joint';

@@ -11,7 +11,7 @@ const stateMachine = fromReducer({
 });
 
 describe('a recording', () => {
-  it('changes nothing about the run', () => {
+  it('does not affect the run', () => {
     const options = { schedule: benign(3, 1_000), seed: 4, stateMachine };
     expect(record(options).run.digest).toBe(simulate(options).digest);
   });
@@ -23,7 +23,7 @@ describe('a recording', () => {
     expect(lines.split('\n').length).toBeGreaterThan(100);
   });
 
-  it('tells how a leader came about: by a timer, and by votes that others caused', () => {
+  it('links the election of a leader to its causes: a timer and the votes that followed', () => {
     const { trace } = record({ schedule: benign(3, 1_000), seed: 4, stateMachine });
     const steps = trace.filter((event) => event.type === 'step');
     const elected = steps.find(({ role }) => role === 'leader')!;

@@ -1,4 +1,4 @@
-/** A run and its trace: every event with its cause, to be kept, compared and read again. */
+/** Records a run together with its trace. */
 import type { Run } from './run.js';
 import { type SimulationOptions, simulate } from './simulation.js';
 import type { TraceEvent } from './trace.js';
@@ -8,7 +8,7 @@ export interface Recording {
   readonly trace: readonly TraceEvent[];
 }
 
-/** Plays a schedule to its end, as `simulate` does, and keeps what happened. */
+/** Runs a schedule to its end, like `simulate`, and also returns the trace. */
 export function record<C, R>(options: SimulationOptions<C, R>): Recording {
   const trace: TraceEvent[] = [];
   const run = simulate({ ...options, onEvent: (event) => trace.push(event) });

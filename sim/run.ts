@@ -1,4 +1,4 @@
-/** A run of the simulator, as data: what happened, what clients saw, and which laws broke. */
+/** The result of a run: the client history, fault statistics and invariant violations. */
 import type { RaftErrorCode } from '../actors/raftError.js';
 import type { ServerId } from '../machines/entry.js';
 import type { ServerSnapshot } from '../machines/server.js';
@@ -7,17 +7,17 @@ import type { Violation } from './law.js';
 
 export type { Operation } from './clients/operation.js';
 
-/** A process that rightly did not start, on a folder that was none for it. */
+/** A process that correctly refused to start on a wrong, locked or damaged data folder. */
 export interface Refusal {
   readonly server: ServerId;
   readonly code: RaftErrorCode;
-  /** What it says to people. */
+  /** The error message for the operator. */
   readonly message: string;
-  /** Virtual ms. */
+  /** Virtual time, in ms. */
   readonly at: number;
 }
 
-/** One server at this moment. */
+/** The current state of one server. */
 export interface ServerView {
   readonly id: ServerId;
   readonly isUp: boolean;
@@ -34,13 +34,13 @@ export interface Run {
   readonly ok: boolean;
   readonly digest: string;
   readonly virtualMs: number;
-  /** Messages, timers and disk completions handed to a server. */
+  /** The number of messages, timers and disk completions delivered to servers. */
   readonly events: number;
   readonly violations: readonly Violation[];
   readonly history: readonly Operation[];
-  /** How often each kind of fault struck, and how often it made a difference to some server. */
+  /** For each fault kind, how often it was injected and how often it affected a server. */
   readonly faults: Readonly<Record<string, FaultCount>>;
-  /** Faults that were noticed as they have to be; that breaks no law. */
+  /** Faults that a server correctly detected. These are not violations. */
   readonly detected: readonly Refusal[];
   readonly sometimes: Readonly<Record<string, number>>;
 }

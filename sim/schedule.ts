@@ -1,7 +1,6 @@
 /**
- * What happens in a run, as data: how many servers, what goes wrong when, and what clients ask for.
- * Whatever a schedule does not mention is benign, so that what is left of one after shrinking is
- * what matters.
+ * The input of a run: cluster size, faults and client requests. Anything that a schedule does not
+ * mention works normally, so a shrunk schedule contains only what causes the failure.
  */
 import type { TurnLimits } from '../actors/turnLimits.js';
 import type { ClientSettings } from '../machines/client/clientContext.js';
@@ -9,27 +8,27 @@ import type { Settings } from '../machines/settings.js';
 import type { FaultWindow } from './faults/fault.js';
 
 /**
- * Clients of this number and above hold a session, and reach the leader through some server; those
- * below speak to it directly, and once.
+ * Clients with this number or higher use a session and may connect to any server. Clients with
+ * lower numbers call a leader directly and never retry.
  */
 export const sessionClientsFrom = 5;
 
-/** One request of a client; without a command it is a read, of what `query` asks for. */
+/** One client request: a write if it has a `command`, otherwise a read of `query`. */
 export interface LoadItem<C = unknown> {
   readonly at: number;
   readonly client: number;
   readonly command?: C;
   readonly query?: unknown;
-  /** A client with a session gives up after so long, virtual ms; what came of it is unknown. */
+  /** Session clients abort the request after this time, in virtual ms, with an unknown outcome. */
   readonly abortAfterMs?: number;
   /**
-   * It asks for nothing: a client with a session stops, for good, and closes its session. What it
-   * is asked for from then on it refuses.
+   * Instead of sending a request, stops a session client and closes its session. The client rejects
+   * all later requests.
    */
   readonly stop?: true;
 }
 
-/** Something done to one message: the `message`th on the link from server `from` to server `to`. */
+/** Drops or delays one message: the `message`th on the link from server `from` to server `to`. */
 export interface Deviation {
   readonly from: number;
   readonly to: number;
@@ -38,48 +37,47 @@ export interface Deviation {
   readonly extraMs?: number;
 }
 
-/** How little servers do at a time, and how long it is until they go on. */
+/** Limits on a server's work per event-loop tick, and the delay between ticks. */
 export interface Turns extends Partial<TurnLimits> {
-  /** What a server leaves for its next turn waits so long, virtual ms (0). */
+  /** Delay of work deferred to the next tick, in virtual ms. Default 0. */
   readonly turnMs?: number;
 }
 
 export interface Schedule<C = unknown> {
-  /** 1 to 7. */
+  /** Cluster size, 1 to 7. */
   readonly servers: number;
   /**
-   * How many of them, the first, found the cluster (all). The others begin with an empty folder,
-   * and can be added; hands are shaken with the stores that the log names.
+   * The number of initial members, counted from the first server. Default: all. The others start
+   * with an empty log and can be added. If set, handshakes check the store ids recorded in the log.
    */
   readonly founders?: number;
-  /** How long it runs, virtual ms. */
+  /** Duration of the run, in virtual ms. */
   readonly forMs: number;
   readonly windows: readonly FaultWindow[];
   readonly load: readonly LoadItem<C>[];
   readonly deviations: readonly Deviation[];
   /**
-   * After `forMs`, and when no fault is left but those that last longer than this, the servers are
-   * left alone for so long, virtual ms, or until they make progress (0: not at all). A majority
-   * must be up and hear each other then.
+   * Timeout of the liveness checks after `forMs`, in virtual ms. Default 0: no checks. They start
+   * once the faults that end within this time have healed, and only if a connected quorum is up.
    */
   readonly quietMs?: number;
-  /** How much longer than others the disks of the first servers take to sync, ms. */
+  /** Extra fsync latency of each server's disk, by server number, in ms. */
   readonly slowDisksMs?: readonly number[];
-  /** Size of the segments of their logs (256 KiB), from 2 KiB on. */
+  /** Size of a log segment, at least 2 KiB. Default 256 KiB. */
   readonly segmentBytes?: number;
-  /** How many records these hold at most (as many as fit), from 1 on. */
+  /** Maximum number of records in a segment, at least 1. Default: as many as fit. */
   readonly segmentRecordsMax?: number;
-  /** How many sessions are kept at most (4,096). */
+  /** Maximum number of sessions. Default 4,096. */
   readonly sessionsMax?: number;
-  /** What servers do in one turn of the event loop, where that is less than usual. */
+  /** Lower limits than the default on a server's work per event-loop tick. */
   readonly turns?: Turns;
-  /** Settings of the servers that differ from the defaults. */
+  /** Overrides of the default server settings. */
   readonly settings?: Partial<Settings>;
-  /** Settings of clients with sessions that differ from those of the simulator. */
+  /** Overrides of the simulator's settings for session clients. */
   readonly clients?: Partial<ClientSettings>;
 }
 
-/** A quiet run. */
+/** Returns a schedule without faults or client requests. */
 export function benign(servers: number, forMs: number): Schedule<never> {
   return { servers, forMs, windows: [], load: [], deviations: [] };
 }

@@ -1,4 +1,6 @@
-/** A server of a run, as faults and clients see it; and how they find the one that they mean. */
+/**
+ * The view that faults and clients have of a simulated server, and the selection of fault targets.
+ */
 import type { ServerActor } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
@@ -9,21 +11,21 @@ import type { Operation } from './run.js';
 export interface SimulatedServer<C = any, R = any> {
   readonly number: number;
   readonly id: ServerId;
-  /** Undefined while it is down. */
+  /** Undefined while the server is down. */
   readonly actor: ServerActor | undefined;
-  /** It stands still, and may go on later. */
+  /** Whether the process is paused. It may resume later. */
   readonly isPaused: boolean;
-  /** What its folder holds. */
+  /** The contents of the data folder. */
   readonly disk: { image(): DiskImage };
-  /** Lets it do this when it does what is next: at once, mostly. */
+  /** Calls `run` in the server's process: at once, or later if the process is paused or slowed. */
   whenRunning(run: () => void): void;
-  /** Where the log ends that is known to be durable here. */
+  /** The last log index known to be durable on this server. */
   readonly durableIndex: number;
-  /** What clients wait for at this process. */
+  /** Client operations that are pending in this process. */
   readonly waiting: Set<Operation<C, R>>;
 }
 
-/** Of those that lead, the one of the highest term. */
+/** Returns the leader with the highest term, if any. */
 export function leaderOf<S extends SimulatedServer>(servers: readonly S[]): S | undefined {
   let leader: S | undefined;
   for (const server of servers) {
@@ -33,7 +35,7 @@ export function leaderOf<S extends SimulatedServer>(servers: readonly S[]): S | 
   return leader;
 }
 
-/** The server that a fault means at this moment, if there is one. */
+/** Returns the server that currently matches a fault's target, if any. */
 export function resolveTarget<S extends SimulatedServer>(
   servers: readonly S[],
   target: Exclude<Target, Deed> | undefined,
@@ -66,7 +68,7 @@ function roleIn({ actor }: SimulatedServer): string | undefined {
   return snapshot === undefined ? undefined : roleOf(snapshot);
 }
 
-/** The running servers with the longest log that do not lead. */
+/** Returns the running non-leaders with the longest log. */
 function mostUpToDate<S extends SimulatedServer>(servers: readonly S[]): S[] {
   const followers = followersOf(servers);
   const lastIndex = ({ actor }: S) => actor!.snapshot!.context.log.lastIndex;

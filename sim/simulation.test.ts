@@ -1,4 +1,4 @@
-/** Tests of the simulator: a run is a function of its schedule and its seed. */
+/** Tests that a run is a function of its schedule and seed. */
 import { describe, expect, it } from 'vitest';
 import { busy, load, play, start, stateMachine, windows } from '../properties/support/busyRun.js';
 import type { Law } from './law.js';
@@ -7,11 +7,11 @@ import { benign } from './schedule.js';
 import { Simulation, simulate } from './simulation.js';
 
 describe('a run', () => {
-  it('is the same for the same schedule and seed, in everything that can be seen of it', () => {
+  it('is identical for the same schedule and seed', () => {
     expect(play(busy)).toEqual(play(busy));
   });
 
-  it('is another for another seed, and for another schedule', () => {
+  it('differs for a different seed or schedule', () => {
     const seeds = [1, 2, 3, 4, 5].map((seed) => play(busy, seed).digest);
     const others = [
       { ...busy, windows: [] },
@@ -22,12 +22,12 @@ describe('a run', () => {
     expect(new Set(digests).size).toBe(8);
   });
 
-  it('lasts as long as its schedule says, however little happens in it', () => {
+  it('lasts as long as its schedule says, even when idle', () => {
     expect(play(benign(1, 60_000)).virtualMs).toBe(60_000);
     expect(play({ ...busy, forMs: 1 }).events).toBe(0);
   });
 
-  it('is the same when it is stepped, or run piece by piece', () => {
+  it('is the same whether it runs at once, by single steps or in time slices', () => {
     const whole = play(busy);
     const stepped = start(busy);
     while (stepped.nowMs < 1_000) stepped.step();
@@ -40,7 +40,7 @@ describe('a run', () => {
     expect(inPieces.result()).toEqual(whole);
   });
 
-  it('is the same when a fault is added while it runs as when it was there from the start', () => {
+  it('is the same whether a fault is injected midway or scheduled from the start', () => {
     const [first, ...rest] = windows;
     const simulation = start({ ...busy, windows: rest });
     simulation.runUntil(650);
@@ -49,7 +49,7 @@ describe('a run', () => {
     expect(simulation.result()).toEqual(play(busy));
   });
 
-  it('is not changed by looking at it', () => {
+  it('is not affected by inspection', () => {
     const simulation = start(busy);
     while (simulation.nowMs < 1_500) {
       simulation.view();
@@ -61,8 +61,8 @@ describe('a run', () => {
   });
 });
 
-describe('what clients ask', () => {
-  it('is written down with what became of it', () => {
+describe('a client request', () => {
+  it('is recorded in the history with its outcome', () => {
     const { history } = play({ ...benign(3, 2_000), load });
     expect(history.map(({ input }) => input)).toEqual(load.map(({ command }) => command));
     let total = 0;
@@ -73,7 +73,7 @@ describe('what clients ask', () => {
     }
   });
 
-  it('is not done where nobody leads, and is answered for reads without an entry', () => {
+  it('is notDone without a leader, and a read returns the current state', () => {
     const asked = [
       { at: 10, client: 0, command: 1 },
       { at: 1_000, client: 0 },
@@ -89,7 +89,7 @@ describe('what clients ask', () => {
 });
 
 describe('every event', () => {
-  it('comes after what caused it, and names it, down to what came from outside', () => {
+  it('follows and references its cause, unless it is an external event', () => {
     const { trace } = record({ schedule: busy, seed: 1, stateMachine });
     const byNumber = new Map(trace.map((event) => [event.number, event]));
     expect(trace.length).toBeGreaterThan(200);
@@ -105,8 +105,8 @@ describe('every event', () => {
   });
 });
 
-describe('a law', () => {
-  /** A law that is broken when a server takes its `count`th step. */
+describe('an invariant', () => {
+  /** Returns an invariant that is violated at the `count`th server step. */
   function brokenAtStep(count: number): Law {
     return {
       name: 'Brevity',
@@ -125,7 +125,7 @@ describe('a law', () => {
     };
   }
 
-  it('that is broken ends the run, and is named with when and by whom', () => {
+  it('ends the run when violated, and is reported with the time and the server', () => {
     const options = { schedule: busy, stateMachine, laws: [brokenAtStep(50)] };
     const simulation = new Simulation(options);
     simulation.runUntil(busy.forMs);
@@ -139,13 +139,13 @@ describe('a law', () => {
     expect(simulation.step()).toBe(false);
   });
 
-  it('that holds changes nothing about the run', () => {
+  it('does not affect the run while it holds', () => {
     const watched = simulate({ schedule: busy, seed: 1, stateMachine, laws: [brokenAtStep(-1)] });
     expect(watched.ok).toBe(true);
     expect(watched.digest).toBe(play(busy).digest);
   });
 
-  it('is watched anew in every run', () => {
+  it('gets a fresh checker in every run', () => {
     const options = { schedule: busy, stateMachine, laws: [brokenAtStep(50)] };
     expect(simulate(options).violations).toEqual(simulate(options).violations);
   });

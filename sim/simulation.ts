@@ -1,8 +1,38 @@
 /**
- * A whole cluster in virtual time: the server actors that ship, over a virtual clock, network and
- * disks. One schedule and one seed in, one run out, to the byte. A run can be stepped, looked at
- * between steps, given another fault at any time, and forked; `simulate` plays a schedule to its
- * end.
+ * Deterministic simulation testing: a whole Raft cluster in one thread, in virtual time.
+ *
+ * The production server, log store, router, session client and wire codecs run on a simulated
+ * clock, network and disk. The input is a schedule (faults and client requests) and a seed; the
+ * output is a `Run` with the client history and any invariant violations. `simulate` runs a
+ * schedule to its end. A `Simulation` can also be stepped, inspected, given more faults, and
+ * forked.
+ *
+ * Parts:
+ * - `time/virtualClock.ts`: the event queue. Time jumps from one event to the next.
+ * - `chance.ts`: random draws, keyed by purpose so that unrelated draws are independent.
+ * - `host.ts`: one machine, with its disk (`disks/`), local clock and current process.
+ * - `network/`: Raft messages, which may be lost, duplicated or reordered, and ordered connections
+ *   for client and forwarded requests.
+ * - `faults/`: the fault kinds (`fault.ts`) and their scheduling (`faultScheduler.ts`).
+ * - `clients/`: issues the requests of the schedule and records the history.
+ * - `observer.ts`: checks the invariants (`law.ts`) at every step, and computes the digest.
+ * - `quiet.ts`: the liveness checks after the last fault.
+ * - `tracer.ts`, `spaceTime.ts`, `page/`: the causal trace, as data, as text and as HTML.
+ * - `format/`: the JSON formats of schedules, results, traces and histories.
+ * - `scenarios/`: scripted tests. `groups/` runs several clusters on one clock.
+ * - `linearizability/`, `transactions/`, `explore/`: history checkers and a model checker.
+ *
+ * Invariants:
+ * - The same schedule and seed give the same run and digest. Nothing here reads the real clock or
+ *   an unseeded random source.
+ * - Tracing and invariant checks do not affect a run. A run ends at its first violation.
+ * - A fork copies no state: it replays the run, and every recorded intervention, from the start. A
+ *   run whose internals were handed out therefore cannot be forked.
+ * - A fault that destroys durable state is skipped unless a quorum of intact folders remains.
+ *
+ * Limits: the TCP transport, the Node file system adapter and the Redis front end are not
+ * simulated. Computation takes no virtual time, so a run says nothing about performance. A run
+ * samples one interleaving; `explore/` covers all of them within small bounds.
  */
 import { jsonCodec } from '../actors/applying/stateMachine.js';
 import type { Step } from '../actors/serverActor.js';
@@ -44,10 +74,10 @@ export class Simulation<C = unknown, R = unknown> {
   #steps = 0;
   readonly #interventions: Intervention<Simulation<C, R>>[] = [];
   #isHandled = false;
-  /** From when on chance draws as if of another seed; 0: it does not. */
+  /** The seed salt of a fork that diverges from its original run; 0 for none. */
   #future = 0;
 
-  /** With the `clock` of others it runs in their time, and cannot be forked by itself. */
+  /** A simulation that shares its `clock` with others cannot be forked on its own. */
   constructor(options: SimulationOptions<C, R>, clock = new VirtualClock()) {
     const { schedule, seed = 0, stateMachine, laws = [] } = options;
     this.#options = options;
@@ -105,20 +135,20 @@ export class Simulation<C = unknown, R = unknown> {
     return this.#clock.nowMs;
   }
 
-  /** Whether a law is broken: the run is over then. */
+  /** Whether an invariant has been violated, which ends the run. */
   get isBroken(): boolean {
     return this.#observer.violations.length > 0;
   }
 
-  /** The servers, to be looked at and asked. Whoever acts on them cannot fork this run any more. */
+  /** Direct access to the servers. Reading this property makes the run impossible to fork. */
   get servers(): readonly SimulatedServer<C, R>[] {
     this.#isHandled = true;
     return this.#hosts;
   }
 
   /**
-   * For those who add something of their own to a run: weather, clients. It cannot be forked any
-   * more.
+   * The clock, network and observer, for callers that add their own faults or clients. Reading this
+   * property makes the run impossible to fork.
    */
   get surroundings(): Surroundings {
     this.#isHandled = true;
@@ -126,24 +156,24 @@ export class Simulation<C = unknown, R = unknown> {
     return { clock, weather, network: this.#network, observer: this.#observer };
   }
 
-  /** Messages and bytes that servers have sent to each other. */
+  /** The number of messages and bytes that servers have sent to each other. */
   get sent(): { readonly messages: number; readonly bytes: number } {
     return this.#network.sent;
   }
 
-  /** Every message as it is delivered, for a diagram. */
+  /** Sets a listener for every delivered message. */
   set onDelivery(listener: ((crossing: Crossing) => void) | undefined) {
     this.#network.onDelivery = listener;
   }
 
-  /** Lets one thing happen. Answers whether there was one, and no law was broken by it. */
+  /** Runs the next event. Returns false if there is none or an invariant is violated. */
   step(): boolean {
     if (this.isBroken || !otherwise(this.#future, () => this.#clock.step())) return false;
     this.#steps++;
     return !this.isBroken;
   }
 
-  /** Runs up to this virtual time, or to the first broken law. */
+  /** Runs until the given virtual time or the first violation. */
   runUntil(ms: number): void {
     for (let at = this.#clock.nextMs; at !== undefined && at <= ms; at = this.#clock.nextMs) {
       if (!this.step()) return;
@@ -151,12 +181,12 @@ export class Simulation<C = unknown, R = unknown> {
     if (!this.isBroken) this.#clock.runUntil(ms);
   }
 
-  /** Adds a fault at or after now. */
+  /** Schedules a fault for the present or a later time. */
   inject(window: FaultWindow): void {
     this.#intervene((simulation) => simulation.#misfortunes.plan(window));
   }
 
-  /** Begins a fault at once, without an end; answers what ends it. */
+  /** Starts a fault immediately. It lasts until the returned function is called. */
   begin(fault: Fault): Heal {
     const heals = new Map<Simulation<C, R>, Heal>();
     this.#intervene((simulation) => {
@@ -165,7 +195,7 @@ export class Simulation<C = unknown, R = unknown> {
     return () => this.#intervene((simulation) => heals.get(simulation)!());
   }
 
-  /** A client asks for something now. */
+  /** Issues a client request at the current time. */
   request(item: Omit<LoadItem<C>, 'at'>): void {
     this.#intervene((simulation) =>
       simulation.#clients.request({ ...item, at: simulation.#clock.nowMs }),
@@ -173,9 +203,8 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /**
-   * The same run once more, as it is now: what is done to one of the two from here on does not
-   * touch the other. It is played again from its beginning. With a `future` of its own it goes on
-   * as chance would have it with another seed.
+   * Returns an independent copy of the run in its current state, made by replaying it from the
+   * start. With a `future`, the copy continues with different random draws.
    */
   fork({ future = 0, ...options }: ForkOptions = {}): Simulation<C, R> {
     if (this.#isHandled) throw new Error('a run whose servers were handed out cannot be forked');
@@ -190,14 +219,14 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /**
-   * Lets no more faults begin, and leaves the servers alone, for `quietMs` at most, until a new
-   * entry is committed and all clients know what became of their requests.
+   * Runs the quiet period: stops new faults, and checks that a new entry is committed within
+   * `quietMs` and that all client operations settle.
    */
   leaveAlone(quietMs: number): void {
     leaveAlone(this.#quiet(), quietMs);
   }
 
-  /** Goes on to the end of the schedule, or to the first broken law. */
+  /** Runs to the end of the schedule or the first violation. */
   finish(): void {
     const { forMs, quietMs = 0 } = this.#options.schedule;
     this.runUntil(forMs);
@@ -205,12 +234,12 @@ export class Simulation<C = unknown, R = unknown> {
     this.end();
   }
 
-  /** The run is over: laws about all of it are held against it. */
+  /** Ends the run, and checks the invariants that apply to the whole history. */
   end(): void {
     if (!this.isBroken) this.#observer.ended(this.#clients.history, this.#hosts);
   }
 
-  /** Every server as it is now. */
+  /** Returns the current state of every server. */
   view(): readonly ServerView[] {
     return this.#hosts.map(({ id, actor }) => ({
       id,
@@ -220,7 +249,7 @@ export class Simulation<C = unknown, R = unknown> {
     }));
   }
 
-  /** The run so far. */
+  /** Returns the result of the run so far. */
   result(): Run {
     const { digest, events, violations, sometimes } = this.#observer;
     return {
@@ -269,14 +298,14 @@ export class Simulation<C = unknown, R = unknown> {
     otherwise(this.#future, () => apply(this));
   }
 
-  /** Goes on to where another run of the same beginning was after so many steps. */
+  /** Replays until this run has taken `steps` steps and reached `nowMs`. */
   #repeat(steps: number, nowMs: number): void {
     while (this.#steps < steps && this.step());
     if (!this.isBroken) this.#clock.runUntil(nowMs);
   }
 }
 
-/** Plays a schedule to its end, or to the first broken law. */
+/** Runs a schedule to its end or the first violation. */
 export function simulate<C, R>(options: SimulationOptions<C, R>): Run {
   const simulation = new Simulation(options);
   simulation.finish();

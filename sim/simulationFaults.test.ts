@@ -1,4 +1,4 @@
-/** Tests of the simulator: faults do what they say, where they say, and nothing else. */
+/** Tests that faults hit their target, have their documented effect, and have no other. */
 import { describe, expect, it } from 'vitest';
 import { busy, load, play, start, windows } from '../properties/support/busyRun.js';
 import type { Fault, FaultWindow } from './faults/fault.js';
@@ -16,7 +16,7 @@ function isLeader(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'leader' in value;
 }
 
-describe('a fault that touches nothing', () => {
+describe('a fault without effect', () => {
   const always = { at: 0, dur: busy.forMs };
   const idle: readonly Fault[] = [
     { kind: 'partition', side: [5] },
@@ -37,14 +37,14 @@ describe('a fault that touches nothing', () => {
     });
   }
 
-  it('changes nothing: one that comes too late, or waits for what never happens', () => {
+  it('changes nothing if it starts too late or its trigger never occurs', () => {
     const late: FaultWindow = { at: 1_999, dur: 1, fault: { kind: 'mute', server: 'voter' } };
     const later: FaultWindow = { at: 2_001, dur: 9, fault: { kind: 'crash', server: 0 } };
     const run = play({ ...busy, windows: [...windows, late, later] });
     expect(run).toEqual(play(busy));
   });
 
-  it('changes nothing: a deviation of a message that is never sent, or of no size', () => {
+  it('changes nothing if it deviates a message that is never sent, or delays by 0 ms', () => {
     const deviations = [
       { from: 0, to: 1, message: 1_000_000, drop: true },
       { from: 0, to: 1, message: 3, extraMs: 0 },
@@ -54,7 +54,7 @@ describe('a fault that touches nothing', () => {
 });
 
 describe('a fault', () => {
-  /** Which servers were down 50 ms after the fault. */
+  /** Returns the servers that are down 50 ms after the fault. */
   function downAfter(fault: Fault): { down: number[]; leader: number; last: number[] } {
     const simulation = start({ ...benign(3, 3_000), load });
     simulation.runUntil(1_000);
@@ -68,12 +68,12 @@ describe('a fault', () => {
     return { down, leader, last: before.map((one) => one.snapshot!.context.log.lastIndex) };
   }
 
-  it('meets the server that it names, by its number in a cluster of any size', () => {
+  it('targets a server by its number, modulo the cluster size', () => {
     expect(downAfter({ kind: 'crash', server: 1 }).down).toEqual([1]);
     expect(downAfter({ kind: 'crash', server: 5 }).down).toEqual([2]);
   });
 
-  it('meets the leader, or the most up-to-date of the others', () => {
+  it('targets the leader, or the most up-to-date follower', () => {
     const { down, leader } = downAfter({ kind: 'crash', server: 'leader' });
     expect(down).toEqual([leader]);
     const other = downAfter({ kind: 'crash', server: 'upToDate' });
@@ -81,11 +81,11 @@ describe('a fault', () => {
     expect(other.down).not.toContain(other.leader);
   });
 
-  it('meets a follower, or the only one that has everything, if there is just one', () => {
+  it('targets any follower, or the most up-to-date one if that is unique', () => {
     const follower = downAfter({ kind: 'crash', server: 'follower' });
     expect(follower.down).toHaveLength(1);
     expect(follower.down).not.toContain(follower.leader);
-    // Both have everything.
+    // Both followers have the whole log.
     expect(downAfter({ kind: 'crash', server: 'onlyUpToDate' }).down).toEqual([]);
     const simulation = start({ ...benign(3, 3_000), load });
     simulation.runUntil(800);
@@ -96,7 +96,7 @@ describe('a fault', () => {
     expect(simulation.view().map(({ isUp }) => isUp)[other!]).toBe(false);
   });
 
-  it('meets a candidate, where one stands for election', () => {
+  it('targets a candidate, if there is one', () => {
     const simulation = start({ ...benign(3, 3_000), load });
     simulation.runUntil(1_000);
     const lost: Fault = { kind: 'loss', percent: 100 };
@@ -110,7 +110,7 @@ describe('a fault', () => {
     expect(downAfter({ kind: 'crash', server: 'candidate' }).down).toEqual([]);
   });
 
-  it('may wait for what one server does, and meet another one', () => {
+  it('can be triggered by one server and target another', () => {
     const simulation = start({ ...benign(3, 3_000), load });
     simulation.runUntil(1_000);
     const leader = elected(simulation);
@@ -118,7 +118,7 @@ describe('a fault', () => {
     simulation.inject({ at: 1_000, when: 'quorum', dur: 50, fault });
     const isDown = () => !simulation.view()[leader]!.isUp;
     while (!isDown()) expect(simulation.step()).toBe(true);
-    // What a majority has on its disks survives, though nobody knew.
+    // An entry that is durable on a majority survives, although no server knew it was committed.
     const others = simulation.view().filter((_, server) => server !== leader);
     const lasts = others.map(({ snapshot }) => snapshot!.context.log.lastIndex);
     expect(Math.max(...lasts)).toBeGreaterThan(others[0]!.snapshot!.context.commitIndex);
@@ -127,14 +127,14 @@ describe('a fault', () => {
       expect(lastApplied).toBeGreaterThanOrEqual(Math.max(...lasts));
   });
 
-  it('waits for the server that votes, is elected, or commits', () => {
+  it('can target the next server that votes, is elected, or commits', () => {
     for (const server of ['voter', 'elected', 'committer'] as const) {
       const simulation = start({
         ...benign(3, 3_000),
         windows: [{ at: 0, dur: 500, fault: { kind: 'crash', server } }],
       });
       const crashed = () => simulation.view().findIndex(({ isUp }) => !isUp);
-      // All are down for an instant, before they are started.
+      // Skip the startup, during which all servers are down.
       simulation.runUntil(100);
       let leader = -1;
       while (crashed() < 0) {
@@ -149,7 +149,7 @@ describe('a fault', () => {
     }
   });
 
-  it('that kills a server loses what its disk had not synced, and nothing else', () => {
+  it('that crashes a server loses only unsynced writes', () => {
     const kept = { acknowledged: 0, unsynced: 0 };
     for (let seed = 0; seed < 20; seed++) {
       const simulation = start(
@@ -159,7 +159,7 @@ describe('a fault', () => {
             { at: 1_000, client: 0, command: 1 },
             { at: 2_000, client: 0, command: 2 },
           ],
-          // A sync takes half a millisecond at least.
+          // An fsync takes at least 0.5 ms.
           windows: [{ at: 2_000.25, dur: 100, fault: { kind: 'crash', server: 0 } }],
         },
         seed,
@@ -177,7 +177,7 @@ describe('a fault', () => {
     expect(kept.unsynced).toBeLessThan(20);
   });
 
-  it('that slows a disk lets its server answer later', () => {
+  it('that slows a disk delays the response by the same amount', () => {
     const took = (slowDisksMs: readonly number[]) => {
       const schedule = { ...benign(1, 3_000), slowDisksMs };
       const item = { at: 2_000, client: 0, command: 1 };

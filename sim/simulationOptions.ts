@@ -1,4 +1,4 @@
-/** What a simulation is made of, and what those get who add something of their own to one. */
+/** The options of a simulation, and the internals that it exposes to extensions. */
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { clientMachine } from '../machines/client/client.js';
 import type { server as serverMachine } from '../machines/server.js';
@@ -12,30 +12,30 @@ import type { TraceEvent } from './trace.js';
 
 export interface SimulationOptions<C, R> {
   readonly schedule: Schedule<C>;
-  /** 0 */
+  /** Default 0. */
   readonly seed?: number | undefined;
   readonly stateMachine: MakeStateMachine<C, R, any, any>;
-  /** How its commands, queries and answers cross between servers (JSON). */
+  /** Serializes commands, queries and results. Default: JSON. */
   readonly codec?: Codec | undefined;
   readonly laws?: readonly Law[] | undefined;
-  /** Another machine in place of the server's: a mutant. */
+  /** Replaces the server statechart, for mutation testing. */
   readonly machine?: typeof serverMachine | undefined;
-  /** Another machine in place of that of clients with a session. */
+  /** Replaces the statechart of session clients. */
   readonly clientMachine?: typeof clientMachine | undefined;
-  /** Called with every event, for a trace. */
+  /** Called with every trace event. */
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;
-  /** Whether traced steps tell what each guard said (false). */
+  /** Whether traced steps include the result of each guard. Default false. */
   readonly guards?: boolean | undefined;
 }
 
-/** Something that was done to a run from outside: after so many steps, at this instant. */
+/** A change made to a run from outside, with the step count and time at which forks replay it. */
 export interface Intervention<S> {
   readonly steps: number;
   readonly nowMs: number;
   readonly apply: (simulation: S) => void;
 }
 
-/** What a run consists of besides its servers. */
+/** The parts of a simulation other than its servers. */
 export interface Surroundings {
   readonly clock: VirtualClock;
   readonly weather: Weather;

@@ -7,7 +7,7 @@ const servers = ['s1', 's2', 's3'];
 const { trace } = record({ schedule: busy, seed: 1, stateMachine });
 
 describe('a space-time diagram', () => {
-  it('shows how a leader comes about, with time running down and messages across', () => {
+  it('shows an election, with time running down and messages across', () => {
     const election = trace.filter(({ at }) => at < 300);
     expect(spaceTime(servers, election).join('\n')).toBe(
       `
@@ -28,18 +28,18 @@ describe('a space-time diagram', () => {
     );
   });
 
-  it('leaves the lane of a server empty while it is down, and says what befell it', () => {
+  it('leaves a lane empty while its server is down, and names the fault', () => {
     const crash = trace.filter(({ at }) => at < 1_103);
     expect(spaceTime(servers, crash, { linesMax: 3 })).toEqual([
       '       ms  s1   s2   s3',
-      '      ...  70 lines before these',
+      '      ...  70 earlier lines',
       '   1100.0       │    │    client 1: notDone',
-      '   1100.0  ○    │    │    over: crash server leader',
+      '   1100.0  ○    │    │    healed: crash server leader',
       '   1102.6  ●    │    │    Restart: follower of term 2, log up to 8, committed 0',
     ]);
   });
 
-  it('shows what clients asked for and were told, and which messages that matter were lost', () => {
+  it('shows client requests and results, and lost messages other than AppendEntries', () => {
     const lost = { type: 'lost', number: 2, cause: 1, at: 9, from: 's1', to: 's3' } as const;
     const settled = { type: 'settled', number: 3, cause: 1, at: 9.5, client: 4 } as const;
     const lines = spaceTime(servers, [
@@ -49,7 +49,7 @@ describe('a space-time diagram', () => {
       { ...settled, operation: 0, outcome: 'done', output: 7 },
     ]);
     expect(lines.slice(1)).toEqual([
-      '      8.0                 client 4 asks for a read',
+      '      8.0                 client 4 requests a read',
       '      9.0  ├────────▷×    RequestVoteRequest is lost',
       '      9.5                 client 4: done 7',
     ]);

@@ -1,7 +1,7 @@
 /**
- * A run as a space-time diagram in text: time runs down, every server has a lane, and what arrives
- * is an arrow across. Only what changed something is drawn; heartbeats that find all as it was are
- * not.
+ * Renders a trace as a space-time diagram in text. Time runs downwards, each server has a lane, and
+ * messages are arrows between lanes. Steps that change nothing, such as most heartbeats, are
+ * omitted.
  */
 import type { ServerId } from '../machines/entry.js';
 import { valueText } from './clients/valueText.js';
@@ -9,25 +9,25 @@ import type { Fault } from './faults/fault.js';
 import type { ClientEvent, FaultEvent, LossEvent, StepEvent, TraceEvent } from './trace.js';
 
 export interface SpaceTimeOptions {
-  /** At most so many lines, the last ones (60). */
+  /** Shows only the last `linesMax` lines. Default 60. */
   readonly linesMax?: number;
 }
 
-/** How wide a lane is. */
+/** Width of a lane, in characters. */
 const laneWidth = 5;
 
-/** The lane of a server by what it is. */
+/** The character that draws a server's lane, by role. */
 const strokes = { follower: '│', preCandidate: '┆', candidate: '┊', leader: '┃' } as const;
 const down = ' ';
 
-/** The lanes, from the left, and what is said beside them. */
+/** One line of the diagram: its time, the drawn lanes and the caption beside them. */
 interface Line {
   readonly at: number;
   readonly lanes: string;
   readonly text: string;
 }
 
-/** The lines of the diagram, its head first. */
+/** Returns the lines of the diagram, starting with the header. */
 export function spaceTime(
   servers: readonly ServerId[],
   trace: readonly TraceEvent[],
@@ -41,7 +41,7 @@ export function spaceTime(
   const left = lines.length - shown.length;
   return [
     `${'ms'.padStart(9)}  ${head}`.trimEnd(),
-    ...(left === 0 ? [] : [`${'...'.padStart(9)}  ${left} lines before these`]),
+    ...(left === 0 ? [] : [`${'...'.padStart(9)}  ${left} earlier lines`]),
     ...shown.map(({ at, lanes, text }) =>
       `${at.toFixed(1).padStart(9)}  ${lanes}${text}`.trimEnd(),
     ),
@@ -80,7 +80,9 @@ class Drawing {
     this.#say(event.at, said, event.from, event.server, event.role === 'leader' ? '◆' : '●');
   }
 
-  /** Heartbeats are lost all the time, and say nothing. */
+  /**
+   * Lost AppendEntries messages are omitted: most are heartbeats, and they would flood the diagram.
+   */
   #lost({ at, from, to, event }: LossEvent): void {
     if (event.startsWith('AppendEntries')) return;
     this.#say(at, `${event} is lost`, from, to, '×');
@@ -90,7 +92,7 @@ class Drawing {
     const ends = ['crash', 'kill', 'wipe', 'swap'].includes(fault.kind);
     if (type === 'fault' && ends && server !== undefined) this.#last.delete(server);
     const mark = type === 'fault' ? '↯' : '○';
-    const said = `${type === 'fault' ? 'FAULT' : 'over:'} ${wordsOf(fault)}`;
+    const said = `${type === 'fault' ? 'FAULT' : 'healed:'} ${wordsOf(fault)}`;
     this.#say(at, said, undefined, server, mark);
   }
 
@@ -99,7 +101,7 @@ class Drawing {
     const answer = output === undefined ? '' : ` ${valueText(output)}`;
     const said =
       type === 'asked'
-        ? `client ${client} asks for ${what}`
+        ? `client ${client} requests ${what}`
         : `client ${client}: ${outcome}${answer}`;
     this.#say(at, said, undefined, undefined, '');
   }
@@ -130,7 +132,7 @@ class Drawing {
   }
 }
 
-/** What a step changed, in words. */
+/** Describes what a step changed. */
 function changesOf(before: StepEvent | undefined, after: StepEvent): string[] {
   const changes: string[] = [];
   const { role, term, votedFor, lastIndex, commitIndex } = after;
@@ -143,13 +145,13 @@ function changesOf(before: StepEvent | undefined, after: StepEvent): string[] {
     changes.push(`votes for ${votedFor}`);
   }
   if (before.lastIndex !== lastIndex) {
-    changes.push(`log ${lastIndex < before.lastIndex ? 'cut to' : 'up to'} ${lastIndex}`);
+    changes.push(`log ${lastIndex < before.lastIndex ? 'truncated to' : 'up to'} ${lastIndex}`);
   }
   if (before.commitIndex !== commitIndex) changes.push(`committed ${commitIndex}`);
   return changes;
 }
 
-/** `delay percent 30 maxMs 40` */
+/** Formats a fault, for example as `delay percent 30 maxMs 40`. */
 function wordsOf({ kind, ...rest }: Fault): string {
   const parts = Object.entries(rest).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
   return [kind, ...parts].join(' ').replaceAll('"', '');

@@ -1,44 +1,41 @@
-/**
- * What happens in a run, event by event, each with its cause: for people who look at it, for
- * diagrams, and for files (`docs/formats.md` has the format).
- */
+/** The events of a trace, each linked to its cause. `docs/formats.md` describes the file format. */
 import type { ServerId } from '../machines/entry.js';
 import type { Fault } from './faults/fault.js';
 
-/** What all events have. */
+/** The fields that all trace events share. */
 interface Happened {
-  /** 1 for the first event, and so on. */
+  /** Sequence number, starting at 1. */
   readonly number: number;
-  /** The number of the event that it came of; 0 for the beginning. */
+  /** The number of the event that caused this one; 0 if there is none. */
   readonly cause: number;
-  /** Virtual ms. */
+  /** Virtual time, in ms. */
   readonly at: number;
 }
 
-/** What a guard of the server's chart said. */
+/** The result of one guard of the server statechart. */
 export interface GuardAnswer {
   readonly guard: string;
   readonly holds: boolean;
 }
 
-/** A server took a step: it received something, and this is what it is then. */
+/** A server processed an event. The fields show its state afterwards. */
 export interface StepEvent extends Happened {
   readonly type: 'step';
   readonly server: ServerId;
-  /** A message, a timer, a completion of its disk, a request; `Restart`: it has just started. */
+  /** The type of the message, timer, disk completion or request; `Restart` after a start. */
   readonly event: string;
-  /** Who sent the message, if it is one. */
+  /** The sender, if the event is a message. */
   readonly from?: ServerId;
   readonly role: string;
   readonly term: number;
   readonly votedFor?: ServerId;
   readonly lastIndex: number;
   readonly commitIndex: number;
-  /** What its guards were asked, and said, in order; on request. */
+  /** The guard results in order of evaluation, if the `guards` option is set. */
   readonly guards?: readonly GuardAnswer[];
 }
 
-/** A message did not arrive. */
+/** A message was lost. */
 export interface LossEvent extends Happened {
   readonly type: 'lost';
   readonly from: ServerId;
@@ -46,21 +43,21 @@ export interface LossEvent extends Happened {
   readonly event: string;
 }
 
-/** A fault began, or was over. */
+/** A fault started or healed. */
 export interface FaultEvent extends Happened {
   readonly type: 'fault' | 'healed';
-  /** Which fault of the run, from 1 on. */
+  /** The sequence number of the fault in its run, starting at 1. */
   readonly count: number;
   readonly fault: Fault;
-  /** Whom it befell, if it is about one server. */
+  /** The affected server, if the fault targets one. */
   readonly server?: ServerId;
 }
 
-/** A client asked for something, or knows what became of it. */
+/** A client issued an operation (`asked`) or learned its outcome (`settled`). */
 export interface ClientEvent extends Happened {
   readonly type: 'asked' | 'settled';
   readonly client: number;
-  /** Its place in the history. */
+  /** The index of the operation in the history. */
   readonly operation: number;
   readonly input?: unknown;
   readonly output?: unknown;

@@ -1,4 +1,4 @@
-/** Tells whoever traces a run what happens in it. Costs next to nothing while nobody does. */
+/** Numbers the events of a run, tracks their causes, and emits them if there is a listener. */
 import type { Step } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
@@ -7,14 +7,14 @@ import type { Operation } from './run.js';
 import type { VirtualClock } from './time/virtualClock.js';
 import type { GuardAnswer, TraceEvent } from './trace.js';
 
-/** An event without what the tracer knows itself. */
+/** A trace event without the fields that the tracer fills in. */
 type Untimed<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
 
 export class Tracer {
   readonly #clock: VirtualClock;
   readonly #listener: ((event: TraceEvent) => void) | undefined;
   #events = 0;
-  /** What guards have said since the last step. */
+  /** The guard results since the last step. */
   readonly #guards: GuardAnswer[] = [];
 
   constructor(clock: VirtualClock, listener: ((event: TraceEvent) => void) | undefined) {
@@ -46,7 +46,7 @@ export class Tracer {
   }
 
   lost(from: ServerId, to: ServerId, event: string): void {
-    // Nothing comes of it.
+    // A loss causes no further events, so it does not become the clock's origin.
     this.#events++;
     this.#tell(this.#clock.origin, { type: 'lost', from, to, event });
   }
@@ -67,7 +67,10 @@ export class Tracer {
     this.#tell(this.#clock.origin, { type: 'settled', client, operation, outcome, ...answer });
   }
 
-  /** An event that others come of. Answers what it came of itself. */
+  /**
+   * Numbers a new event and makes it the cause of all that is scheduled next. Returns its own
+   * cause.
+   */
   #happens(): number {
     const cause = this.#clock.origin;
     this.#clock.origin = ++this.#events;

@@ -1,4 +1,4 @@
-/** What all machines of a run share. */
+/** The environment that all hosts of a run share. */
 
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { Step } from '../actors/serverActor.js';
@@ -21,12 +21,12 @@ export interface World<C, R> {
   readonly stateMachine: MakeStateMachine<C, R, any, any>;
   readonly codec: Codec;
   readonly machine: typeof serverMachine | undefined;
-  /** The server of this number took a step. */
+  /** Called after each step of a server. */
   readonly stepped: (server: number, step: Step) => void;
-  /** It has done this besides, which no step shows. */
+  /** Reports a fault trigger that cannot be derived from a step. */
   readonly did: (server: number, deed: Deed) => void;
-  /** The server with which these waited is gone. */
+  /** Reports the operations that were pending in a process that died. */
   readonly lost: (operations: readonly Operation<C, R>[]) => void;
-  /** A process rightly refused to start. */
+  /** Reports that a process correctly refused to start. */
   readonly refused: (refusal: Refusal) => void;
 }

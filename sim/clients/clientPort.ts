@@ -1,6 +1,6 @@
 /**
- * The way of one client of a run to its cluster: a connection to one server, whichever that is, and
- * to another when it ends, or when that server is silent.
+ * Connects a simulated client to one server at a time. Fails over to the next server when the
+ * connection ends, a request is rejected, or the server does not respond.
  */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
@@ -9,21 +9,24 @@ import type { Network } from '../network/network.js';
 import { watches } from '../processOptions.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 
-/** A server that has not answered for so long is left for another, */
+/** The client fails over if a request has no response after this time, in ms. */
 const silenceMs = 250;
-/** and one that owes an answer to a watch for so long. */
+/** The same timeout for watch requests, which the server may hold open. */
 const watchSilenceMs = silenceMs + watches.holdMs;
 
 export interface ClientPortOptions {
   readonly client: number;
   readonly servers: number;
-  /** Beside which server it stands, if that is not `client % servers`; from `servers` on, none. */
+  /**
+   * The server whose network faults the client shares. Default `client % servers`; none if >=
+   * `servers`.
+   */
   readonly beside?: number | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;
-  /** A call is about to be sent. */
+  /** Called before each request is sent. */
   readonly sending: (what: ForwardRequest) => void;
-  /** The client goes on with another server. */
+  /** Called when the client switches to another server. */
   readonly moved: () => void;
 }
 

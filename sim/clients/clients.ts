@@ -1,7 +1,7 @@
 /**
- * The clients of a run. Some hold to no session: each of their requests goes to a server that
- * leads, or thinks so, and is asked once. The others are the clients that ship. What becomes of
- * every request is written down. No client waits for an answer before it asks again.
+ * Issues the client requests of a run and records their outcomes in the history. Clients without a
+ * session send each request once, directly to a server that considers itself leader. The others use
+ * the production `SessionClient`. The load is open-loop: no client waits for a response.
  */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
@@ -27,9 +27,9 @@ export interface ClientsOptions<C, R> {
   readonly network: Network;
   readonly observer: Observer;
   readonly tracer: Tracer;
-  /** Settings of clients with a session that differ from those of the simulator. */
+  /** Overrides of the simulator's settings for session clients. */
   readonly settings?: Partial<ClientSettings> | undefined;
-  /** Another machine in place of that of clients with a session. */
+  /** Replaces the statechart of session clients. */
   readonly machine?: typeof clientMachine | undefined;
 }
 
@@ -52,7 +52,7 @@ export class Clients<C, R> {
     });
   }
 
-  /** A client asks for something, or stops; it notes what becomes of it. */
+  /** Issues a request and adds it to the history, or stops the client. */
   request({ client, command, query, abortAfterMs, stop }: LoadItem<C>): void {
     if (stop === true) {
       if (client >= sessionClientsFrom) this.#sessions.stop(client);
@@ -71,19 +71,19 @@ export class Clients<C, R> {
     else this.#propose(server, operation, command);
   }
 
-  /** The server with which these waited is gone: nobody will ever answer. */
+  /** Marks the operations that were pending in a dead process as `unknown`. */
   lost(operations: readonly Operation<C, R>[]): void {
     for (const operation of operations) this.#answered(operation, 'unknown');
   }
 
-  /** All clients with a session stop. */
+  /** Stops all session clients. */
   stop(): void {
     this.#sessions.stopAll();
   }
 
   /**
-   * What was asked and has no answer, but of those whose server stands still; and the stops of
-   * clients that are not over.
+   * The pending operations, except those on a paused server, plus the stops that have not
+   * completed.
    */
   get unsettled(): readonly Operation[] {
     const stuck = new Set(
@@ -93,7 +93,7 @@ export class Clients<C, R> {
     return [...waiting, ...this.#sessions.stopping];
   }
 
-  /** Most clients know the leader; some hold to one that was deposed, if there is one. */
+  /** Picks the newest leader, or for a quarter of the requests any leader, even a deposed one. */
   #pickServer(client: number, at: number): SimulatedServer<C, R> | undefined {
     const { seed, servers } = this.#options;
     const leaders = servers.filter((server) => server.actor?.isLeader);
@@ -142,7 +142,7 @@ export class Clients<C, R> {
     const known = this.#knownIndices();
     this.#sessions.request(client, { kind, input, abortAfterMs }, (outcome, value, index) => {
       this.#answered(operation, outcome, value, index);
-      // Of an error nobody knows which state it is about, so it is no read that was answered.
+      // A query that threw has no index, so its freshness cannot be checked.
       if (kind === 'command' || index === undefined) return;
       this.#readAnswered({ number: client, id: `client ${client}` }, index, known);
     });
@@ -181,7 +181,9 @@ export class Clients<C, R> {
     }
   }
 
-  /** What was acknowledged to anyone so far, and committed anywhere. */
+  /**
+   * Returns the highest index acknowledged to any client, and the highest committed on any server.
+   */
   #knownIndices(): readonly [acknowledged: number, committed: number] {
     let committed = 0;
     for (const { actor } of this.#options.servers) {
@@ -199,7 +201,7 @@ export class Clients<C, R> {
   }
 }
 
-/** What a query answers; a state machine that throws over one has answered, and goes on. */
+/** Returns the result of a query, or undefined if the state machine throws. */
 function answerOf(query: () => unknown): unknown {
   try {
     return query();

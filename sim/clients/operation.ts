@@ -1,14 +1,14 @@
-/** A request of a client, and what became of it. */
+/** The entries of a client history. */
 
-/** What a client asked, and what became of it. */
+/** A client request and its outcome. */
 export interface Operation<C = unknown, R = unknown> {
   readonly client: number;
   readonly kind: 'command' | 'query';
-  /** The command, or the query; undefined where the query asks for everything. */
+  /** The command or query; undefined for a query of the whole state. */
   readonly input: C | undefined;
-  /** When it was asked for, virtual ms. */
+  /** Invocation time, in virtual ms. */
   readonly called: number;
-  /** When the client knew what became of it; never, if it still waits. */
+  /** Completion time, in virtual ms; undefined while the operation is pending. */
   returned?: number;
   output?: R;
   outcome: 'done' | 'notDone' | 'unknown';

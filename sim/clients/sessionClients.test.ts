@@ -1,4 +1,4 @@
-/** Tests of clients with sessions in a run: they stop, and every request of theirs settles. */
+/** Tests that session clients can stop, and that all their requests settle. */
 import { describe, expect, it } from 'vitest';
 import { readsAreFresh } from '../../properties/laws/raft/readsAreFresh.js';
 import { play, start, stateMachine } from '../../properties/support/busyRun.js';
@@ -9,7 +9,7 @@ import { Simulation, simulate } from '../simulation.js';
 
 const client = 7;
 
-/** A second of three servers, whose leader is there after 500 ms at the latest. */
+/** A run of three servers without faults. A leader is elected within 500 ms. */
 function quiet(load: readonly LoadItem<number>[], rest: Partial<Schedule<number>> = {}) {
   return { ...benign(3, 1_500), ...rest, load };
 }
@@ -18,7 +18,7 @@ function outcomes(schedule: Schedule<number>): string[] {
   return play(schedule).history.map(({ outcome }) => outcome);
 }
 
-/** Tells which operations were not settled in the end, once for each run that is left alone. */
+/** Returns an invariant that collects the operations still pending after the quiet period. */
 function tellsWaiting(waiting: (readonly Operation[])[]): Law {
   return {
     name: 'Waiting',
@@ -34,7 +34,7 @@ function tellsWaiting(waiting: (readonly Operation[])[]): Law {
 }
 
 describe('a client that stops', () => {
-  it('refuses what it is asked for afterwards, certainly without effect', () => {
+  it('rejects later requests as notDone', () => {
     const load = [
       { at: 700, client, command: 1 },
       { at: 900, client, stop: true as const },
@@ -48,7 +48,7 @@ describe('a client that stops', () => {
     for (const one of history.slice(1, 3)) expect(one.returned).toBe(one.called);
   });
 
-  it('settles what is under way at once: unknown, if it may have been sent', () => {
+  it('settles requests in flight at once, as unknown if they may have been sent', () => {
     const load = [
       { at: 700, client, command: 1 },
       { at: 900, client, command: 1 },
@@ -58,7 +58,7 @@ describe('a client that stops', () => {
     expect(history.at(-1)).toMatchObject({ outcome: 'unknown', returned: 900.5 });
   });
 
-  it('is asked for nothing by it, and one that holds no session takes no notice', () => {
+  it('adds nothing to the history, and is unaffected if it has no session', () => {
     const stop = true as const;
     expect(outcomes(quiet([{ at: 700, client, stop }]))).toEqual([]);
     const load = [
@@ -69,8 +69,8 @@ describe('a client that stops', () => {
   });
 });
 
-describe('a query that the state machine throws at', () => {
-  it('is done, and no read that a law could ask the freshness of', () => {
+describe('a query that throws in the state machine', () => {
+  it('is done, but is not checked for freshness', () => {
     const schedule = quiet([
       { at: 700, client, command: 1 },
       { at: 900, client },
@@ -87,8 +87,8 @@ describe('a query that the state machine throws at', () => {
   });
 });
 
-describe('clients with settings of their own', () => {
-  it('refuse more requests than they may have under way', () => {
+describe('clients with custom settings', () => {
+  it('reject requests beyond their limit of unanswered ones', () => {
     const load = [700, 900, 900, 900].map((at) => ({ at, client, command: 1 }));
     expect(outcomes(quiet(load))).toEqual(['done', 'done', 'done', 'done']);
     const few = { clients: { unansweredMax: 2 } };
@@ -96,13 +96,13 @@ describe('clients with settings of their own', () => {
   });
 });
 
-describe('a run that is left alone', () => {
+describe('the quiet period', () => {
   const load = [
     { at: 700, client, command: 1 },
     { at: 750, client: 9, command: 1 },
   ];
 
-  it('ends with clients that have stopped', () => {
+  it('stops the clients that were used', () => {
     const simulation = start(quiet(load));
     simulation.runUntil(1_500);
     simulation.leaveAlone(1_000);
@@ -113,7 +113,7 @@ describe('a run that is left alone', () => {
     expect(last.map(({ outcome }) => outcome)).toEqual(['notDone', 'done']);
   });
 
-  it('owes the end of every stop, whether or not the cluster closes the session', () => {
+  it('waits for every stop to complete, whether or not the cluster closes the session', () => {
     const waiting: (readonly Operation[])[] = [];
     const schedule = quiet(load);
     const simulation = new Simulation({ schedule, stateMachine, laws: [tellsWaiting(waiting)] });

@@ -1,6 +1,6 @@
 /**
- * The clients of a run that hold a session: the client that ships, one for each number, over a
- * connection to some server, which takes its requests on to the leader.
+ * The session clients of a run. Each is a production `SessionClient`, connected to one server that
+ * forwards its requests to the leader.
  */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
@@ -21,7 +21,7 @@ import { rightClock } from '../time/rightClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { ClientPort } from './clientPort.js';
 
-/** Runs last seconds: clients try again sooner than in earnest, and give up sooner. */
+/** Shorter retry intervals and timeouts than in production, because runs last only seconds. */
 export const simulatedClients: ClientSettings = {
   ...defaultClientSettings,
   patienceMs: 300,
@@ -29,7 +29,7 @@ export const simulatedClients: ClientSettings = {
 };
 const timeoutMs = 1_500;
 
-/** Whoever asked; `index` is where it was applied, or what a read has seen. */
+/** Receives an outcome. `index` is where a command was applied, or the index that a read saw. */
 export type TakeAnswer = (
   outcome: 'done' | 'notDone' | 'unknown',
   value?: unknown,
@@ -38,7 +38,7 @@ export type TakeAnswer = (
 
 interface OneClient {
   readonly session: SessionClient;
-  /** The names of its commands that have no answer yet, by the very bytes that are sent. */
+  /** The ids of the pending commands, keyed by the identity of their encoded bytes. */
   readonly names: Map<Uint8Array, CommandName[]>;
 }
 
@@ -47,16 +47,16 @@ export interface SessionClientsOptions {
   readonly network: Network;
   readonly servers: number;
   readonly observer: Observer;
-  /** Settings that differ from those of {@link simulatedClients}. */
+  /** Overrides of {@link simulatedClientSettings}. */
   readonly settings?: Partial<ClientSettings> | undefined;
-  /** Another machine in place of the clients'. */
+  /** Replaces the client statechart. */
   readonly machine?: typeof clientMachine | undefined;
 }
 
 export interface SessionRequest {
   readonly kind: 'command' | 'query';
   readonly input: unknown;
-  /** The client gives up after so long, virtual ms. */
+  /** The client aborts the request after this time, in virtual ms. */
   readonly abortAfterMs?: number | undefined;
 }
 
@@ -64,7 +64,7 @@ export class SessionClients {
   readonly #options: SessionClientsOptions;
   readonly #clock: Clock;
   readonly #clients: OneClient[] = [];
-  /** Stops that are not over. */
+  /** The stops that have not completed. */
   readonly #stopping = new Set<Operation>();
 
   constructor(options: SessionClientsOptions) {
@@ -87,7 +87,7 @@ export class SessionClients {
     this.#options.clock.schedule(abortAfterMs, () => client.session.abort(asked));
   }
 
-  /** A client stops, if it has not: nobody has to ask it for anything before. */
+  /** Stops a client, even one that has never sent a request. Idempotent. */
   stop(number: number): void {
     const client = (this.#clients[number] ??= this.#newClient(number));
     const called = this.#options.clock.nowMs;
@@ -102,15 +102,15 @@ export class SessionClients {
     client.session.stop(() => this.#stopping.delete(stop));
   }
 
-  /** All stop that were ever asked for anything. */
+  /** Stops every client that has been used. */
   stopAll(): void {
-    // Numbers of which there is no client are passed over.
+    // `forEach` skips the holes of the sparse array.
     this.#clients.forEach((_client, number) => {
       this.stop(number);
     });
   }
 
-  /** The stops that are not over, each as if somebody had asked for it. */
+  /** The stops that have not completed, represented as operations. */
   get stopping(): readonly Operation[] {
     return [...this.#stopping];
   }

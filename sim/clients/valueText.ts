@@ -1,19 +1,19 @@
 /**
- * What clients sent and got, as people read it: JSON, in which bytes are the text that they hold,
- * or hexadecimal digits where they hold none.
+ * Formats client inputs and outputs for display: as JSON, with byte arrays shown as text, or as
+ * hexadecimal if they are not text.
  */
 
 const decoder = new TextDecoder();
-/** What no text has: control characters, and what stands for bytes that are no UTF-8. */
+/** Matches control characters, and the replacement character for invalid UTF-8. */
 const unreadable = /[\p{Cc}\uFFFD]/u;
 
-/** `undefined` for what JSON has no word for. */
+/** Returns undefined for values that JSON cannot represent. */
 export function valueText(value: unknown): string | undefined {
   return JSON.stringify(value, readable);
 }
 
 function readable(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
-  // A Buffer has made something else of itself by now.
+  // `value` has been through `toJSON`, which turns a Buffer into a plain object.
   const own = this[name];
   if (!(own instanceof Uint8Array)) return value;
   const text = decoder.decode(own);

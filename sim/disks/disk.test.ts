@@ -12,12 +12,12 @@ import { SectorDisk } from './disk.js';
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes).replaceAll('\0', '.');
 const bytes = (value: string) => new TextEncoder().encode(value);
 
-/** A disk on which everything happens at once. */
+/** Returns a disk whose operations complete synchronously. */
 function eagerDisk(): SectorDisk {
   return new SectorDisk((_kind, _file, run) => run());
 }
 
-/** A disk on which things happen when the test says so. */
+/** Returns a disk whose operations complete when the test calls `flush`. */
 function heldDisk() {
   const held: { kind: string; run: () => void }[] = [];
   const disk = new SectorDisk((kind, _file, run) => held.push({ kind, run }));
@@ -61,7 +61,7 @@ describe('the sector disk', () => {
     };
   }, runner);
 
-  it('loses in a crash what was not synced', () => {
+  it('loses unsynced writes in a crash', () => {
     const disk = eagerDisk();
     const file = create(disk, 'log', 1024);
     file.write(0, bytes('kept'), ignore);
@@ -72,7 +72,7 @@ describe('the sector disk', () => {
     expect(text(content(disk, 'log').subarray(0, 6))).toBe('kept..');
   });
 
-  it('tears a write as it is told, sector by sector', () => {
+  it('tears a write sector by sector, as keepSector decides', () => {
     const disk = eagerDisk();
     const file = create(disk, 'log', 4096);
     file.write(500, new Uint8Array(1_500).fill(1), ignore);
@@ -89,7 +89,7 @@ describe('the sector disk', () => {
     ]);
   });
 
-  it('keeps with a sector what earlier writes had put into it', () => {
+  it('keeps earlier writes to a sector that survives', () => {
     const disk = eagerDisk();
     const file = create(disk, 'log', 512);
     file.write(0, bytes('first'), ignore);
@@ -98,7 +98,7 @@ describe('the sector disk', () => {
     expect(text(content(disk, 'log').subarray(0, 11))).toBe('firstsecond');
   });
 
-  it('makes durable only what had been answered when the sync was called', () => {
+  it('syncs only the writes that had completed when the sync was called', () => {
     const { disk, held, go } = heldDisk();
     let file: DiskFile | undefined;
     disk.create('log', 100, (_error, created) => {
@@ -117,7 +117,7 @@ describe('the sector disk', () => {
     expect.assertions(2);
   });
 
-  it('answers nothing of before a crash after it', () => {
+  it('completes no operation from before a crash', () => {
     const { disk, go } = heldDisk();
     const answers: string[] = [];
     let file: DiskFile | undefined;
@@ -139,7 +139,7 @@ describe('the sector disk', () => {
     expect(answers).toEqual(['log']);
   });
 
-  it('lets an unanswered change of files happen in a crash, or not', () => {
+  it('applies a pending file operation in a crash either fully or not at all', () => {
     for (const happens of [true, false]) {
       const { disk, go } = heldDisk();
       disk.replace('identity', bytes('old'), ignore);
@@ -155,7 +155,7 @@ describe('the sector disk', () => {
     }
   });
 
-  it('keeps what was answered when only the process dies, until the machine crashes', () => {
+  it('keeps completed writes when the process dies, until the machine crashes', () => {
     const { disk, go } = heldDisk();
     let file: DiskFile | undefined;
     disk.create('log', 100, (_error, created) => {
@@ -177,7 +177,7 @@ describe('the sector disk', () => {
     expect(found).toEqual(['answered.......', '...............']);
   });
 
-  it('fails what it is told to, without effect', () => {
+  it('fails operations on request, without any effect', () => {
     const broken = new Set(['write']);
     const disk = new SectorDisk(
       (_kind, _file, run) => run(),
@@ -195,7 +195,7 @@ describe('the sector disk', () => {
     expect(text(content(disk, 'log').subarray(0, 1))).toBe('.');
   });
 
-  it('leaves of a growing file what a crash left of it, or puts it in place', () => {
+  it('either commits a growing file in a crash, or leaves it under its temporary name', () => {
     for (const happens of [true, false]) {
       const { disk, go } = heldDisk();
       let file: GrowingFile | undefined;
@@ -218,7 +218,7 @@ describe('the sector disk', () => {
     }
   });
 
-  it('answers nothing of open files after a crash', () => {
+  it('completes no operation on files that were opened before the process died', () => {
     const { disk, go } = heldDisk();
     const answers: string[] = [];
     let growing: GrowingFile | undefined;
@@ -242,7 +242,7 @@ describe('the sector disk', () => {
     expect(answers).toEqual([]);
   });
 
-  it('gives up the claim of a process that is gone, and lets nobody else do so', () => {
+  it('releases the lock of a dead process, and ignores its late release', () => {
     for (const end of ['kill', 'crash'] as const) {
       const disk = eagerDisk();
       const releases: Release[] = [];
@@ -262,7 +262,7 @@ describe('the sector disk', () => {
     }
   });
 
-  it('has room for so much, and for more when something is removed', () => {
+  it('fails with ENOSPC at its capacity, until a file is removed', () => {
     const disk = eagerDisk();
     disk.capacityBytes = 1_000;
     const codes: unknown[] = [];

@@ -1,13 +1,11 @@
 /**
- * The simulator's disk: files in memory that lose, when the machine crashes, what was not synced,
- * sector by sector.
+ * The simulated disk: in-memory files that can lose unsynced writes in a crash, sector by sector.
  *
- * It decides nothing: `schedule` says when an operation answers, whoever calls `crash` which
- * sectors of an unsynced write survive, `fault` what fails, `capacityBytes` what fits. A write is
- * in effect when it is answered, in the volatile part of its file; a sync makes durable what had
- * been answered when it was called.
- * Creating, putting in place, replacing and removing take effect whole and durably when they are
- * answered.
+ * The caller sets the policy: `schedule` decides when an operation completes, `fault` which
+ * operations fail, `capacityBytes` how much fits, and the argument of `crash` which sectors
+ * survive. A write is visible once it completes. An fsync makes durable the writes that had
+ * completed when it was called. Creating, committing, replacing and removing a file are atomic, and
+ * durable on completion.
  */
 import {
   type Disk,
@@ -31,18 +29,18 @@ import { noBytes, SectorFile } from './sectorFile.js';
 
 export class SectorDisk implements Disk {
   readonly place: string;
-  /** What all files together may take; what would need more fails with ENOSPC. */
+  /** Limit on the total size of all files. Operations that would exceed it fail with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
-  /** Called when something fails with ENOSPC. */
+  /** Called when an operation fails with ENOSPC. */
   onFull: (() => void) | undefined;
   readonly #schedule: DiskSchedule;
   readonly #fault: DiskFault;
   #files = new Map<string, SectorFile>();
   #changes = new Set<PendingChange>();
   #writes = 0;
-  /** Stands for whoever has claimed the folder. */
+  /** The token of the process that holds the folder lock. */
   #claim: object | undefined;
-  /** Counts crashes: what began in an earlier incarnation is never answered. */
+  /** Counts crashes and kills. Operations from an earlier incarnation never complete. */
   #incarnation = 0;
 
   constructor(
@@ -56,9 +54,9 @@ export class SectorDisk implements Disk {
   }
 
   /**
-   * The machine loses power. Unsynced writes survive where `keepSector` says so; of a file that was
-   * being created, replaced or removed it is asked for sector 0, for all of it. Open files and
-   * pending answers are void.
+   * Simulates a power loss. `keepSector` decides which sectors of unsynced writes survive; for a
+   * pending create, replace or remove, sector 0 stands for the whole operation. Open files become
+   * invalid, and pending callbacks are never called.
    */
   crash(keepSector: KeepSector): void {
     this.#endIncarnation();
@@ -68,19 +66,21 @@ export class SectorDisk implements Disk {
       file.crash((sector, write) => keepSector(name, sector, write));
   }
 
-  /** The process dies: what was answered stays, durable or not; nothing else happens. */
+  /**
+   * Simulates process death: completed writes stay, synced or not, and pending ones are dropped.
+   */
   kill(): void {
     this.#endIncarnation();
     this.#changes.clear();
     for (const file of this.#files.values()) file.forgetUnanswered();
   }
 
-  /** A copy of the whole folder at this instant: all that was written, or only what is durable. */
+  /** Returns a copy of all files, with every completed write or only the durable ones. */
   image(part: 'written' | 'durable' = 'written'): DiskImage {
     return new Map([...this.#files].map(([name, file]) => [name, file.content(part)]));
   }
 
-  /** The process dies, and the folder holds this instead of what it held: durably, all of it. */
+  /** Kills the process and replaces all files with `image`, durably. */
   putBack(image: DiskImage): void {
     this.kill();
     this.#files.clear();
@@ -88,7 +88,7 @@ export class SectorDisk implements Disk {
       this.#files.set(name, new SectorFile(bytes.length, bytes.slice()));
   }
 
-  /** Something else than was written stands on the disk from now on: rot, a stray write. */
+  /** Corrupts a file in place, to simulate bit rot or a misdirected write. */
   overwrite(name: string, offset: number, bytes: Uint8Array): void {
     this.#files.get(name)?.put(offset, bytes);
   }
@@ -252,7 +252,7 @@ export class SectorDisk implements Disk {
     return false;
   }
 
-  /** Schedules an operation of this incarnation. */
+  /** Schedules an operation, which is dropped if the process dies first. */
   #run(kind: DiskOperation, name: string, run: () => void): void {
     const incarnation = this.#incarnation;
     this.#schedule(kind, name, () => {
@@ -260,7 +260,7 @@ export class SectorDisk implements Disk {
     });
   }
 
-  /** Schedules an operation that `fault` may let fail. */
+  /** Schedules an operation that `fault` can make fail. */
   #attempt<T>(kind: DiskOperation, name: string, done: Done<T>, nothing: T, run: () => void): void {
     this.#run(kind, name, () => {
       const error = this.#fault(kind, name);
@@ -269,7 +269,7 @@ export class SectorDisk implements Disk {
     });
   }
 
-  /** Answers what `found` makes of a file, if it is there. */
+  /** Looks up a file and calls `done` with `toResult(file)`, or with ENOENT. */
   #find<T>(name: string, done: Done<T>, nothing: T, found: (file: SectorFile) => T): void {
     this.#attempt('read', name, done, nothing, () => {
       const file = this.#files.get(name);
@@ -278,7 +278,7 @@ export class SectorDisk implements Disk {
     });
   }
 
-  /** Schedules a change of whole files, which answers with what it comes to. */
+  /** Schedules an atomic operation on a whole file, and calls `done` with its result. */
   #change<T>(kind: DiskOperation, name: string, done: Done<T>, apply: () => T | Error): void {
     const change = { file: name, number: ++this.#writes, apply };
     this.#changes.add(change);
@@ -295,6 +295,6 @@ export class SectorDisk implements Disk {
   }
 }
 
-/** Stands where an error came instead. */
+/** Placeholder for the result argument of a callback that receives an error. */
 const absent = undefined as never;
 const unclaimed: Release = (done) => done();

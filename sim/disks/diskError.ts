@@ -1,4 +1,4 @@
-/** What a simulated disk answers with where an operation cannot be: errors as the platform's. */
+/** Errors of the simulated disk, with the same codes as Node's. */
 
 const sentences = {
   ENOENT: 'no such file',

@@ -3,7 +3,7 @@ import { segmentName } from '../../actors/store/wal/walFormat.js';
 import { cutFile, rottenBit, strayedSector, withoutFile } from './diskHarm.js';
 import type { DiskImage } from './diskRules.js';
 
-/** A segment of four sectors, of which the first so many hold something. */
+/** Returns a segment of four sectors, of which the first `used` are filled. */
 function segment(used: number, content: number): Uint8Array {
   return new Uint8Array(2_048).fill(content, 0, used * 512);
 }
@@ -23,8 +23,8 @@ function names(images: readonly (DiskImage | undefined)[]): Set<string> {
   return new Set(images.map((image) => [...image!.keys()].join()));
 }
 
-describe('a rotten bit', () => {
-  it('is one that was zero, in any file, and never where nothing was written', () => {
+describe('flipBit', () => {
+  it('sets one zero bit in any file, and never in an unwritten byte', () => {
     const files = new Set<string>();
     for (const drawn of draws) {
       const { file, offset, bytes } = rottenBit(folder, drawn)!;
@@ -38,14 +38,14 @@ describe('a rotten bit', () => {
     expect(files).toEqual(new Set(folder.keys()));
   });
 
-  it('is none in a folder that is empty, or holds zeros', () => {
+  it('does nothing if the folder is empty or all zeros', () => {
     expect(rottenBit(new Map(), 5)).toBeUndefined();
     expect(rottenBit(new Map([['a', new Uint8Array(9)]]), 5)).toBeUndefined();
   });
 });
 
-describe('a sector that strays', () => {
-  it('stands where another one was, of those that hold anything', () => {
+describe('misdirectSector', () => {
+  it('copies one used sector over another', () => {
     for (const drawn of draws) {
       const { file, offset, bytes } = strayedSector(folder, drawn)!;
       expect(bytes).toHaveLength(512);
@@ -54,13 +54,13 @@ describe('a sector that strays', () => {
     }
   });
 
-  it('is none where there are not two', () => {
+  it('does nothing with fewer than two used sectors', () => {
     expect(strayedSector(new Map([[first, segment(1, 1)]]), 3)).toBeUndefined();
   });
 });
 
-describe('a file that is lost, or cut short', () => {
-  it('is any but the last segment in use, and the spare one: nobody could tell', () => {
+describe('removing or truncating a file', () => {
+  it('spares the last segment in use and the spare one, whose loss is undetectable', () => {
     const without = (name: string) => [...folder.keys()].filter((other) => other !== name).join();
     const left = names(draws.map((drawn) => withoutFile(folder, drawn)));
     expect(left).toEqual(new Set([without('identity'), without(first)]));
@@ -73,7 +73,7 @@ describe('a file that is lost, or cut short', () => {
     }
   });
 
-  it('is none in an empty folder', () => {
+  it('does nothing in an empty folder', () => {
     expect([withoutFile(new Map(), 1), cutFile(new Map(), 1)]).toEqual([undefined, undefined]);
   });
 });

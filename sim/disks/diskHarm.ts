@@ -1,20 +1,22 @@
 /**
- * What can happen to the files of a data folder so that its server can tell. What nobody can tell
- * is not in here: where the last segment in use ends, a whole batch that is missing leaves no trace
- * (`docs/durability.md`), so that segment is neither lost nor cut.
+ * Corrupts the files of a data folder in ways that the server can detect. The loss of whole batches
+ * at the end of the last segment in use is undetectable (`docs/durability.md`), so that segment is
+ * never removed or truncated.
  */
 import { sectorBytes } from '../../actors/store/sectors.js';
 import { segmentNumber } from '../../actors/store/wal/walFormat.js';
 import type { DiskImage } from './diskRules.js';
 
-/** Other bytes in a file than were written there. */
+/** Bytes that overwrite part of a file. */
 export interface DiskHarm {
   readonly file: string;
   readonly offset: number;
   readonly bytes: Uint8Array;
 }
 
-/** A bit that becomes one: nothing turns into a sector of zeros, as of a batch that was torn. */
+/**
+ * Flips one bit from 0 to 1, so that the damage never looks like the zeroed sector of a torn write.
+ */
 export function rottenBit(image: DiskImage, drawn: number): DiskHarm | undefined {
   const names = [...image.keys()].sort();
   const file = names[drawn % names.length];
@@ -32,7 +34,7 @@ export function rottenBit(image: DiskImage, drawn: number): DiskHarm | undefined
   return undefined;
 }
 
-/** A sector of a segment that stands where another one was. */
+/** Simulates a misdirected write: copies one used sector of the log over another. */
 export function strayedSector(image: DiskImage, drawn: number): DiskHarm | undefined {
   const sectors = segmentsIn(image).flatMap(({ file, bytes }) => sectorsOf(file, bytes));
   if (sectors.length < 2) return undefined;
@@ -43,14 +45,14 @@ export function strayedSector(image: DiskImage, drawn: number): DiskHarm | undef
   return { file, offset, bytes };
 }
 
-/** The files without one of them. */
+/** Returns the image without one of its files. */
 export function withoutFile(image: DiskImage, drawn: number): DiskImage | undefined {
   const file = dispensable(image, drawn);
   if (file === undefined) return undefined;
   return new Map([...image].filter(([name]) => name !== file));
 }
 
-/** The files with one of them cut short. */
+/** Returns the image with one of its files truncated. */
 export function cutFile(image: DiskImage, drawn: number): DiskImage | undefined {
   const file = dispensable(image, drawn);
   if (file === undefined) return undefined;
@@ -59,7 +61,9 @@ export function cutFile(image: DiskImage, drawn: number): DiskImage | undefined 
   return new Map([...image, [file, cut]]);
 }
 
-/** A file whose loss can be told: not the last segment in use, nor a spare one behind it. */
+/**
+ * Picks a file whose loss is detectable: neither the last segment in use nor a spare one after it.
+ */
 function dispensable(image: DiskImage, drawn: number): string | undefined {
   const used = segmentsIn(image).filter(({ bytes }) => bytes.subarray(sectorBytes).some(isSet));
   const last = used.at(-1)?.number ?? 0;
@@ -76,7 +80,7 @@ function segmentsIn(image: DiskImage) {
   return segments.sort((a, b) => a.number - b.number);
 }
 
-/** Those that hold anything. */
+/** Returns the sectors that are not all zeros. */
 function sectorsOf(file: string, bytes: Uint8Array): DiskHarm[] {
   const sectors: DiskHarm[] = [];
   for (let offset = 0; offset < bytes.length; offset += sectorBytes) {

@@ -1,4 +1,4 @@
-/** Tests of the simulator's disk: its folder as a whole, copied, emptied and put back. */
+/** Tests of copying and restoring the whole contents of a simulated disk. */
 import { describe, expect, it } from 'vitest';
 import type { DiskFile } from '../../actors/store/disk.js';
 import { SectorDisk } from './disk.js';
@@ -6,7 +6,7 @@ import { SectorDisk } from './disk.js';
 const bytes = (value: string) => new TextEncoder().encode(value);
 const ignore = () => {};
 
-/** A disk on which everything happens at once, with a file of eight bytes. */
+/** Returns a synchronous disk with one file of eight bytes. */
 function diskWithLog(): { disk: SectorDisk; log: DiskFile } {
   const disk = new SectorDisk((_kind, _file, run) => run());
   let log: DiskFile | undefined;
@@ -16,14 +16,14 @@ function diskWithLog(): { disk: SectorDisk; log: DiskFile } {
   return { disk, log: log! };
 }
 
-/** The files of a disk, with zeros as dots. */
+/** Returns the files of a disk as text, with dots for zeros. */
 function folder(disk: SectorDisk): Record<string, string> {
   const text = (content: Uint8Array) => new TextDecoder().decode(content).replaceAll('\0', '.');
   return Object.fromEntries([...disk.image()].map(([name, content]) => [name, text(content)]));
 }
 
-describe('an image of a folder', () => {
-  it('holds what was written, durable or not, and not what is still on its way', () => {
+describe('a disk image', () => {
+  it('contains completed writes, synced or not, but no pending ones', () => {
     const held: (() => void)[] = [];
     const disk = new SectorDisk((_kind, _file, run) => held.push(run));
     const go = () => held.splice(0).forEach((run) => run());
@@ -39,7 +39,7 @@ describe('an image of a folder', () => {
     expect(folder(disk)).toEqual({ log: 'here....' });
   });
 
-  it('does not change with the folder, nor the folder with it', () => {
+  it('is unaffected by later changes to the disk', () => {
     const { disk, log } = diskWithLog();
     log.write(0, bytes('old'), ignore);
     const image = disk.image();
@@ -50,7 +50,7 @@ describe('an image of a folder', () => {
     expect(folder(disk)).toEqual({ log: 'new.....', identity: 'mine' });
   });
 
-  it('can be put back more than once, and is durable then', () => {
+  it('can be restored repeatedly, and is then durable', () => {
     const { disk, log } = diskWithLog();
     log.write(0, bytes('old'), ignore);
     const image = disk.image();
@@ -69,7 +69,7 @@ describe('an image of a folder', () => {
     expect(folder(disk)).toEqual({ log: 'old.....' });
   });
 
-  it('that is put in place ends whoever used the folder, and its claim', () => {
+  it('kills the process and releases its lock when restored', () => {
     const { disk, log } = diskWithLog();
     disk.prepare(ignore);
     disk.putBack(new Map());
@@ -78,7 +78,7 @@ describe('an image of a folder', () => {
     disk.prepare((error) => expect(error).toBeUndefined());
   });
 
-  it('of one disk can be put on another', () => {
+  it('can be restored on another disk', () => {
     const { disk, log } = diskWithLog();
     log.write(0, bytes('mine'), ignore);
     const other = new SectorDisk((_kind, _file, run) => run());

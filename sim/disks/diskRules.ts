@@ -1,30 +1,30 @@
-/** What rules a simulated disk: when its operations answer, which fail, and what a crash leaves. */
-
 /**
- * What an operation costs: reading (also listing, opening, closing), writing, or waiting for
- * durability.
+ * The policies of a simulated disk: when operations complete, which fail, and what survives a
+ * crash.
  */
+
+/** The class of a disk operation. `read` includes listing, opening and closing. */
 export type DiskOperation = 'read' | 'write' | 'sync';
 
 /**
- * Calls `run` once, now or later: at that instant the operation on `file` takes effect and is
- * answered.
+ * Must call `run` exactly once, immediately or later. The operation takes effect and completes
+ * then.
  */
 export type DiskSchedule = (kind: DiskOperation, file: string, run: () => void) => void;
 
-/** Answers why an operation on `file` fails, or undefined. A write that fails takes no effect. */
+/** Returns the error for an operation on `file`, or undefined. A failed write has no effect. */
 export type DiskFault = (kind: DiskOperation, file: string) => Error | undefined;
 
 /**
- * Whether the part in `sector` of an unsynced write survives; writes are numbered over the disk's
- * whole life.
+ * Decides whether one sector of an unsynced write survives a crash. Writes are numbered over the
+ * lifetime of the disk.
  */
 export type KeepSector = (file: string, sector: number, write: number) => boolean;
 
-/** The content of a disk's files, by name, as processes see it. */
+/** The contents of a disk's files, by name. */
 export type DiskImage = ReadonlyMap<string, Uint8Array>;
 
-/** An operation on whole files that a crash finds unanswered: it has happened, or it has not. */
+/** A pending operation on a whole file. A crash applies it either fully or not at all. */
 export interface PendingChange {
   readonly file: string;
   readonly number: number;

@@ -1,4 +1,4 @@
-/** What is wrong with the disk of one machine: it is slow, hangs, fails, or is full. */
+/** The active faults of one host's disk: slow, stalled, failing or full. */
 
 import type { Heal } from '../faults/heal.js';
 import { lasting, type Mattered, tell, telling } from '../faults/lasting.js';
@@ -8,7 +8,7 @@ import type { DiskOperation } from './diskRules.js';
 
 export class DiskTroubles {
   readonly #clock: VirtualClock;
-  /** How long the next sync takes if nothing is wrong, ms. */
+  /** Returns the duration of the next fsync without faults, in ms. */
   readonly #syncMs: () => number;
   readonly #failures = new Set<{
     readonly operation: DiskOperation;
@@ -17,7 +17,7 @@ export class DiskTroubles {
   readonly #stalls = new Set<Mattered>();
   readonly #slowness = new Set<{ readonly extraMs: number; readonly mattered: Mattered }>();
   readonly #fillings = new Set<Mattered>();
-  /** Syncs that a stalled disk holds. */
+  /** The callbacks of the fsyncs that wait for a stall to end. */
   #stalled: (() => void)[] = [];
 
   constructor(clock: VirtualClock, syncMs: () => number) {
@@ -25,7 +25,7 @@ export class DiskTroubles {
     this.#syncMs = syncMs;
   }
 
-  /** Whether it takes what is written. */
+  /** Whether the disk accepts writes: it is not failing, stalled or full. */
   get isSound(): boolean {
     return this.#failures.size === 0 && this.#stalls.size === 0 && this.#fillings.size === 0;
   }
@@ -34,7 +34,7 @@ export class DiskTroubles {
     return this.#failures.size > 0;
   }
 
-  /** Operations of this sort fail; `repaired` is called when none does any more. */
+  /** Makes one class of operations fail. Calls `onRepaired` when the last such fault heals. */
   fail(operation: DiskOperation, mattered: Mattered, repaired: () => void): Heal {
     return lasting(this.#failures, { operation, mattered }, repaired);
   }
@@ -49,7 +49,7 @@ export class DiskTroubles {
     return lasting(this.#slowness, { extraMs, mattered }, () => {});
   }
 
-  /** There is no room for another file, or for one to grow. */
+  /** Makes every operation that needs more space fail with ENOSPC. */
   fill(disk: SectorDisk, mattered: Mattered): Heal {
     disk.capacityBytes = 0;
     disk.onFull = () => tell(this.#fillings);
@@ -58,7 +58,7 @@ export class DiskTroubles {
     });
   }
 
-  /** Answers a sync when the disk does. */
+  /** Calls `complete` after the latency of an fsync, including stalls and slowdowns. */
   sync(answer: () => void): void {
     if (this.#stalls.size > 0) {
       tell(this.#stalls);
@@ -73,7 +73,7 @@ export class DiskTroubles {
     this.#clock.schedule(ms, answer);
   }
 
-  /** Why an operation fails; undefined: it does not. */
+  /** Returns the injected error for an operation, if any. */
   failureOf(kind: DiskOperation): Error | undefined {
     let error: Error | undefined;
     for (const { operation, mattered } of this.#failures) {
@@ -84,7 +84,7 @@ export class DiskTroubles {
     return error;
   }
 
-  /** The process is gone, and waits for nothing. */
+  /** Drops the stalled fsyncs of a process that has died. */
   end(): void {
     this.#stalled = [];
   }

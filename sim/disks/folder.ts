@@ -1,6 +1,6 @@
 /**
- * The content of a data folder as one thing: what a person copies, wipes, swaps and puts back, and
- * what a server has to say to it.
+ * A data folder as a unit that faults copy, wipe, swap and restore, and the error that its server
+ * must then report.
  */
 import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -8,33 +8,33 @@ import type { SectorDisk } from './disk.js';
 import type { DiskHarm } from './diskHarm.js';
 import type { DiskImage } from './diskRules.js';
 
-/** What was done to a folder, so that it does not hold any more what it should. */
+/** Describes why a folder does not hold the state that its server persisted. */
 export interface Harm {
-  /** Whether it may be unreadable; else it is older than what its server has promised. */
+  /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isDamage: boolean;
-  /** Told when the server has noticed. */
+  /** Called when the server detects the damage. */
   readonly mattered: () => void;
 }
 
 export interface Folder {
-  /** Undefined: it is empty. */
+  /** The server for which the folder was bootstrapped; undefined if it is empty. */
   readonly foundedFor: ServerId | undefined;
   readonly harm: Harm | undefined;
   readonly files: DiskImage;
 }
 
-/** What is left of a folder that was wiped. */
+/** The contents of a wiped folder. */
 export const emptyFolder: Folder = {
   foundedFor: undefined,
   harm: undefined,
   files: new Map(),
 };
 
-/** The data folder of one server, on its disk. */
+/** The data folder of one server. */
 export class DataFolder {
   readonly #owner: ServerId;
   readonly #disk: SectorDisk;
-  /** Undefined: it is empty. */
+  /** The server for which the folder was bootstrapped; undefined if it is empty. */
   #foundedFor: ServerId | undefined;
   #harm: Harm | undefined;
 
@@ -43,50 +43,50 @@ export class DataFolder {
     this.#disk = disk;
   }
 
-  /** Its owner's cluster is founded. */
+  /** Records that the folder has been bootstrapped for its owner. */
   found(): void {
     this.#foundedFor = this.#owner;
   }
 
-  /** What is in it now, as a copy would hold it. */
+  /** Returns a copy of the current contents. */
   copy(): Folder {
     return { foundedFor: this.#foundedFor, harm: this.#harm, files: this.#disk.image() };
   }
 
-  /** Somebody puts this in its place; no process runs on it. */
+  /** Replaces the contents. No process may be running on the folder. */
   replace({ foundedFor, harm, files }: Folder): void {
     this.#disk.putBack(files);
     this.#foundedFor = foundedFor;
     this.#harm = harm;
   }
 
-  /** Something else than was written stands in a file from now on. */
+  /** Corrupts part of a file. */
   overwrite({ file, offset, bytes }: DiskHarm, harm: Harm): void {
     this.#disk.overwrite(file, offset, bytes);
     this.#harm = harm;
   }
 
-  /** Whether what its server has promised is not in it any more, or cannot be read. */
+  /** Whether the state that the owner persisted is lost, stale or corrupt. */
   get isRuined(): boolean {
     return this.#harm !== undefined || this.#foundedFor !== this.#owner;
   }
 
-  /** With which error its server must refuse it; undefined: it is its own. */
+  /** The error with which the server must refuse to start; undefined if the folder is its own. */
   get refusalDue(): RaftErrorCode | undefined {
     if (this.#foundedFor === undefined) return 'RAFT_NOT_FOUNDED';
     return this.#foundedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';
   }
 
   /**
-   * Whether its server rightly says so and goes no further: it was damaged. Without its identity, a
-   * folder in which nothing was written since looks as if its founding had not come to an end.
+   * Whether `code` correctly reports corruption of this folder. A new folder that has lost its
+   * identity file looks like an interrupted bootstrap, so `RAFT_NOT_FOUNDED` counts too.
    */
   isUnreadable(code: string | undefined): boolean {
     const saysSo = code === 'RAFT_STORE_DAMAGED' || code === 'RAFT_NOT_FOUNDED';
     return this.#harm?.isDamage === true && saysSo;
   }
 
-  /** Its server has found out what was done to it. */
+  /** Records that the server has detected the damage. */
   noticed(): void {
     this.#harm?.mattered();
   }

@@ -1,4 +1,4 @@
-/** Tests of the simulator: data folders that are wiped, swapped, used twice, or older than that. */
+/** Tests of data folders that are wiped, swapped, opened twice, or restored from an old copy. */
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
@@ -11,19 +11,19 @@ import { Simulation, simulate } from '../simulation.js';
 
 const laws = [...raftLaws, ...clientLaws];
 
-/** Commands when everything is over. */
+/** Commands that are sent after all faults have ended. */
 const late: readonly LoadItem<number>[] = [2_500, 2_600, 2_700].map((at) => ({
   at,
   client: 0,
   command: 1,
 }));
 
-/** Three seconds of three servers, of which s1 leads where nothing goes wrong before 800 ms. */
+/** Three servers for three seconds. s1 leads unless a fault starts before 800 ms. */
 function scheduleOf(...windows: readonly FaultWindow[]): Schedule<number> {
   return { ...benign(3, 3_000), load: [...load, ...late], windows };
 }
 
-/** The same of five. */
+/** Like `scheduleOf`, with five servers. */
 function fiveOf(...windows: readonly FaultWindow[]): Schedule<number> {
   return { ...scheduleOf(...windows), servers: 5 };
 }
@@ -35,7 +35,7 @@ function begin(schedule: Schedule<number>): Simulation<number, number> {
 interface Played {
   readonly run: Run;
   readonly servers: readonly ServerView[];
-  /** What became of the late commands. */
+  /** The outcomes of the late commands. */
   readonly late: readonly string[];
 }
 
@@ -71,7 +71,7 @@ function up(servers: readonly ServerView[]): string[] {
 }
 
 describe('a folder that was wiped', () => {
-  it('is not started on: its server says so and stays down, and the others go on', () => {
+  it('makes its server refuse to start, while the others continue', () => {
     for (const server of [0, 1, 2]) {
       const id = `s${server + 1}`;
       const { run, servers, late } = play(between(800, 900, { kind: 'wipe', server }));
@@ -82,7 +82,7 @@ describe('a folder that was wiped', () => {
     }
   });
 
-  it('ends the process that used it at once, as a swap ends two', () => {
+  it('kills its process at once, and a swap kills both', () => {
     const upAt850 = (fault: Fault): string[] => {
       const simulation = begin(fiveOf(between(800, 900, fault)));
       simulation.runUntil(850);
@@ -92,7 +92,7 @@ describe('a folder that was wiped', () => {
     expect(upAt850({ kind: 'swap', server: 1 })).toEqual(['s1', 's4', 's5']);
   });
 
-  it('leaves a good copy to a majority: no third one of five is wiped', () => {
+  it('leaves a majority intact: a third of five is not wiped', () => {
     const wipe = (server: number) => between(800 + server, 900, { kind: 'wipe', server });
     const { run, servers, late } = playFive(wipe(1), wipe(2), wipe(1), wipe(3));
     expect(run.detected.map(({ server }) => server)).toEqual(['s2', 's3']);
@@ -101,14 +101,14 @@ describe('a folder that was wiped', () => {
     expect(late).toEqual(done);
   });
 
-  it('is found when its server would start again, also after another fault', () => {
+  it('is detected at the next start, even if another fault delays that', () => {
     const crash = between(800, 1_000, { kind: 'crash', server: 1 });
     const { run, servers } = play(crash, between(850, 900, { kind: 'wipe', server: 1 }));
     expect(run.detected).toMatchObject([{ server: 's2', at: 1_000 }]);
     expect(up(servers)).toEqual(['s1', 's3']);
   });
 
-  it('is found by a server that has stopped over its disk before', () => {
+  it('is detected by a server that had stopped because of a disk error', () => {
     const fail = between(700, 1_000, { kind: 'failSync', server: 1 });
     const { run, servers } = play(fail, between(800, 900, { kind: 'wipe', server: 1 }));
     expect(run.detected).toMatchObject([{ server: 's2', code: 'RAFT_NOT_FOUNDED', at: 900 }]);
@@ -119,7 +119,7 @@ describe('a folder that was wiped', () => {
 describe('folders that were swapped', () => {
   const swap = (at: number): FaultWindow => between(at, at + 100, { kind: 'swap', server: 1 });
 
-  it('are refused by both servers, who name whose they are', () => {
+  it('are refused by both servers, which name the real owner', () => {
     const { run, servers, late } = playFive(swap(800));
     const messages = new Map(run.detected.map(({ server, message }) => [server, message]));
     expect(messages.get('s2')).toContain('belongs to server s3, not to s2');
@@ -129,19 +129,19 @@ describe('folders that were swapped', () => {
     expect(late).toEqual(done);
   });
 
-  it('may be any two', () => {
+  it('can belong to any two servers', () => {
     const { run, servers } = playFive(between(800, 900, { kind: 'swap', server: 2, with: 0 }));
     expect(run.detected.map(({ server }) => server).sort()).toEqual(['s1', 's3']);
     expect(up(servers)).toEqual(['s2', 's4', 's5']);
   });
 
-  it('are left where they are if that would leave no majority', () => {
+  it('are not swapped if no intact majority would remain', () => {
     const { run } = play(swap(800));
     expect(run.detected).toEqual([]);
     expect(run.faults).toEqual({});
   });
 
-  it('are as good as before when they are swapped back', () => {
+  it('work again after they are swapped back', () => {
     const { run, servers, late } = playFive(swap(1_000), swap(1_500));
     expect(run.detected).toHaveLength(2);
     expect(up(servers)).toEqual(['s1', 's2', 's3', 's4', 's5']);
@@ -150,7 +150,7 @@ describe('folders that were swapped', () => {
     expect(swapped).toEqual([lastIndex(servers[0]!), lastIndex(servers[0]!)]);
   });
 
-  it('that fail to sync are refused when the disk is repaired', () => {
+  it('are refused only after the repair if the disk fails to sync', () => {
     const { run } = playFive(between(700, 1_200, { kind: 'failSync', server: 1 }), swap(800));
     expect(run.detected.map(({ server }) => server)).toEqual(['s3', 's2']);
     expect(run.detected[1]!.at).toBeGreaterThanOrEqual(1_200);
@@ -160,7 +160,7 @@ describe('folders that were swapped', () => {
 describe('a folder that was restored from an old copy', () => {
   const restore = between(700, 1_200, { kind: 'restoreCopy', server: 1 });
 
-  it('gets again what it has forgotten, and does no harm while a majority remembers', () => {
+  it('catches up, and is harmless while a majority has the data', () => {
     const simulation = begin(
       scheduleOf(restore, between(1_700, 2_000, { kind: 'crash', server: 'leader' })),
     );
@@ -170,7 +170,7 @@ describe('a folder that was restored from an old copy', () => {
     do simulation.runUntil(ms++);
     while (simulation.view()[1]!.snapshot === undefined);
     expect(lastIndex(simulation.view()[1]!)).toBeLessThan(before[1]!);
-    // Its leader is the one that it had acknowledged more to.
+    // The leader is unchanged, and s2 had acknowledged more entries to it than s2 still has.
     simulation.runUntil(1_690);
     expect(new Set(simulation.view().map(lastIndex)).size).toBe(1);
     simulation.runUntil(3_000);
@@ -180,7 +180,7 @@ describe('a folder that was restored from an old copy', () => {
     expect(new Set(simulation.view().map(lastIndex)).size).toBe(1);
   });
 
-  it('can stand for one that was wiped: it starts again, and catches up', () => {
+  it('can replace a wiped folder: the server starts and catches up', () => {
     const copy = between(700, 1_500, { kind: 'restoreCopy', server: 1 });
     const { run, servers, late } = play(copy, between(900, 1_000, { kind: 'wipe', server: 1 }));
     expect(run.detected).toHaveLength(1);
@@ -188,10 +188,10 @@ describe('a folder that was restored from an old copy', () => {
     expect(late).toEqual(done);
   });
 
-  describe('where it was needed to remember', () => {
+  describe('when its data was needed for a majority', () => {
     /**
-     * Until 1,200 ms the leader and s2 hold what is acknowledged, without s3; then s3 is back, the
-     * leader is gone, and s2 has what `last` leaves it.
+     * Until 1,200 ms only the leader and s2 have the acknowledged entries. Then s3 returns, the
+     * leader crashes, and s2 has whatever `last` leaves it.
      */
     const needed = (last: FaultWindow): Schedule<number> =>
       scheduleOf(
@@ -204,7 +204,7 @@ describe('a folder that was restored from an old copy', () => {
       return simulate({ schedule, seed: 1, stateMachine, laws: by }).violations;
     }
 
-    it('loses what was acknowledged, and each law that speaks of it sees that', () => {
+    it('loses acknowledged entries, which every relevant invariant detects', () => {
       const broken = new Map<string, string>();
       for (const law of laws) {
         for (const { detail } of brokenBy(needed(restore), [law])) broken.set(law.name, detail);
@@ -217,7 +217,7 @@ describe('a folder that was restored from an old copy', () => {
       });
     });
 
-    it('would have lost nothing, had it only been killed', () => {
+    it('loses nothing if the server is only killed', () => {
       const schedule = needed(between(1_199, 1_200, { kind: 'kill', server: 1 }));
       expect(brokenBy(schedule, laws)).toEqual([]);
     });
@@ -228,7 +228,7 @@ describe('a second process on the folder of a running server', () => {
   const second = (at: number, server: number | 'leader' = 0): FaultWindow =>
     between(at, at, { kind: 'secondProcess', server });
 
-  it('is refused, and changes nothing else', () => {
+  it('is refused, and has no other effect', () => {
     for (const server of ['leader', 0, 1, 2] as const) {
       const { run } = play(second(800, server));
       const [{ code, message } = { code: '', message: '' }, ...more] = run.detected;
@@ -239,7 +239,7 @@ describe('a second process on the folder of a running server', () => {
     }
   });
 
-  it('leaves no claim behind, nor does a first that has crashed', () => {
+  it('leaves no lock behind, and neither does a crashed first process', () => {
     const crash = between(900, 1_000, { kind: 'crash', server: 0 });
     const { run, servers, late } = play(second(800), crash, second(1_100));
     expect(run.detected.map(({ at }) => at)).toEqual([800, 1_100]);
@@ -247,12 +247,12 @@ describe('a second process on the folder of a running server', () => {
     expect(late).toEqual(done);
   });
 
-  it('is refused also where the first stands still', () => {
+  it('is refused even while the first process is paused', () => {
     const { run } = play(between(790, 900, { kind: 'pause', server: 0 }), second(800));
     expect(run.detected).toMatchObject([{ server: 's1', code: 'RAFT_STORE_LOCKED', at: 900 }]);
   });
 
-  it('is none where no first one runs', () => {
+  it('is not started if no first process is running', () => {
     const { run, servers } = play(
       between(750, 900, { kind: 'crash', server: 0 }),
       second(800),

@@ -1,4 +1,4 @@
-/** Tests of the tests of folders: what has to be detected, and is not, breaks a law. */
+/** Tests that the simulator reports a violation when a server fails to detect a folder fault. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ServerActor } from '../../actors/serverActor.js';
 import type { Disk } from '../../actors/store/disk.js';
@@ -14,12 +14,12 @@ function violation(fault: Fault): string[] {
   return violations.map(({ law, detail }) => `${law}: ${detail}`);
 }
 
-/** As it is now, to be called by what stands in for it. */
+/** Returns the original method, for a mock to call. */
 function methodOf<T extends object, Name extends keyof T>(prototype: T, name: Name): T[Name] {
   return Object.getOwnPropertyDescriptor(prototype, name)!.value as T[Name];
 }
 
-/** Until the end of a test a server takes any store for its own, whatever that says. */
+/** For the rest of the test, makes servers accept any store as their own. */
 function believeAnyStore(): void {
   const start = methodOf(ServerActor.prototype, 'start');
   const stores = Object.getPrototypeOf(walStore({ disk: {} as Disk })) as LogStore;
@@ -46,20 +46,20 @@ function believeAnyStore(): void {
   });
 }
 
-describe('a server that looks at no identity', () => {
-  it('breaks the law of recovery on a folder that is not its own', () => {
+describe('a server that ignores the identity of its store', () => {
+  it('violates the Recovery invariant on the folder of another server', () => {
     believeAnyStore();
-    const sentence = 'Recovery: RAFT_WRONG_CLUSTER is due, and yet: it starts';
+    const sentence = 'Recovery: expected RAFT_WRONG_CLUSTER, but: the server started';
     expect(violation({ kind: 'swap', server: 0 })).toContain(sentence);
   });
 });
 
-describe('a disk that gives one folder to two processes', () => {
-  it('breaks the law of recovery', () => {
+describe('a disk without a folder lock', () => {
+  it('violates the Recovery invariant', () => {
     const prepare = vi.spyOn(SectorDisk.prototype, 'prepare');
     prepare.mockImplementation((done) => done(undefined, (released) => released()));
     const [broken] = violation({ kind: 'secondProcess', server: 0 });
-    expect(broken).toBe('Recovery: RAFT_STORE_LOCKED is due, and yet: it starts');
+    expect(broken).toBe('Recovery: expected RAFT_STORE_LOCKED, but: the server started');
     prepare.mockRestore();
   });
 });

@@ -1,9 +1,9 @@
-/** A file of the simulator's disk: what is durable of it, and the writes that are not. */
+/** A file of the simulated disk: its durable contents and its unsynced writes. */
 import { sectorBytes } from '../../actors/store/sectors.js';
 
 export const noBytes = new Uint8Array(0);
 
-/** A write that is not durable. */
+/** A write that has not been synced. */
 interface VolatileWrite {
   readonly number: number;
   readonly offset: number;
@@ -14,7 +14,7 @@ interface VolatileWrite {
 export class SectorFile {
   size: number;
   volatile: VolatileWrite[] = [];
-  /** Grows as it is written; what lies beyond reads as zero. */
+  /** The durable bytes. The array grows on demand; bytes beyond its end read as zero. */
   #image: Uint8Array;
 
   constructor(size: number, image = noBytes) {
@@ -22,7 +22,7 @@ export class SectorFile {
     this.#image = image;
   }
 
-  /** Its size as a process sees it. */
+  /** The file size, including completed but unsynced writes. */
   get length(): number {
     let length = this.size;
     for (const { offset, bytes, isAnswered } of this.volatile)
@@ -30,17 +30,17 @@ export class SectorFile {
     return length;
   }
 
-  /** The writes that were answered, and are not durable. */
+  /** The writes that have completed but are not durable. */
   get answered(): readonly VolatileWrite[] {
     return this.volatile.filter((write) => write.isAnswered);
   }
 
-  /** Of what was not answered, nothing happens. */
+  /** Drops the writes that have not completed. */
   forgetUnanswered(): void {
     this.volatile = [...this.answered];
   }
 
-  /** What a process would read: the durable part, and over it the answered writes. */
+  /** Returns the durable bytes, overlaid with the completed writes unless `part` is `durable`. */
   content(part: 'written' | 'durable' = 'written'): Uint8Array {
     const isWhole = part === 'written';
     const content = new Uint8Array(isWhole ? this.length : this.size);
@@ -50,7 +50,7 @@ export class SectorFile {
     return content;
   }
 
-  /** A copy of up to `length` bytes of the content. */
+  /** Returns a copy of up to `length` bytes. */
   slice(offset: number, length: number): Uint8Array {
     const end = Math.min(this.length, offset + length);
     if (this.volatile.length > 0) return this.content().slice(offset, end);
@@ -76,7 +76,7 @@ export class SectorFile {
     this.volatile = this.volatile.filter((write) => !covered.has(write));
   }
 
-  /** A sector that survives does so as a whole, with what earlier writes had put into it. */
+  /** A surviving sector is written whole, so it includes all earlier writes to that sector. */
   crash(keep: (sector: number, write: number) => boolean): void {
     const lastKept = new Map<number, number>();
     const parts = this.volatile.flatMap((write) => sectorsOf(write));
@@ -87,7 +87,7 @@ export class SectorFile {
   }
 }
 
-/** The parts of a write that lie in one sector each. */
+/** Splits a write at sector boundaries. */
 function sectorsOf({ number, offset, bytes }: VolatileWrite) {
   const parts = [];
   let at = 0;

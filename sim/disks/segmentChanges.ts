@@ -1,15 +1,14 @@
 /**
- * Tells when the segments of a server's log change: when there is another one, when the log goes on
- * in it, and when one is gone that a snapshot covers. In between, a restart finds what it seldom
- * finds.
+ * Reports when a log segment is created, first written to, or deleted. A restart at these moments
+ * takes rarely used recovery paths.
  */
 import type { Disk, DiskFile } from '../../actors/store/disk.js';
 import { segmentHeaderBytes, segmentNumber } from '../../actors/store/wal/walFormat.js';
 
-/** What its server does then, if that is a deed; a segment that it creates is there for later. */
+/** The fault trigger for a segment change; undefined for the creation of a spare segment. */
 export type SegmentDeed = 'turner' | 'remover' | undefined;
 
-/** From now on, tells of what becomes of the segments on a disk. */
+/** Patches `disk` to call `onChange` for every segment change. */
 export function tellSegmentChanges(disk: Disk, tell: (deed: SegmentDeed) => void): void {
   const create = disk.create.bind(disk);
   const remove = disk.remove.bind(disk);
@@ -26,7 +25,7 @@ export function tellSegmentChanges(disk: Disk, tell: (deed: SegmentDeed) => void
     });
 }
 
-/** Batches begin behind the header of the segment. */
+/** Calls `onFirstBatch` for a write directly after the segment header. */
 function telling(file: DiskFile, turned: () => void): DiskFile {
   return {
     ...file,

@@ -3,7 +3,7 @@ import type { DiskFile } from '../../actors/store/disk.js';
 import { SectorDisk } from './disk.js';
 import { tellTornTails } from './tornTails.js';
 
-/** A disk with one file of four bytes, opened again. */
+/** Returns a disk with one reopened file of four bytes. */
 function reopened() {
   const disk = new SectorDisk((_kind, _file, run) => run());
   const cut: number[] = [];
@@ -19,20 +19,20 @@ function reopened() {
 }
 
 describe('a torn tail', () => {
-  it('is what is different when the end of a log is written again', () => {
+  it('is reported as the number of bytes that the first write changes', () => {
     const { write, cut } = reopened();
     write(1, 2, 3, 0);
     expect(cut).toEqual([1]);
   });
 
-  it('is none where that changes nothing, and none in what is written later', () => {
+  it('is not reported if the first write changes nothing, or for later writes', () => {
     const { write, cut } = reopened();
     write(1, 2, 3, 4);
     write(0, 9, 9, 9);
     expect(cut).toEqual([]);
   });
 
-  it('is none of a file that is not there', () => {
+  it('is not reported for a missing file', () => {
     const { disk, cut } = reopened();
     const errors: unknown[] = [];
     disk.open('other', (error) => errors.push(error));

@@ -1,11 +1,13 @@
 /**
- * Tells of the ends of logs that a server cuts off when it starts: a crash had torn them. It writes
- * its last batch once more then, and zeros over what stands behind it.
+ * Detects when a starting server truncates a torn log tail. The server rewrites its last batch and
+ * zeroes the bytes after it.
  */
 import type { DiskFile } from '../../actors/store/disk.js';
 import type { SectorDisk } from './disk.js';
 
-/** From now on, calls `cut` with how many bytes of a file were not as they are written again. */
+/**
+ * Patches `disk` to call `onTruncated` with the number of bytes that recovery changes in a file.
+ */
 export function tellTornTails(disk: SectorDisk, cut: (bytes: number) => void): void {
   const open = disk.open.bind(disk);
   disk.open = (name, done) =>
@@ -15,7 +17,7 @@ export function tellTornTails(disk: SectorDisk, cut: (bytes: number) => void): v
     });
 }
 
-/** Only the first write into a file that was there already settles it. */
+/** Only the first write to a reopened file belongs to recovery. */
 function telling(file: DiskFile, was: Uint8Array, cut: (bytes: number) => void): DiskFile {
   let isSettled = false;
   return {

@@ -1,4 +1,4 @@
-/** Tests of what is told of segments, and of what a copy of the folder holds then. */
+/** Tests of segment change reports, and of recovery from a copy of the folder. */
 import { describe, expect, it } from 'vitest';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { load, stateMachine } from '../../properties/support/busyRun.js';
@@ -12,8 +12,8 @@ import { recoverCopy } from './watchLog.js';
 const ignore = () => {};
 const name = 'wal-0000000007.log';
 
-describe('the segments of a log', () => {
-  it('are told of when they are there, before their first batch, and when they are gone', () => {
+describe('a log segment', () => {
+  it('is reported when it is created, before its first batch, and when it is deleted', () => {
     const disk = new SectorDisk((_kind, _file, run) => run());
     const told: string[] = [];
     tellSegmentChanges(disk, (deed) => told.push(deed ?? 'created'));
@@ -29,7 +29,7 @@ describe('the segments of a log', () => {
   });
 });
 
-describe('a copy of a folder, recovered whenever a segment begins or goes,', () => {
+describe('the copy of a folder that is recovered at each segment change', () => {
   const schedule = {
     ...benign(3, 1_500),
     load,
@@ -38,7 +38,7 @@ describe('a copy of a folder, recovered whenever a segment begins or goes,', () 
     settings: { snapshotAfterEntries: 4, trailingEntriesMax: 0 },
   };
 
-  it('holds what is durable', () => {
+  it('contains the durable entries', () => {
     const lastIndices: number[] = [];
     const looking: Law = {
       name: 'Looking',
@@ -57,7 +57,7 @@ describe('a copy of a folder, recovered whenever a segment begins or goes,', () 
     expect(Math.max(...lastIndices)).toBeGreaterThan(10);
   });
 
-  it('is nobody’s who was never founded', () => {
+  it('has no identity before the bootstrap, and fails to recover if corrupt', () => {
     const disk = new SectorDisk((_kind, _file, run) => run());
     expect(recoverCopy(disk).identity).toBeUndefined();
     disk.create(name, 2_048, ignore);

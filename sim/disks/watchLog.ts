@@ -1,6 +1,7 @@
 /**
- * Watches the files of a server's log: what a restart cuts off, and what a restart would find
- * whenever a segment begins or goes, which few restarts meet.
+ * Watches the log files of a server. Reports the torn tails that a restart truncates, and runs
+ * recovery on a copy of the disk whenever a segment is created, first written to, or deleted.
+ * Random crashes rarely hit these moments.
  */
 import type { Recovered } from '../../actors/store/logStore.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
@@ -16,11 +17,11 @@ interface LogOwner {
   readonly id: ServerId;
   readonly disk: SectorDisk;
   readonly folder: DataFolder;
-  /** Undefined before its first start, and while it is down. */
+  /** Undefined before the first start and while the server is down. */
   readonly actor: object | undefined;
 }
 
-/** Tells laws and faults of a run from now on. */
+/** Reports torn tails and segment changes to the invariants and the fault scheduler. */
 export function watchLog(
   owner: LogOwner,
   { observer, did }: Pick<World<never, never>, 'observer' | 'did'>,
@@ -35,8 +36,9 @@ export function watchLog(
 }
 
 /**
- * What a server would find that lost power now, and started again: on a copy of what is durable.
- * @throws Error if it could not start
+ * Returns the state that a server would recover after a power loss, using a copy of the durable
+ * data.
+ * @throws Error if recovery fails
  */
 export function recoverCopy(disk: SectorDisk): Recovered {
   const copy = new SectorDisk((_kind, _file, run) => run(), `a copy of ${disk.place}`);

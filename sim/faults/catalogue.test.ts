@@ -6,7 +6,7 @@ import { faults, survivable } from './faults.js';
 const rows = Object.entries(catalogue);
 
 describe('the catalogue of faults', () => {
-  it('has its 77 rows, each with who does it or why nobody does', () => {
+  it('has 77 rows, each with a mechanism or a reason why there is none', () => {
     const counts = { N: 20, P: 13, C: 5, D: 13, K: 8, M: 7, S: 6, X: 3, B: 2 };
     const ids = Object.entries(counts).flatMap(([letter, count]) =>
       Array.from({ length: count }, (_, n) => `${letter}${n + 1}`),
@@ -19,7 +19,7 @@ describe('the catalogue of faults', () => {
     }
   });
 
-  it('names for each row the kinds that name it', () => {
+  it('lists for each row exactly the fault kinds that refer to it', () => {
     const byId: Record<string, FaultKind[]> = {};
     for (const [kind, { ids }] of Object.entries(faults)) {
       for (const id of ids) (byId[id] ??= []).push(kind as FaultKind);
@@ -35,7 +35,7 @@ describe('the catalogue of faults', () => {
     expect(rows.filter(([, { notInRuns }]) => notInRuns === undefined).length).toBeGreaterThan(60);
   });
 
-  it('leaves out of the ordinary search what no law can survive, by name', () => {
+  it('excludes only restoreCopy from the survivable faults', () => {
     const left = (Object.keys(faults) as FaultKind[]).filter((kind) => !survivable.includes(kind));
     expect(left).toEqual(['restoreCopy']);
   });

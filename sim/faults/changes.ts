@@ -1,4 +1,6 @@
-/** Members that change while all else goes on, and one that comes back having forgotten all. */
+/**
+ * Membership faults: a membership change during a run, and a server that rejoins without its state.
+ */
 import type { Fault } from './fault.js';
 import type { FaultRules } from './onset.js';
 

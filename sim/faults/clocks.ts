@@ -1,11 +1,11 @@
-/** Faults of the clock of one machine, and of its timers. */
+/** Faults of one host's clock and timers. */
 import type { Fault } from './fault.js';
 import { telling } from './lasting.js';
 import type { FaultRules } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
-const looked = 'the server looked at its wall clock while it was wrong';
+const looked = 'the server read its wall clock while it was wrong';
 
 export const clockJump: FaultRules<Of<'clockJump'>> = {
   ids: ['C1', 'C3', 'K5'],
@@ -24,7 +24,7 @@ export const strobe: FaultRules<Of<'strobe'>> = {
 export const drift: FaultRules<Of<'drift'>> = {
   ids: ['C2'],
   expected: 'masked',
-  mattersWhen: 'the server set a timer by it',
+  mattersWhen: 'the server set a timer during the drift',
   begin: ({ host, fault, mattered }) => host!.time.drift(fault.percent, mattered),
 };
 

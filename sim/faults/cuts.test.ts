@@ -3,7 +3,7 @@ import { faultyWeather } from '../../properties/support/faultyWeather.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 
-/** Whom each of so many servers hears, itself among them, under this fault. */
+/** Returns, for each server, the servers that can reach it under this fault, including itself. */
 function hearing(servers: number, fault: Fault, server?: number): number[][] {
   const { weather, begin } = faultyWeather(new VirtualClock(), 1, servers);
   begin(fault, server);
@@ -12,7 +12,7 @@ function hearing(servers: number, fault: Fault, server?: number): number[][] {
 }
 
 describe('a bridge', () => {
-  it('hears both halves, which do not hear each other', () => {
+  it('connects to both halves, which cannot reach each other', () => {
     expect(hearing(5, { kind: 'bridge', server: 0 }, 0)).toEqual([
       [0, 1, 2, 3, 4],
       [0, 1, 2],
@@ -29,7 +29,7 @@ describe('a bridge', () => {
 });
 
 describe('a ring', () => {
-  it('lets each server hear a majority, and each another one', () => {
+  it('connects each server to a different majority', () => {
     for (const servers of [3, 4, 5, 6, 7]) {
       const heard = hearing(servers, { kind: 'ring' });
       for (const some of heard) expect(2 * some.length).toBeGreaterThan(servers);
@@ -37,7 +37,7 @@ describe('a ring', () => {
     }
   });
 
-  it('cuts nothing among two', () => {
+  it('cuts nothing between two servers', () => {
     expect(hearing(2, { kind: 'ring' })).toEqual([
       [0, 1],
       [0, 1],
@@ -46,7 +46,7 @@ describe('a ring', () => {
 });
 
 describe('a server that flaps', () => {
-  it('is cut off and is not, in turn, and can be counted on neither way', () => {
+  it('is alternately isolated and connected, and counts as unreliable throughout', () => {
     const clock = new VirtualClock();
     const { weather, begin, mattered } = faultyWeather(clock);
     clock.runUntil(7);

@@ -1,4 +1,4 @@
-/** Faults that let nothing pass: from some servers, or to them. */
+/** Partitions: faults that drop all messages on some links. */
 import type { Fault } from './fault.js';
 import type { FaultRules, Onset } from './onset.js';
 
@@ -8,7 +8,7 @@ function cutting<F extends Fault>(ids: readonly string[], cutsOf: (onset: Onset<
   const rules: FaultRules<F> = {
     ids,
     expected: 'masked',
-    mattersWhen: 'it stopped a message',
+    mattersWhen: 'it dropped a message',
     begin: (onset) => onset.weather.add({ cuts: cutsOf(onset), mattered: onset.mattered }),
   };
   return rules;
@@ -35,17 +35,17 @@ export const deafen = cutting<Of<'deafen'>>(['N9'], ({ host }) => {
 export const bridge = cutting<Of<'bridge'>>(['N10'], ({ host, hosts }) => {
   const { number } = host!;
   const half = Math.floor(hosts.length / 2);
-  /** Counted from the bridge on, so that every server may be one. */
+  /** Counts from the bridge, so that any server can be the bridge. */
   const isNear = (server: number) => (server - number + hosts.length) % hosts.length <= half;
   return (from, to) => from !== number && to !== number && isNear(from) !== isNear(to);
 });
 
 export const ring = cutting<Of<'ring'>>(['N11'], ({ hosts: { length } }) => {
-  /** So far on either side: with itself a majority. */
+  /** The number of neighbours on each side that, with the server itself, form a majority. */
   const reach = Math.ceil(Math.floor(length / 2) / 2);
   return (from, to) => {
     const apart = Math.abs(from - to);
-    // Three in a ring all hear each other: they stand in a line.
+    // A ring of three would be fully connected, so three servers form a line.
     return Math.min(apart, length > 3 ? length - apart : apart) > reach;
   };
 });
@@ -53,7 +53,7 @@ export const ring = cutting<Of<'ring'>>(['N11'], ({ hosts: { length } }) => {
 export const flap: FaultRules<Of<'flap'>> = {
   ids: ['N13', 'N8'],
   expected: 'masked',
-  mattersWhen: 'it stopped a message',
+  mattersWhen: 'it dropped a message',
   begin: ({ host, fault: { everyMs }, clock, weather, mattered }) => {
     const fromMs = clock.nowMs;
     const impairs = touching(host!.number);

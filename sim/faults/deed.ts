@@ -1,26 +1,26 @@
-/** The deeds that a fault can wait for. */
+/** Triggers ("deeds"): the server actions that a fault can wait for. */
 
-/** Every deed, and when a server does it. */
+/** Every trigger, with a description of when a server fires it. */
 export const deeds = {
-  voter: 'it gives its vote',
+  voter: 'it grants a vote',
   elected: 'it wins an election',
-  committer: 'it leads, and commits',
-  answerer: 'it leads, and commits what a client waits for',
-  deposed: 'it leads no more',
+  committer: 'it commits as leader',
+  answerer: 'it commits a client command as leader',
+  deposed: 'it loses leadership',
   starter: 'it has just started',
-  writer: 'it gives entries to its disk',
-  truncator: 'it cuts a suffix that its leader does not have',
-  brink: 'its disk is the last but one that an entry needs',
-  quorum: 'its disk is the last one that an entry needs, and nobody knows yet',
-  receiver: 'it gets the first or the last piece of a snapshot',
-  snapshotter: 'it puts a snapshot in place, its own or its leader’s',
-  turner: 'its log is about to go on in another segment',
-  remover: 'it has removed a segment of its log, which a snapshot covers',
+  writer: 'it writes entries to its disk',
+  truncator: 'it truncates a log suffix that its leader does not have',
+  brink: 'its sync leaves an entry one server short of a quorum',
+  quorum: 'its sync makes an entry durable on a quorum, before the leader knows',
+  receiver: 'it receives the first or last chunk of a snapshot',
+  snapshotter: 'it commits a snapshot to disk, its own or its leader’s',
+  turner: 'its log is about to switch to a new segment',
+  remover: 'it has deleted a log segment that a snapshot covers',
 } as const;
 
 /**
- * What a fault can wait for: the first server that gives its vote (`voter`), wins an election
- * (`elected`), and so on.
+ * A trigger that a fault can wait for: the next server that grants a vote (`voter`), wins an
+ * election (`elected`), and so on.
  */
 export type Deed = keyof typeof deeds;
 

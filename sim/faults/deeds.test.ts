@@ -9,7 +9,7 @@ const snapshots = {
   settings: { snapshotAfterEntries: 4, trailingEntriesMax: 0, chunkBytesMax: 50 },
 };
 const segments = { ...snapshots, segmentBytes: 2_048, segmentRecordsMax: 5 };
-/** Without which nobody does it. */
+/** Schedule options that some triggers need in order to occur. */
 const needed: Partial<Record<Deed, object>> = {
   receiver: snapshots,
   snapshotter: snapshots,
@@ -18,8 +18,8 @@ const needed: Partial<Record<Deed, object>> = {
 };
 
 /**
- * Five servers; the first leader is cut off under load for a while, so that logs part; so is
- * another server, which needs a snapshot if there are any; and one is killed.
+ * Five servers under load. The first leader is isolated, so that logs diverge. Another server is
+ * isolated long enough to need a snapshot, and a third crashes.
  */
 const eventful = {
   ...benign(5, 3_000),
@@ -31,7 +31,7 @@ const eventful = {
   ] as const,
 };
 
-/** What happened in that run with this fault besides, from 600 ms on. */
+/** Returns the trace of that run with one more fault, armed at 600 ms. */
 function traceOf(when: Deed, fault: Fault): TraceEvent[] {
   const trace: TraceEvent[] = [];
   const simulation = start({ ...eventful, ...needed[when] }).fork({
@@ -42,14 +42,14 @@ function traceOf(when: Deed, fault: Fault): TraceEvent[] {
   return trace;
 }
 
-/** When that fault began, and the step before it. */
+/** Returns the event that started the fault, and the step that caused it. */
 function beginning(trace: readonly TraceEvent[], kind: Fault['kind']) {
   const at = trace.findIndex((event) => event.type === 'fault' && event.fault.kind === kind);
   const cause = trace.slice(0, at).findLast((event) => event.number === trace[at]?.cause);
   return { fault: trace[at] as FaultEvent | undefined, cause: cause as StepEvent | undefined };
 }
 
-/** With whoever does that killed for it; a run for each is enough. */
+/** Caches one run for each trigger, in which the triggering server is killed. */
 const killings = new Map<Deed, ReturnType<typeof beginning>>();
 function killed(deed: Deed) {
   const known = killings.get(deed);
@@ -59,17 +59,17 @@ function killed(deed: Deed) {
   return began;
 }
 
-describe('a deed', () => {
+describe('a trigger', () => {
   for (const deed of Object.keys(deeds) as Deed[]) {
-    it(`can be waited for, and its doer met: ${deed}`, () => {
+    it(`starts a fault on the server that fires it: ${deed}`, () => {
       const { fault, cause } = killed(deed);
       expect(fault, deed).toBeDefined();
-      // A vote is given when the answer leaves, which is after the step.
+      // A vote counts when the response is sent, which is after the step.
       if (deed !== 'voter') expect(fault!.server).toBe(cause!.server);
     });
   }
 
-  it('is told by what the server was doing', () => {
+  it('fires in the matching step of the server', () => {
     const event = (deed: Deed) => killed(deed).cause!;
     expect(event('elected')).toMatchObject({ role: 'leader' });
     expect(event('deposed').role).not.toBe('leader');
@@ -80,7 +80,7 @@ describe('a deed', () => {
     expect(event('snapshotter').event).toMatch(/^snapshot(Taken|Stored)$/u);
   });
 
-  it('can be waited for by a fault that befalls another server, or the network', () => {
+  it('can start a fault on another server or on the network', () => {
     const leader = traceOf('quorum', { kind: 'kill', server: 'leader' });
     const { fault, cause } = beginning(leader, 'kill');
     expect(cause!.event).toBe('persisted');
@@ -90,7 +90,7 @@ describe('a deed', () => {
     expect(loss!.server).toBeUndefined();
   });
 
-  it('is no number, and nothing that a server is', () => {
+  it('is distinct from server numbers and roles', () => {
     expect(['leader', 'follower', 0, undefined].some(isDeed)).toBe(false);
     expect(isDeed('voter')).toBe(true);
   });

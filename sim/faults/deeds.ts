@@ -1,4 +1,4 @@
-/** What a server does that a fault may wait for. */
+/** Detects the fault triggers in a server's steps. */
 import type { Step } from '../../actors/serverActor.js';
 import type { Persist } from '../../machines/effects.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -10,8 +10,8 @@ import type { Deed } from './deed.js';
 export { type Deed, deeds, isDeed } from './deed.js';
 
 /**
- * The deeds of one step. The network tells of votes, the disk of segments, and {@link spreadOf} of
- * what is durable.
+ * Returns the triggers that a step fires. The network reports votes, the disk reports segment
+ * changes, and {@link durabilityTriggersOf} covers the rest.
  */
 export function deedsOf({ before, after, event, effects }: Step): readonly Deed[] {
   if (before === undefined) return ['starter'];
@@ -32,7 +32,10 @@ export function deedsOf({ before, after, event, effects }: Step): readonly Deed[
   return done;
 }
 
-/** Whether an entry that is not committed has become durable on as many as it needs, or nearly. */
+/**
+ * Returns `quorum` or `brink` if this step made an uncommitted entry durable on a quorum, or on one
+ * server fewer.
+ */
 export function spreadOf(
   { actor }: SimulatedServer,
   { event }: Step,

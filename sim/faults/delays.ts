@@ -1,11 +1,11 @@
-/** Faults that make messages late, or too many for their link. */
+/** Faults that delay messages or limit the rate of a link. */
 import { draw, happens, purposes } from '../chance.js';
 import type { Fault } from './fault.js';
 import type { FaultRules } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
-const held = 'a message was held up';
+const held = 'a message was delayed';
 
 export const delay: FaultRules<Of<'delay'>> = {
   ids: ['N3', 'N4', 'N19'],
@@ -48,7 +48,7 @@ export const slowLink: FaultRules<Of<'slowLink'>> = {
   },
 };
 
-/** Sixteenths of the mean: the middles of sixteen equal parts of an exponential distribution. */
+/** The midpoints of 16 quantiles of an exponential distribution, in sixteenths of the mean. */
 const tail = [1, 2, 3, 4, 5, 7, 8, 10, 12, 14, 17, 21, 25, 31, 40, 58] as const;
 
 export const latency: FaultRules<Of<'latency'>> = {
@@ -80,9 +80,9 @@ const throttledMs = 100;
 export const throttle: FaultRules<Of<'throttle'>> = {
   ids: ['N6'],
   expected: 'masked',
-  mattersWhen: 'a message was one too many',
+  mattersWhen: 'a message exceeded the limit',
   begin: ({ fault: { messages }, clock, weather, mattered }) => {
-    /** By link: which tenth of a second, and how many messages it has had. */
+    /** For each link, the current time slot and the number of messages sent in it. */
     const links: { slot: number; count: number }[] = [];
     return weather.add({
       impairs: () => true,

@@ -1,4 +1,4 @@
-/** Faults of the disk of one machine that harm nothing on it. */
+/** Disk faults that leave the stored data intact. */
 import type { DiskOperation } from '../disks/diskRules.js';
 import type { Fault } from './fault.js';
 import type { FaultRules } from './onset.js';
@@ -26,7 +26,7 @@ function failing<F extends Fault>(operation: DiskOperation, ids: readonly string
     mattersWhen: `a ${operation} failed`,
     begin: ({ host, mattered }) => {
       const repair = host!.failDisk(operation, mattered);
-      // A server that runs reads next to nothing; one that starts reads everything.
+      // A running server hardly reads, so restart it to make it read everything.
       if (operation === 'read') host!.kill()();
       return repair;
     },
@@ -41,6 +41,6 @@ export const failRead = failing<Of<'failRead'>>('read', ['D5']);
 export const fullDisk: FaultRules<Of<'fullDisk'>> = {
   ids: ['D6'],
   expected: 'masked',
-  mattersWhen: 'something found no room',
+  mattersWhen: 'a write found no space',
   begin: ({ host, mattered }) => host!.troubles.fill(host!.disk, mattered),
 };

@@ -1,6 +1,6 @@
 /**
- * What can go wrong in a run, as data: which server it befalls, when, and for how long. What each
- * kind does is in `faults/`, one function each; `docs/faults.md` has the table.
+ * Faults as data: the kind, the target server, the start time and the duration. `faults.ts` maps
+ * each kind to its implementation, and `docs/faults.md` has the table.
  */
 import type { MessageType } from '../../machines/messages.js';
 import type { Deed } from './deed.js';
@@ -8,10 +8,11 @@ import type { Deed } from './deed.js';
 export type { Deed } from './deed.js';
 
 /**
- * A server by its number from 0 on; or by what it is at that moment: `leader`; `follower`, one that
- * is none; `candidate`, one that stands for election; `upToDate`, the follower with the longest
- * log; `onlyUpToDate`, the same if no other follower's is as long. Or by what it does next: the
- * first that does such a deed, at the moment when it does.
+ * Selects the server that a fault affects:
+ * - by number, starting at 0;
+ * - by its state when the fault starts: `leader`, `follower` (any non-leader), `candidate`,
+ *   `upToDate` (the follower with the longest log), or `onlyUpToDate` (the same, if it is unique);
+ * - by a trigger: the next server that fires it, at that moment.
  */
 export type Target =
   | number
@@ -22,145 +23,145 @@ export type Target =
   | 'onlyUpToDate'
   | Deed;
 
-/** What can go wrong. A fault lasts as long as its window, and heals by itself. */
+/** A fault. It lasts as long as its window and then heals. */
 export type Fault =
-  /** The servers of `side` and the others do not hear each other. */
+  /** Cuts all links between the servers in `side` and the others. */
   | { readonly kind: 'partition'; readonly side: readonly number[] }
-  /** One server hears nobody and is heard by nobody. */
+  /** Cuts all links from and to one server. */
   | { readonly kind: 'isolate'; readonly server: Target }
-  /** Messages from one server are lost; it still hears the others. */
+  /** Drops all messages from one server. It still receives. */
   | { readonly kind: 'mute'; readonly server: Target }
-  /** Messages to one server are lost; the others still hear it. */
+  /** Drops all messages to one server. It still sends. */
   | { readonly kind: 'deafen'; readonly server: Target }
-  /** Each message is lost with this chance, in percent. */
+  /** Drops `percent` percent of all messages. */
   | { readonly kind: 'loss'; readonly percent: number }
-  /** Each message arrives twice with this chance, the second time late. */
+  /** Delivers `percent` percent of all messages a second time, slightly later. */
   | { readonly kind: 'duplication'; readonly percent: number }
-  /** Each message is held up with this chance for up to `maxMs`, so that later ones overtake it. */
+  /** Delays `percent` percent of all messages by up to `maxMs`, which reorders them. */
   | { readonly kind: 'delay'; readonly percent: number; readonly maxMs: number }
-  /** Messages from `server` to server number `to` take so much longer; not those back. */
+  /** Delays messages from `server` to server number `to` by `extraMs`, in that direction only. */
   | {
       readonly kind: 'slowLink';
       readonly server: Target;
       readonly to: number;
       readonly extraMs: number;
     }
-  /** Every message takes longer: about `meanMs` on average, mostly less, seldom far more. */
+  /** Adds exponentially distributed latency with a mean of about `meanMs` to every message. */
   | { readonly kind: 'latency'; readonly meanMs: number }
-  /** So many messages get through on each link in each tenth of a second; the rest is lost. */
+  /** Limits each link to `messages` messages per 100 ms, and drops the rest. */
   | { readonly kind: 'throttle'; readonly messages: number }
-  /** Two halves hear each other only by way of one server, which hears both. */
+  /** Partitions the cluster into two halves that both stay connected to `server`. */
   | { readonly kind: 'bridge'; readonly server: Target }
-  /** Each server hears its neighbours: a majority, but each another one. */
+  /** Connects each server only to its neighbours, so that each sees a different majority. */
   | { readonly kind: 'ring' }
-  /** One server is isolated, and is not, in turn, so many ms each. */
+  /** Alternately isolates and reconnects one server, every `everyMs`. */
   | { readonly kind: 'flap'; readonly server: Target; readonly everyMs: number }
-  /** What is sent to one server waits, and arrives all at once when the window is over. */
+  /** Holds back all messages to one server, and delivers them in a burst when the window ends. */
   | { readonly kind: 'clog'; readonly server: Target }
-  /** Each message of this type is lost with this chance, in percent. */
+  /** Drops `percent` percent of the messages of one type. */
   | { readonly kind: 'lossOf'; readonly type: MessageType; readonly percent: number }
   /**
-   * Each message is recorded with this chance, and delivered again up to `maxMs` later: also by and
-   * to a process that is another one by then.
+   * Delivers `percent` percent of all messages again up to `maxMs` later, even if the sender or the
+   * receiver has restarted meanwhile.
    */
   | { readonly kind: 'replay'; readonly percent: number; readonly maxMs: number }
   /**
-   * The bytes of each message are damaged or cut with this chance, in percent. Nobody takes it for
-   * another one: the decoder rejects it, or the checksum below it does (that of TCP, or of TLS).
+   * Corrupts or truncates `percent` percent of all messages. They are then dropped, as the decoder
+   * or the checksum of TCP or TLS would reject them.
    */
   | { readonly kind: 'corruption'; readonly percent: number }
-  /** The process is killed; what its disk had not synced is lost, sector by sector, by chance. */
+  /** Power loss: kills the process, and each unsynced sector is lost at random. */
   | { readonly kind: 'crash'; readonly server: Target }
-  /** The process is killed, and the machine goes on: what was written is not lost. */
+  /** Kills the process but not the machine, so completed writes survive. */
   | { readonly kind: 'kill'; readonly server: Target }
-  /** The process stands still, and then goes on as if nothing had been (SIGSTOP, a long stall). */
+  /** Suspends the process and later resumes it, like SIGSTOP or a long GC pause. */
   | { readonly kind: 'pause'; readonly server: Target }
-  /** The machine crashes again and again, each time so many ms after it has started. */
+  /** Crashes the machine repeatedly, each time `everyMs` after it has started. */
   | { readonly kind: 'crashLoop'; readonly server: Target; readonly everyMs: number }
-  /** All machines crash: one every so many ms, each down for as long; at 0 all at once. */
+  /** Crashes the machines in turn, each for `everyMs`; all at once if that is 0. */
   | { readonly kind: 'crashAll'; readonly everyMs: number }
-  /** All that a process hears, and its timers, come so many ms late. */
+  /** Delays all inputs and timers of a process by `extraMs`. */
   | { readonly kind: 'sluggish'; readonly server: Target; readonly extraMs: number }
-  /** The process stands still in the midst of its next step: it has decided, and done nothing. */
+  /** Suspends the process in its next step, after the transition and before its effects. */
   | { readonly kind: 'stall'; readonly server: Target }
-  /** The process runs out of memory when it next applies a command: that is the end of it. */
+  /** Kills the process while it applies its next command. */
   | { readonly kind: 'outOfMemory'; readonly server: Target }
-  /** Syncs of one server take so much longer. */
+  /** Adds `extraMs` to every fsync of one server. */
   | { readonly kind: 'slowDisk'; readonly server: Target; readonly extraMs: number }
-  /** Syncs of one server hang until the window is over. */
+  /** Blocks the fsyncs of one server until the window ends. */
   | { readonly kind: 'stallDisk'; readonly server: Target }
-  /** Syncs of one server fail: it must stop, and starts again when the window is over. */
+  /** Fails the fsyncs of one server. It must stop, and restarts when the window ends. */
   | { readonly kind: 'failSync'; readonly server: Target }
-  /** Writes of one server fail, as `failSync`; a snapshot that cannot be written is given up. */
+  /** Fails writes, like `failSync`. A snapshot that cannot be written is abandoned. */
   | { readonly kind: 'failWrite'; readonly server: Target }
-  /** The process is killed, and reads fail: it cannot start until that is over. */
+  /** Kills the process and fails its reads, so that it cannot start until the window ends. */
   | { readonly kind: 'failRead'; readonly server: Target }
-  /** The disk of one server has no room for another file, or for one to grow. */
+  /** Fails every operation that needs more disk space with ENOSPC. */
   | { readonly kind: 'fullDisk'; readonly server: Target }
-  /** The wall clock of one server is set, and set back. */
+  /** Shifts the wall clock of one server by `ms` until the window ends. */
   | { readonly kind: 'clockJump'; readonly server: Target; readonly ms: number }
-  /** The clock of one server runs fast by so many percent; slow, if negative. */
+  /** Speeds up the clock of one server by `percent`, or slows it down if negative. */
   | { readonly kind: 'drift'; readonly server: Target; readonly percent: number }
-  /** The wall clock of one server is set and set back every so many ms. */
+  /** Alternately shifts the wall clock of one server by `ms` and back, every `everyMs`. */
   | {
       readonly kind: 'strobe';
       readonly server: Target;
       readonly ms: number;
       readonly everyMs: number;
     }
-  /** The timers of one server are always as short as they may be: two such split votes. */
+  /** Makes a server's random timeouts as short as possible. Two such servers split the vote. */
   | { readonly kind: 'impatient'; readonly server: Target }
-  /** Somebody asks one server to hand leadership over. */
+  /** Requests a leadership transfer from one server. */
   | { readonly kind: 'transfer'; readonly server: Target }
   /**
-   * Somebody wants these servers to be the members, and asks whoever leads until the change has
-   * begun. Whoever was removed before stays away.
+   * Requests a membership change to the servers in `to`, and retries until a leader accepts it.
+   * Servers that were removed earlier are left out.
    */
   | { readonly kind: 'change'; readonly to: readonly number[] }
   /**
-   * The process is killed, and its folder emptied and founded anew: it comes back under its old id,
-   * having forgotten what it promised. The others do not talk to it.
+   * Kills the process and bootstraps its folder again. The server returns under its old id without
+   * its durable state, and its peers reject it.
    */
   | { readonly kind: 'rejoin'; readonly server: Target }
   /**
-   * The process is killed, and its folder emptied. At the end of the window it refuses to start
-   * (`RAFT_NOT_FOUNDED`), and stays down; the others go on.
+   * Kills the process and empties its folder. When the window ends, the server refuses to start
+   * (`RAFT_NOT_FOUNDED`) and stays down.
    */
   | { readonly kind: 'wipe'; readonly server: Target }
   /**
-   * Both processes are killed, and their folders exchanged: that of `server`, and that of `with`
-   * (the next by number). At the end of the window both refuse to start (`RAFT_WRONG_CLUSTER`),
-   * naming whose folder it is, and stay down. Another swap puts it right.
+   * Kills `server` and `with` (default: the next by number) and exchanges their folders. When the
+   * window ends, both refuse to start (`RAFT_WRONG_CLUSTER`) and stay down. A second swap repairs
+   * it.
    */
   | { readonly kind: 'swap'; readonly server: Target; readonly with?: number }
   /**
-   * The folder is copied when the window begins; when it ends, the process is killed, and starts on
-   * the copy. It does not know that it has forgotten its promises. That does no harm while those
-   * remember who are needed to; otherwise what was acknowledged is lost, and laws break.
+   * Copies the folder when the window starts, and restarts the server on that copy when it ends.
+   * The server cannot detect the rollback. If a quorum depended on the lost state, acknowledged
+   * entries are lost and invariants are violated.
    */
   | { readonly kind: 'restoreCopy'; readonly server: Target }
   /**
-   * A bit on the disk of one server changes. It is killed when the window is over: if anything was
-   * to be read there it refuses to start (`RAFT_STORE_DAMAGED`), and stays down.
+   * Flips a bit on the disk of one server, and kills the server when the window ends. If recovery
+   * reads that bit, the server refuses to start (`RAFT_STORE_DAMAGED`) and stays down.
    */
   | { readonly kind: 'bitRot'; readonly server: Target }
-  /** A sector of one file is written over another one; otherwise as `bitRot`. */
+  /** Copies one sector of the log over another; otherwise like `bitRot`. */
   | { readonly kind: 'misdirected'; readonly server: Target }
-  /** The process is killed, and one of its files removed; otherwise as `bitRot`. */
+  /** Kills the process and deletes one of its files; otherwise like `bitRot`. */
   | { readonly kind: 'loseFile'; readonly server: Target }
-  /** The process is killed, and one of its files cut short; otherwise as `bitRot`. */
+  /** Kills the process and truncates one of its files; otherwise like `bitRot`. */
   | { readonly kind: 'truncateFile'; readonly server: Target }
   /**
-   * Somebody starts a second process on the folder of a running server. It is refused
-   * (`RAFT_STORE_LOCKED`), and the first goes on as if nothing had been.
+   * Starts a second process on the folder of a running server. It is refused (`RAFT_STORE_LOCKED`),
+   * and the first process is unaffected.
    */
   | { readonly kind: 'secondProcess'; readonly server: Target };
 
 export type FaultKind = Fault['kind'];
 
 /**
- * A fault that begins at `at` and is over `dur` later, in virtual ms. With `when` it begins at that
- * deed, the first from `at` on, whomever it befalls.
+ * A fault that starts at `at` and lasts for `dur`, both in virtual ms. With `when`, it starts the
+ * first time after `at` that any server fires that trigger.
  */
 export interface FaultWindow {
   readonly at: number;
@@ -169,7 +170,7 @@ export interface FaultWindow {
   readonly fault: Fault;
 }
 
-/** The target of a fault, if it has one. */
+/** Returns the target of a fault, if it has one. */
 export function targetOf(fault: Fault): Target | undefined {
   return 'server' in fault ? fault.server : undefined;
 }

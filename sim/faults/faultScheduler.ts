@@ -1,4 +1,4 @@
-/** The misfortunes of a run: faults that are planned, wait for a deed, begin, and are over. */
+/** Schedules the faults of a run: waits for their time or trigger, starts them, and heals them. */
 import type { Step } from '../../actors/serverActor.js';
 import type { Host } from '../host.js';
 import type { Members } from '../members.js';
@@ -14,7 +14,7 @@ import { begin, maySurvive } from './faults.js';
 import { type Heal, nothingToHeal } from './heal.js';
 import { wishForMembers } from './memberChangeRequests.js';
 
-/** Founding takes a few ms, and nothing goes wrong with it: it is no part of what is tried. */
+/** No scheduled fault starts before this time, in ms, because bootstrapping is not under test. */
 const foundedMs = 10;
 
 export interface MisfortunesOptions<C, R> {
@@ -28,12 +28,12 @@ export interface MisfortunesOptions<C, R> {
 }
 
 export class Misfortunes<C, R> {
-  /** How often each kind struck, and made a difference. */
+  /** For each fault kind, how often it was injected and how often it had an effect. */
   readonly counts: Record<string, FaultCount> = {};
   readonly #options: MisfortunesOptions<C, R>;
-  /** When faults end that have begun, virtual ms. */
+  /** The end times of the faults that have started, in virtual ms. */
   readonly #ends: number[] = [];
-  /** Faults that wait for a deed. */
+  /** The faults that wait for a trigger. */
   readonly #awaited: { readonly deed: Deed; readonly window: FaultWindow }[] = [];
   #begun = 0;
   #isOver = false;
@@ -42,13 +42,15 @@ export class Misfortunes<C, R> {
     this.#options = options;
   }
 
-  /** No planned fault begins any more. Answers when the last of those ends that end by `ms`. */
+  /**
+   * Keeps scheduled faults from starting. Returns the latest end time of a fault that ends by `ms`.
+   */
   stop(ms: number): number {
     this.#isOver = true;
     return Math.max(0, ...this.#ends.filter((at) => at <= ms));
   }
 
-  /** A fault at or after now. */
+  /** Schedules a fault for the present or a later time. */
   plan(window: FaultWindow): void {
     const { clock } = this.#options;
     const { at, fault, when } = window;
@@ -60,7 +62,7 @@ export class Misfortunes<C, R> {
     });
   }
 
-  /** A fault that begins at once, with an end that nobody knows; answers what ends it. */
+  /** Starts a fault immediately. It lasts until the returned function is called. */
   begin(fault: Fault): Heal {
     const target = targetOf(fault);
     const host = isDeed(target) ? undefined : resolveTarget(this.#options.hosts, target);
@@ -68,19 +70,19 @@ export class Misfortunes<C, R> {
     return isPossible ? this.#begin(fault, Number.POSITIVE_INFINITY, host) : nothingToHeal;
   }
 
-  /** Whether this step is what a fault waits for. */
+  /** Checks whether a step fires the trigger of a waiting fault. */
   stepped(host: Host<C, R>, step: Step): void {
     if (this.#awaited.length === 0) return;
     this.did(host, [...deedsOf(step), ...spreadOf(host, step, this.#options.hosts)]);
   }
 
-  /** A server has done this: whether a fault waits for it. */
+  /** Starts the first waiting fault that one of these triggers matches. */
   did(host: Host<C, R>, deeds: readonly Deed[]): void {
     const at = this.#awaited.findIndex(({ deed }) => deeds.includes(deed));
     if (at >= 0) this.#strikeSoon(this.#awaited.splice(at, 1)[0]!.window, host);
   }
 
-  /** Begins what was planned, where its target is now; `doer` has done what it waited for. */
+  /** Resolves the target of a scheduled fault, starts the fault, and schedules its end. */
   #strike({ dur, fault }: FaultWindow, doer: Host<C, R> | undefined): void {
     if (this.#isOver) return;
     const { hosts, clock } = this.#options;
@@ -121,9 +123,7 @@ export class Misfortunes<C, R> {
     };
   }
 
-  /**
-   * The fault begins when a server does what it waits for; a vote is given when the answer leaves.
-   */
+  /** Arms a fault. The `voter` trigger fires when the vote is sent, so the network reports it. */
   #await(deed: Deed, window: FaultWindow): void {
     const { network, hosts } = this.#options;
     if (deed !== 'voter') this.#awaited.push({ deed, window });

@@ -5,7 +5,7 @@ import { VirtualClock } from '../time/virtualClock.js';
 import { type Fault, targetOf } from './fault.js';
 import { faults } from './faults.js';
 
-/** The links among three servers that are cut, as `from to`. */
+/** Returns the unreliable links among three servers, as `from to`. */
 function cut(weather: Weather): string[] {
   const links: string[] = [];
   for (const from of [0, 1, 2]) {
@@ -16,14 +16,14 @@ function cut(weather: Weather): string[] {
   return links;
 }
 
-/** What is cut after this fault has begun at `server`. */
+/** Returns the unreliable links after starting this fault on `server`. */
 function cutBy(fault: Fault, server?: number): string[] {
   const { weather, begin } = faultyWeather(new VirtualClock());
   begin(fault, server);
   return cut(weather);
 }
 
-/** A thousand messages on one link, after the weather has touched them. */
+/** Returns 1,000 messages on one link, after the active faults have been applied to them. */
 function touched(weather: Weather): Passage[] {
   return Array.from({ length: 1_000 }, (_, number) => {
     const [from, to, link] = [0, 1, 1];
@@ -36,7 +36,7 @@ function touched(weather: Weather): Passage[] {
 }
 
 describe('a fault', () => {
-  it('is none before one begins', () => {
+  it('has no effect before it starts', () => {
     const { weather } = faultyWeather(new VirtualClock());
     expect(cut(weather)).toEqual([]);
     const isTouched = ({ isLost, extraMs, copies }: Passage) =>
@@ -50,14 +50,14 @@ describe('a fault', () => {
     expect(cutBy({ kind: 'partition', side: [0, 1, 2, 6] })).toEqual([]);
   });
 
-  it('cuts an isolated server off from all, a mute one to, and a deaf one from them', () => {
+  it('cuts both directions for isolate, outbound for mute, and inbound for deafen', () => {
     const server = 'leader';
     expect(cutBy({ kind: 'isolate', server }, 1)).toEqual(['0 1', '1 0', '1 2', '2 1']);
     expect(cutBy({ kind: 'mute', server }, 1)).toEqual(['1 0', '1 2']);
     expect(cutBy({ kind: 'deafen', server }, 1)).toEqual(['0 1', '2 1']);
   });
 
-  it('heals, once, and leaves the others in force', () => {
+  it('heals idempotently, and leaves other faults active', () => {
     const { weather, begin } = faultyWeather(new VirtualClock());
     const unmute = begin({ kind: 'mute', server: 0 }, 0);
     const undeafen = begin({ kind: 'deafen', server: 0 }, 0);
@@ -81,7 +81,7 @@ describe('a fault', () => {
     expect(left).toBeLessThan(worst - 50);
   });
 
-  it('mattered if it made a difference, and only then', () => {
+  it('counts as having mattered only if it had an effect', () => {
     const { weather, begin, mattered } = faultyWeather(new VirtualClock());
     const heal = begin({ kind: 'mute', server: 0 }, 0);
     expect([weather.stops(1, 0), mattered()]).toEqual([false, 0]);
@@ -92,13 +92,13 @@ describe('a fault', () => {
     expect(mattered()).toBe(1);
   });
 
-  it('has a target, if it is about one server', () => {
+  it('has a target if it affects one server', () => {
     expect(targetOf({ kind: 'crash', server: 'leader' })).toBe('leader');
     expect(targetOf({ kind: 'mute', server: 0 })).toBe(0);
     expect(targetOf({ kind: 'loss', percent: 5 })).toBeUndefined();
   });
 
-  it('stands in the catalogue, says what is expected of it, and when it matters', () => {
+  it('has catalogue ids and a description of when it matters', () => {
     for (const { ids, mattersWhen } of Object.values(faults)) {
       expect(ids.length).toBeGreaterThan(0);
       for (const id of ids) expect(id).toMatch(/^[A-Z]\d+$/u);

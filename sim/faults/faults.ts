@@ -1,4 +1,4 @@
-/** Every kind of fault, by its name. */
+/** Maps each fault kind to its implementation. */
 
 import { type Halves, isQuorum } from '../../machines/quorum.js';
 import type { Members } from '../members.js';
@@ -77,15 +77,16 @@ export const faults: {
   truncateFile,
 };
 
-/** Those whose laws hold all the same: every kind but the ones that are outside of the model. */
+/**
+ * The fault kinds under which all invariants must hold: all but those outside Raft's fault model.
+ */
 export const survivable: readonly FaultKind[] = (Object.keys(faults) as FaultKind[]).filter(
   (kind) => faults[kind].expected !== 'outside',
 );
 
 /**
- * Whether a fault may strike: not if it ruined a majority of any set of voters that may be needed,
- * together with those that others have ruined. What is ruined counts as failed until it is put
- * right, so that a good copy is left.
+ * Whether a fault may be injected. It may not if, together with earlier faults, it would destroy
+ * the durable state of a majority of any voter set that may be needed.
  */
 export function maySurvive(
   { fault, host, hosts }: Pick<Onset, 'fault' | 'host' | 'hosts'>,
@@ -95,12 +96,12 @@ export function maySurvive(
   if (ruins.length === 0) return true;
   const sound = hosts.filter((one) => !one.folder.isRuined && !ruins.includes(one));
   const isLeft = (halves: Halves) => isQuorum(halves, (id) => sound.some((one) => one.id === id));
-  // A majority of the founders that is founded anew is another cluster, which knows of no other.
+  // A majority of initial members that bootstraps again would form a separate cluster.
   if (fault.kind === 'rejoin' && !isLeft([members.founders])) return false;
   return ruins.every(({ folder }) => folder.isRuined) || isLeft(members.halvesOf(hosts));
 }
 
-/** Begins a fault; answers how it ends. */
+/** Starts a fault. Returns the function that heals it. */
 export function begin(onset: Onset): Heal {
   return (faults[onset.fault.kind] as FaultRules).begin(onset);
 }

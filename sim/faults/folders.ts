@@ -1,4 +1,4 @@
-/** What people do to data folders: empty them, exchange them, put old copies in their place. */
+/** Operator errors with data folders: wiping them, swapping them, and restoring old copies. */
 
 import { emptyFolder } from '../disks/folder.js';
 import type { Fault } from './fault.js';
@@ -26,7 +26,7 @@ function other({ fault, host, hosts }: Swap) {
 export const swap: FaultRules<Of<'swap'>> = {
   ids: ['N20', 'P10', 'D13'],
   expected: 'detected',
-  mattersWhen: 'the two were not the same',
+  mattersWhen: 'the two servers were different',
   ruins: (onset) => [onset.host!, other(onset)],
   begin: (onset) => {
     const [one, two] = [onset.host!, other(onset)];

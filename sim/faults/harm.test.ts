@@ -1,4 +1,4 @@
-/** Tests of harm to what is on a disk: the server that finds it stays down, and nothing is lost. */
+/** Tests that a server which detects disk corruption stays down, and that no data is lost. */
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from '../../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../../properties/laws/raft/raftLaws.js';
@@ -33,9 +33,9 @@ function outcomeOf({ history }: Run): string {
   return history.find(({ called }) => called >= 2_500)!.outcome;
 }
 
-describe('harm to a disk', () => {
+describe('disk corruption', () => {
   for (const kind of harms) {
-    it(`is found when its server starts, or hides nothing, and the others go on: ${kind}`, () => {
+    it(`is detected at startup or harmless, and the other servers continue: ${kind}`, () => {
       let found = 0;
       for (let seed = 1; seed <= 8; seed++) {
         const settings = seed % 2 === 0 ? {} : { snapshotAfterEntries: 5, trailingEntriesMax: 2 };
@@ -53,7 +53,7 @@ describe('harm to a disk', () => {
     });
   }
 
-  it('that takes the identity of a folder just founded may look like half a founding', () => {
+  it('that removes the identity of a new folder looks like an interrupted bootstrap', () => {
     const codes = new Set<string>();
     for (let seed = 1; seed <= 8; seed++) {
       const fault = { kind: 'loseFile', server: 1 } as const;
@@ -65,7 +65,7 @@ describe('harm to a disk', () => {
     expect([...codes]).toEqual(['RAFT_NOT_FOUNDED']);
   });
 
-  it('strikes nobody else while one of three is harmed', () => {
+  it('spares the other servers while one of three is corrupt', () => {
     const windows = [0, 1, 2].map((server) => ({
       at: 1_000 + 100 * server,
       dur: 50,

@@ -1,4 +1,4 @@
-/** Faults that harm what is on a disk: rot, stray writes, files that are lost or cut short. */
+/** Faults that corrupt stored data: bit rot, misdirected writes, and lost or truncated files. */
 import { draw, purposes } from '../chance.js';
 import {
   cutFile,
@@ -13,9 +13,9 @@ import type { FaultRules, Onset } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
-const refused = 'the server found it out, and stopped or did not start';
+const refused = 'the server detected it, and stopped or refused to start';
 
-/** Harms a disk while its server runs; at the end of the window the process is killed. */
+/** Corrupts the disk of a running server, and restarts the server when the window ends. */
 function overwriting<F extends Fault>(
   id: string,
   whatIn: (image: DiskImage, drawn: number) => DiskHarm | undefined,
@@ -35,7 +35,7 @@ function overwriting<F extends Fault>(
   return rules;
 }
 
-/** Kills a server, and lets it start on files that are not what they were. */
+/** Kills a server, and restarts it on altered files when the window ends. */
 function altering<F extends Fault>(
   id: string,
   altered: (image: DiskImage, drawn: number) => DiskImage | undefined,

@@ -1,5 +1,5 @@
-/** How a fault ends. */
+/** Ends a fault. */
 export type Heal = () => void;
 
-/** Of what is over as soon as it has begun. */
+/** The `Heal` of a fault that has no lasting effect. */
 export function nothingToHeal(): void {}

@@ -1,9 +1,9 @@
-/** What lasts from the beginning of a fault to its end, beside others of its kind. */
+/** Helpers for tracking sets of overlapping faults. */
 
-/** Called when something that is wrong has made a difference. */
+/** Called when a fault has had an effect on the run. */
 export type Mattered = () => void;
 
-/** It is among `all` until it heals; `over` is called when none is left. */
+/** Adds `fault` to `active` until it heals. Calls `onAllHealed` when the set becomes empty. */
 export function lasting<T>(all: Set<T>, one: T, over: () => void): () => void {
   all.add(one);
   return () => {
@@ -11,12 +11,14 @@ export function lasting<T>(all: Set<T>, one: T, over: () => void): () => void {
   };
 }
 
-/** The same for who is to be told; nobody is one with another. */
+/** Like `addActiveFault` for a callback, which is wrapped so that equal callbacks stay distinct. */
 export function telling(all: Set<Mattered>, mattered: Mattered, over: () => void): () => void {
   return lasting(all, () => mattered(), over);
 }
 
-/** Lets this happen once, unless it heals before; it may take time, and heals then. */
+/**
+ * Adds a one-shot hook that starts a fault. Healing removes the hook, or ends the fault if it ran.
+ */
 export function once(due: Set<() => void>, happen: () => () => void): () => void {
   let heal = () => {};
   const begin = () => {

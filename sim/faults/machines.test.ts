@@ -1,4 +1,4 @@
-/** Tests of the faults of one machine: its processes, its clock, its disk. */
+/** Tests of the faults of one host: its process, clock and disk. */
 import { describe, expect, it } from 'vitest';
 import { load, start } from '../../properties/support/busyRun.js';
 import { benign } from '../schedule.js';
@@ -8,7 +8,7 @@ import type { Fault } from './fault.js';
 
 type Cluster = Simulation<number, number>;
 
-/** Three servers under load from 600 ms on; one fault of the second one, from 700 ms on. */
+/** Starts a cluster under load from 600 ms on, with one fault at 700 ms. */
 function begin(fault: Fault, dur = 300, servers = 3): Cluster {
   const simulation = start({ ...benign(servers, 4_000), load });
   simulation.inject({ at: 700, dur, fault });
@@ -20,7 +20,7 @@ function counts(simulation: Cluster, { kind }: Fault): readonly number[] {
   return [fired, mattered];
 }
 
-/** Which servers are down at each of these times. */
+/** Returns the servers that are down at each of these times. */
 function downAt(simulation: Cluster, times: readonly number[]): string[] {
   return times.map((ms) => {
     simulation.runUntil(ms);
@@ -31,13 +31,13 @@ function downAt(simulation: Cluster, times: readonly number[]): string[] {
   });
 }
 
-/** How far the log of a server, and what it has applied, is now. */
+/** Returns the last index that a server has applied. */
 function progressOf(simulation: Cluster, server = 1): number {
   return simulation.view()[server]!.lastApplied;
 }
 
 describe('a crash loop', () => {
-  it('ends each process soon after it has started, and lets the last one live', () => {
+  it('kills each process soon after it starts, except the last one', () => {
     const fault: Fault = { kind: 'crashLoop', server: 1, everyMs: 2 };
     const simulation = begin(fault, 100);
     simulation.runUntil(699);
@@ -58,20 +58,20 @@ describe('a crash loop', () => {
   });
 });
 
-describe('a crash of all', () => {
-  it('at once leaves nobody', () => {
+describe('crashAll', () => {
+  it('with everyMs 0 takes all servers down at once', () => {
     const simulation = begin({ kind: 'crashAll', everyMs: 0 }, 50);
     expect(downAt(simulation, [699, 701, 749, 751])).toEqual(['', 's1,s2,s3', 's1,s2,s3', '']);
   });
 
-  it('one by one leaves the others, and ends with its window', () => {
+  it('otherwise takes one server down at a time, until its window ends', () => {
     const simulation = begin({ kind: 'crashAll', everyMs: 10 }, 25);
     expect(downAt(simulation, [705, 715, 724, 726])).toEqual(['s1', 's2', 's3', '']);
   });
 });
 
 describe('a sluggish server', () => {
-  it('is as late as that in all that it hears, and goes on as before when it is over', () => {
+  it('lags behind, and catches up when the fault heals', () => {
     const fault: Fault = { kind: 'sluggish', server: 1, extraMs: 15 };
     const simulation = begin(fault, 600);
     const lag: number[] = [];
@@ -85,7 +85,7 @@ describe('a sluggish server', () => {
     expect(counts(simulation, fault)).toEqual([1, 1]);
   });
 
-  it('that is late by nothing is not', () => {
+  it('with no extra delay is unaffected', () => {
     const fault: Fault = { kind: 'sluggish', server: 1, extraMs: 0 };
     const simulation = begin(fault);
     const calm = start({ ...benign(3, 4_000), load });
@@ -96,7 +96,7 @@ describe('a sluggish server', () => {
 });
 
 describe('a stall', () => {
-  it('comes between what a server has decided and what it does', () => {
+  it('falls between a transition and its effects', () => {
     const events: TraceEvent[] = [];
     const simulation = start({ ...benign(3, 4_000), load }).fork({
       onEvent: (event) => events.push(event),
@@ -106,7 +106,7 @@ describe('a stall', () => {
     simulation.runUntil(849);
     const stalled = events.filter(({ at }) => at >= 700);
     const own = stalled.filter((event) => event.type === 'step' && event.server === 's1');
-    // Its next step is its last one for now, and nothing comes of it.
+    // The server takes exactly one more step, whose effects are held back.
     expect(own).toHaveLength(1);
     expect(stalled.filter(({ cause }) => cause === own[0]!.number)).toEqual([]);
     simulation.runUntil(900);
@@ -114,7 +114,7 @@ describe('a stall', () => {
     expect(counts(simulation, fault)).toEqual([1, 1]);
   });
 
-  it('with a crash in it takes all of the step away', () => {
+  it('is survived even if the server crashes during it', () => {
     const simulation = begin({ kind: 'stall', server: 0 }, 150);
     simulation.inject({ at: 760, dur: 10, fault: { kind: 'crash', server: 0 } });
     simulation.runUntil(3_000);
@@ -124,7 +124,7 @@ describe('a stall', () => {
 });
 
 describe('a process that runs out of memory', () => {
-  it('dies in the midst of a command, which it applies when it is back', () => {
+  it('dies while applying a command, and applies it after the restart', () => {
     const fault: Fault = { kind: 'outOfMemory', server: 'leader' };
     const simulation = begin(fault, 400);
     simulation.runUntil(750);
@@ -133,11 +133,11 @@ describe('a process that runs out of memory', () => {
     expect(simulation.view().every(({ isUp }) => isUp)).toBe(true);
     expect(new Set([0, 1, 2].map((server) => progressOf(simulation, server))).size).toBe(1);
     expect(counts(simulation, fault)).toEqual([1, 1]);
-    // Nobody was told what became of it by a process that was no more.
+    // The dead process did not report an outcome to its client.
     expect(simulation.result().history.some(({ outcome }) => outcome === 'unknown')).toBe(true);
   });
 
-  it('is none where nothing is applied', () => {
+  it('is unaffected while no command is applied', () => {
     const fault: Fault = { kind: 'outOfMemory', server: 1 };
     const simulation = start(benign(3, 2_000));
     simulation.inject({ at: 700, dur: 300, fault });
@@ -168,7 +168,7 @@ describe('a disk that fails', () => {
     expect(counts(simulation, fault)).toEqual([1, 1]);
   });
 
-  it('in two ways is repaired when neither is left', () => {
+  it('under two faults is repaired when both have healed', () => {
     const simulation = begin({ kind: 'failSync', server: 1 }, 100);
     simulation.inject({ at: 750, dur: 250, fault: { kind: 'failSync', server: 1 } });
     simulation.runUntil(990);
@@ -180,7 +180,7 @@ describe('a disk that fails', () => {
 });
 
 describe('an impatient server', () => {
-  it('mattered if a timer would have been longer; two of them stand for election together', () => {
+  it('matters if it shortens a timer, and several campaign at the same time', () => {
     const one = begin({ kind: 'impatient', server: 1 });
     one.runUntil(1_500);
     expect(counts(one, { kind: 'impatient', server: 1 })).toEqual([1, 1]);
@@ -199,7 +199,7 @@ describe('an impatient server', () => {
 });
 
 describe('a strobing clock', () => {
-  it('is wrong half of the time, and right again', () => {
+  it('is wrong half of the time, and correct afterwards', () => {
     const simulation = start({ ...benign(1, 4_000) });
     simulation.inject({
       at: 100,

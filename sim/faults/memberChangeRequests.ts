@@ -1,4 +1,4 @@
-/** Somebody who wants other members, and asks whoever leads until the change has begun. */
+/** Simulates an operator who requests a membership change until a leader accepts it. */
 import type { MembersChange } from '../../actors/membersFormat.js';
 import { votersOf } from '../../machines/change.js';
 import type { Configuration } from '../../machines/configuration.js';
@@ -8,10 +8,12 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { Heal } from './heal.js';
 import type { Mattered } from './lasting.js';
 
-/** Whoever is refused asks again so much later. */
+/** Retry interval, in ms. */
 const askAgainMs = 10;
 
-/** Wants these servers, by their numbers, until it heals; `begun` is called when it gets them. */
+/**
+ * Requests the servers in `to` as members until healed. Calls `onAccepted` once a leader accepts.
+ */
 export function wishForMembers(
   servers: readonly SimulatedServer[],
   clock: VirtualClock,
@@ -20,7 +22,7 @@ export function wishForMembers(
 ): Heal {
   const wanted = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
   let isOver = false;
-  /** Whoever was removed is asked for at first, and refused. */
+  /** The first request includes removed servers, to exercise its rejection. */
   let isModest = false;
   const ask = () => {
     if (isOver) return;
@@ -44,7 +46,7 @@ export function wishForMembers(
   };
 }
 
-/** What leads from a configuration to these members; or to those that were never removed. */
+/** Returns the change from `configuration` to the wanted members, if any is needed. */
 function differenceTo(
   wanted: readonly ServerId[],
   c: Configuration,
@@ -57,7 +59,7 @@ function differenceTo(
   if (add.length + remove.length > 0) {
     return { add: Object.fromEntries(add.map((id) => [id, id])), remove };
   }
-  // Somebody may be about to come who is not wanted: that is taken back.
+  // Cancel the addition of learners that are not wanted.
   const learning = c.wanted.filter((id) => !voters.includes(id));
   return learning.length === 0 ? undefined : { remove: learning };
 }

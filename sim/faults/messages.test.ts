@@ -15,7 +15,7 @@ interface Arrival {
   readonly at: number;
 }
 
-/** Three servers that send, and what arrives where and when. */
+/** Creates a network of three servers, and records every arrival. */
 function startNetwork() {
   const clock = new VirtualClock();
   const { weather, begin, mattered } = faultyWeather(clock);
@@ -31,7 +31,7 @@ function startNetwork() {
   };
   const transports = ids.map((_, server) => open(server));
   const send = (to: number, message: Message) => transports[0]!.send(ids[to]!, 0, message);
-  /** Votes from the first server, one every ms, told apart by their terms. */
+  /** Sends one vote per ms from the first server, numbered by their terms. */
   const sendMany = (to: number, count: number) => {
     for (let term = 1; term <= count; term++)
       clock.schedule(term, () => send(to, vote({ from: 's1', term, granted: true })));
@@ -46,13 +46,13 @@ function startNetwork() {
 
 const counted = Array.from({ length: 100 }, (_, n) => n + 1);
 
-/** How long messages took that were sent when their term says. */
+/** Returns the latency of each message. Its term is the time at which it was sent. */
 function latencies(arrived: readonly Arrival[], to = 1): number[] {
   return arrived.filter((one) => one.to === to).map(({ at, term }) => at - term);
 }
 
 describe('loss of one type', () => {
-  it('loses that one, and no other', () => {
+  it('drops only messages of that type', () => {
     const { begin, send, run, mattered, arrived } = startNetwork();
     begin({ kind: 'lossOf', type: 'AppendEntriesRequest', percent: 100 });
     send(1, vote({ from: 's1', term: 1, granted: true }));
@@ -64,7 +64,7 @@ describe('loss of one type', () => {
 });
 
 describe('a replay', () => {
-  it('delivers again much later, also to a process that was not there yet', () => {
+  it('delivers a message again much later, even to a restarted process', () => {
     const { begin, sendMany, run, terms, mattered, open, arrived } = startNetwork();
     const heal = begin({ kind: 'replay', percent: 50, maxMs: 2_000 });
     sendMany(1, 100);
@@ -80,7 +80,7 @@ describe('a replay', () => {
     expect(Math.max(...again.map(({ at }) => at))).toBeGreaterThan(1_000);
   });
 
-  it('matters only if somebody is there to hear it', () => {
+  it('matters only if the duplicate is delivered', () => {
     const { clock, begin, sendMany, run, mattered, open } = startNetwork();
     begin({ kind: 'replay', percent: 100, maxMs: 50 });
     sendMany(1, 1);
@@ -91,7 +91,7 @@ describe('a replay', () => {
 });
 
 describe('corruption', () => {
-  it('loses what it damages: nobody takes it for another message', () => {
+  it('drops the damaged messages instead of delivering wrong ones', () => {
     const { begin, sendMany, run, terms, mattered } = startNetwork();
     begin({ kind: 'corruption', percent: 40 });
     sendMany(1, 100);
@@ -101,7 +101,7 @@ describe('corruption', () => {
     expect(counted).toEqual(expect.arrayContaining(terms()));
   });
 
-  it('changes one bit, or takes the end away', () => {
+  it('flips one bit or truncates the message', () => {
     const bytes = Uint8Array.from({ length: 20 }, (_, n) => n);
     for (let drawn = 0; drawn < 1_000; drawn++) {
       const copy = damaged(bytes, drawn);
@@ -116,7 +116,7 @@ function ones(byte: number): number {
 }
 
 describe('a slow link', () => {
-  it('makes late what goes one way between two servers', () => {
+  it('delays one direction between two servers', () => {
     const { begin, sendMany, run, arrived, mattered } = startNetwork();
     begin({ kind: 'slowLink', server: 0, to: 4, extraMs: 50 }, 0);
     sendMany(2, 10);
@@ -145,7 +145,7 @@ describe('latency', () => {
 });
 
 describe('a throttle', () => {
-  it('lets so many messages pass on each link in each tenth of a second', () => {
+  it('limits the messages on each link per 100 ms', () => {
     const { begin, sendMany, run, terms, mattered } = startNetwork();
     begin({ kind: 'throttle', messages: 3 });
     sendMany(1, 199);
@@ -158,7 +158,7 @@ describe('a throttle', () => {
 });
 
 describe('a clog', () => {
-  it('holds what was sent to a server, and lets go all at once', () => {
+  it('holds back the messages to a server, and releases them all at once', () => {
     const { begin, sendMany, run, arrived, terms } = startNetwork();
     const heal = begin({ kind: 'clog', server: 1 }, 1);
     sendMany(1, 10);
@@ -173,7 +173,7 @@ describe('a clog', () => {
     );
   });
 
-  it('ends for itself where two of them overlap', () => {
+  it('lasts until the last of two overlapping clogs heals', () => {
     const { begin, sendMany, run, terms } = startNetwork();
     const heals = [1, 1].map(() => begin({ kind: 'clog', server: 1 }, 1));
     sendMany(1, 10);
@@ -198,7 +198,7 @@ describe('any fault of the network', () => {
   ];
 
   for (const fault of many) {
-    it(`is over when it has healed: ${fault.kind}`, () => {
+    it(`has no effect after it has healed: ${fault.kind}`, () => {
       const { begin, sendMany, run, mattered, arrived } = startNetwork();
       begin(fault, fault.kind === 'clog' ? 1 : 0)();
       sendMany(1, 10);

@@ -1,4 +1,4 @@
-/** Faults that befall single messages: lost, doubled, damaged. */
+/** Faults that affect single messages: loss, duplication and corruption. */
 import { ByteReader } from '../../actors/wire/bytes.js';
 import { decodeMessage } from '../../actors/wire/wire.js';
 import { WireError } from '../../actors/wire/wireError.js';
@@ -57,7 +57,7 @@ export const replay: FaultRules<Of<'replay'>> = {
   begin: (onset) => delivering(onset, onset.fault.percent, purposes.replay, onset.fault.maxMs),
 };
 
-/** Delivers a second time what is sent, up to so many ms later. */
+/** Delivers a percentage of all messages a second time, up to `maxMs` later. */
 function delivering(
   { weather, seed, mattered }: Onset,
   percent: number,
@@ -76,9 +76,9 @@ function delivering(
 }
 
 /**
- * Frames have no checksum of their own, and need none: TCP drops what was damaged on its way and
- * sends it again, TLS ends the connection. What comes through all the same and is no message ends
- * the connection too. Damage that none of them sees is no fault of a wire but somebody's doing.
+ * Frames need no checksum of their own: TCP retransmits damaged packets, and TLS or the decoder
+ * closes the connection. A damaged message is therefore dropped. Deliberate tampering is not
+ * modelled.
  */
 export const corruption: FaultRules<Of<'corruption'>> = {
   ids: ['N17'],
@@ -100,7 +100,7 @@ export const corruption: FaultRules<Of<'corruption'>> = {
     }),
 };
 
-/** A copy with another bit somewhere, or without its end. */
+/** Returns a copy that is truncated or has one bit flipped. */
 export function damaged(bytes: Uint8Array, drawn: number): Uint8Array {
   const at = (drawn >>> 4) % bytes.length;
   if (drawn % 2 === 0) return bytes.slice(0, at);
@@ -109,7 +109,7 @@ export function damaged(bytes: Uint8Array, drawn: number): Uint8Array {
   return copy;
 }
 
-/** Whatever the bytes are, the decoder says nothing worse of them than that they are no message. */
+/** Checks that the decoder throws nothing but a `WireError` for these bytes. */
 function rejects(bytes: Uint8Array): void {
   try {
     decodeMessage(new ByteReader(bytes), 'somebody');
@@ -118,7 +118,7 @@ function rejects(bytes: Uint8Array): void {
   }
 }
 
-/** What is lost is sent again on a connection, mostly. */
+/** Connections retransmit lost packets, so they break at only an eighth of the loss rate. */
 function breaksSometimes(strain: Strain, percent: number): boolean {
   if (strain.isBroken) return false;
   strain.isBroken = happens(percent / 8, strain.drawn);

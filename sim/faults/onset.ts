@@ -1,4 +1,4 @@
-/** A fault at the moment when it begins: where it strikes, and what it may touch there. */
+/** The interface that each fault kind implements, and the context in which a fault starts. */
 
 import type { Host } from '../host.js';
 import type { Weather } from '../network/activeFaults.js';
@@ -8,41 +8,41 @@ import type { Heal } from './heal.js';
 
 export interface Onset<F extends Fault = Fault> {
   readonly fault: F;
-  /** How long it will last, virtual ms; infinite where nobody knows. */
+  /** Duration, in virtual ms; infinite if the caller heals the fault. */
   readonly dur: number;
-  /** Which fault of the run it is: chance is keyed by it. */
+  /** The sequence number of the fault in its run, which keys its random draws. */
   readonly number: number;
-  /** The machine that it befalls; undefined where it is about none. */
+  /** The target host; undefined if the fault has none. */
   readonly host: Host<any, any> | undefined;
   readonly hosts: readonly Host<any, any>[];
   readonly seed: number;
   readonly clock: VirtualClock;
   readonly weather: Weather;
-  /** Asks whoever leads for these members, until it heals; `begun` is called when that begins. */
+  /** Requests a membership change until healed. Calls `onAccepted` once a leader accepts it. */
   readonly wishForMembers: (to: readonly number[], begun: () => void) => Heal;
-  /** Called when it has changed what some server does next. */
+  /** Must be called when the fault affects a server's behaviour. */
   readonly mattered: () => void;
 }
 
-/** What has to come of a fault. */
+/** The expected result of a fault. */
 export type Expected =
-  /** No law breaks, and a majority goes on. */
+  /** No invariant is violated, and a majority keeps working. */
   | 'masked'
-  /** The server notices: it stops, or is refused. */
+  /** The server detects the fault, and stops or refuses to start. */
   | 'detected'
-  /** It is beyond what Raft survives: laws may break. */
+  /** The fault is outside Raft's fault model, so invariants may be violated. */
   | 'outside';
 
-/** What a kind of fault is and does. */
+/** The implementation and description of a fault kind. */
 export interface FaultRules<F extends Fault = Fault> {
-  /** Its rows in the catalogue of faults. */
+  /** The ids of its rows in the fault catalogue. */
   readonly ids: readonly string[];
   readonly expected: Expected;
-  /** When it mattered, in a few words. */
+  /** Describes when the fault counts as having had an effect. */
   readonly mattersWhen: string;
   /**
-   * Whose durable state it destroys, or takes from its server, if it does: it strikes only where a
-   * good copy is left to a majority.
+   * Returns the hosts whose durable state the fault would destroy. Such a fault is injected only if
+   * a majority stays intact.
    */
   ruins?(strike: Pick<Onset<F>, 'fault' | 'host' | 'hosts'>): readonly Host<any, any>[];
   begin(onset: Onset<F>): Heal;

@@ -1,11 +1,11 @@
-/** Faults that befall a process: it dies, stands still, is slow, or is told to hand over. */
+/** Process faults: crashes, pauses, slowdowns, leadership transfers and duplicate processes. */
 import type { Fault } from './fault.js';
 import { type Heal, nothingToHeal } from './heal.js';
 import type { FaultRules } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
-const wasUp = 'the process ran';
+const wasUp = 'the process was running';
 
 export const crash: FaultRules<Of<'crash'>> = {
   ids: ['P1', 'P2', 'D1', 'D2', 'D3', 'D12'],
@@ -80,14 +80,14 @@ export const crashAll: FaultRules<Of<'crashAll'>> = {
 export const sluggish: FaultRules<Of<'sluggish'>> = {
   ids: ['P7'],
   expected: 'masked',
-  mattersWhen: 'something came late',
+  mattersWhen: 'an input or timer was delayed',
   begin: ({ host, fault: { extraMs }, mattered }) => host!.pace.slow(extraMs, mattered),
 };
 
 export const stall: FaultRules<Of<'stall'>> = {
   ids: ['P8', 'P2'],
   expected: 'masked',
-  mattersWhen: 'something that the server does or hears had to wait',
+  mattersWhen: 'an input or output of the server had to wait',
   begin: ({ host, mattered }) => host!.stall(mattered),
 };
 
@@ -101,7 +101,7 @@ export const outOfMemory: FaultRules<Of<'outOfMemory'>> = {
 export const transfer: FaultRules<Of<'transfer'>> = {
   ids: ['M6', 'B2'],
   expected: 'masked',
-  mattersWhen: 'the server led, and took it up',
+  mattersWhen: 'the server was leader and accepted the request',
   begin: ({ host, mattered }) => {
     if (host!.actor?.transferLeadership(undefined) === undefined) mattered();
     return nothingToHeal;
@@ -111,7 +111,7 @@ export const transfer: FaultRules<Of<'transfer'>> = {
 export const secondProcess: FaultRules<Of<'secondProcess'>> = {
   ids: ['P1'],
   expected: 'detected',
-  mattersWhen: 'there was a first one',
+  mattersWhen: 'a first process was running',
   begin: ({ host, mattered }) => {
     host!.startSecondProcess(mattered);
     return nothingToHeal;

@@ -1,64 +1,64 @@
-/**
- * What is wrong with the network at this moment: the sum of the faults that are in force there. The
- * network asks it about every message, and about every link.
- */
+/** The network faults that are currently active. The network consults them for every message. */
 
-/** A message on its way, and what becomes of it. */
+/** A message being sent. Faults record their effects on it in the mutable fields. */
 export interface Passage {
   readonly from: number;
   readonly to: number;
-  /** The link, and how many messages were sent on it before: chance is keyed by them. */
+  /** The link, and the message's sequence number on it. Both key the random draws. */
   readonly link: number;
   readonly number: number;
-  /** Its type, such as `AppendEntriesRequest`. */
+  /** The message type, such as `AppendEntriesRequest`. */
   readonly type: string;
   readonly bytes: Uint8Array;
   isLost: boolean;
-  /** How much longer than usual it takes, ms. */
+  /** Added latency, in ms. */
   extraMs: number;
   readonly copies: Copy[];
-  /** Whom to tell when it arrives: they have made it late. */
+  /** Callbacks of the faults that delayed the message, called on delivery. */
   readonly tellOnArrival: (() => void)[];
 }
 
-/** A second delivery of a message. */
+/** A duplicate delivery of a message. */
 export interface Copy {
-  /** How long after the first, ms. */
+  /** Delay after the first delivery, in ms. */
   readonly laterMs: number;
-  /** Told when it arrives. */
+  /** Called when the duplicate is delivered. */
   readonly arrived: () => void;
 }
 
-/** The same for a message on a connection: nothing is lost there, but all of it may end. */
+/**
+ * A message being sent on a connection. Faults can delay it or break the connection, but not drop
+ * it.
+ */
 export interface Strain {
   readonly from: number;
   readonly to: number;
-  /** Drawn for this message. */
+  /** The random draw for this message. */
   readonly drawn: number;
   isBroken: boolean;
   extraMs: number;
 }
 
-/** One thing that is wrong. */
+/** One active network fault. */
 export interface Condition {
-  /** Whether nothing passes from one server to another. */
+  /** Whether the link drops all messages. */
   readonly cuts?: (from: number, to: number) => boolean;
-  /** Whether a link cannot be counted on, though something may pass. */
+  /** Whether the link is unreliable, although some messages may pass. */
   readonly impairs?: (from: number, to: number) => boolean;
-  /** Keeps what has just arrived, to let it go on when it is over. Answers whether it does. */
+  /** Returns true to hold back an arriving message. The fault calls `resume` when it heals. */
   readonly holds?: (from: number, to: number, goOn: () => void) => boolean;
-  /** Answers whether it has lost the message, or made it late; copies tell for themselves. */
+  /** Applies the fault to a message. Returns true if it dropped or delayed the message. */
   readonly touches?: (passage: Passage) => boolean;
-  /** Answers whether it has made a difference. */
+  /** Applies the fault to a message on a connection. Returns true if it had an effect. */
   readonly strains?: (strain: Strain) => boolean;
-  /** Told when it made a difference. */
+  /** Called when the fault has an effect. */
   readonly mattered: () => void;
 }
 
 export class Weather {
   #conditions: readonly Condition[] = [];
 
-  /** From now on this is wrong; answers how it ends. */
+  /** Activates a fault. Returns a function that removes it. */
   add(condition: Condition): () => void {
     this.#conditions = [...this.#conditions, condition];
     return () => {
@@ -66,19 +66,19 @@ export class Weather {
     };
   }
 
-  /** Whether nothing is wrong. */
+  /** Whether no fault is active. */
   get isFair(): boolean {
     return this.#conditions.length === 0;
   }
 
-  /** Whether messages from one server reach another, and can be counted on to do so. */
+  /** Whether the link from one server to another is reliable. */
   reaches(from: number, to: number): boolean {
     return !this.#conditions.some(
       (condition) => condition.cuts?.(from, to) || condition.impairs?.(from, to),
     );
   }
 
-  /** Whether something stands in the way of a message. */
+  /** Whether a fault cuts the link. If so, that fault counts as having had an effect. */
   stops(from: number, to: number): boolean {
     for (const { cuts, mattered } of this.#conditions) {
       if (cuts?.(from, to) !== true) continue;
@@ -88,7 +88,7 @@ export class Weather {
     return false;
   }
 
-  /** Whether something keeps what has arrived on a link, and lets it `goOn` later. */
+  /** Whether a fault holds back a message that arrives on this link. It calls `resume` later. */
   holds(from: number, to: number, goOn: () => void): boolean {
     for (const { holds, mattered } of this.#conditions) {
       if (holds?.(from, to, goOn) !== true) continue;
@@ -98,7 +98,7 @@ export class Weather {
     return false;
   }
 
-  /** Does to a message what is done to messages now, up to the first that loses it. */
+  /** Applies the active faults to a message, until one of them drops it. */
   touch(passage: Passage): void {
     for (const { touches, mattered } of this.#conditions) {
       if (passage.isLost) return;

@@ -11,7 +11,7 @@ function request(number: number): ForwardRequest {
   return { kind: 'command', sessionId: 7, sequence: number, firstUnacknowledged: 1, bytes };
 }
 
-/** Server s2 that keeps what is forwarded to it, and answers with its number if it `isFriendly`. */
+/** Creates a network in which s2 records forwarded requests, and responds if `responds` is set. */
 function startNetwork({ isFriendly = true, seed = 1 } = {}) {
   const clock = new VirtualClock();
   const { weather, begin } = faultyWeather(clock, seed);
@@ -38,7 +38,7 @@ function startNetwork({ isFriendly = true, seed = 1 } = {}) {
 const numbers = Array.from({ length: 50 }, (_, n) => n + 1);
 
 describe('a connection', () => {
-  it('takes requests and answers across in order, however they are held up', () => {
+  it('delivers requests and responses in order despite delays', () => {
     const { clock, from, arrived, answers, noting, begin } = startNetwork();
     begin({ kind: 'delay', percent: 50, maxMs: 100 });
     const stream = from.forward('s2', 3);
@@ -49,7 +49,7 @@ describe('a connection', () => {
     expect(answers).toEqual(numbers.map((number) => `${number} done`));
   });
 
-  it('answers unknown what its server had not answered when it died, and then not done', () => {
+  it('reports unknown for requests pending when the server dies, and notDone afterwards', () => {
     const { clock, network, from, answers, noting } = startNetwork({ isFriendly: false });
     const stream = from.forward('s2', 3);
     stream.request(request(1), noting(1));
@@ -61,7 +61,7 @@ describe('a connection', () => {
     expect(answers).toEqual(['1 unknown', '2 notDone']);
   });
 
-  it('tells a server that a client is gone, which waits for an answer', () => {
+  it('notifies the server when a client with a pending request is gone', () => {
     const { clock, network, arrived } = startNetwork({ isFriendly: false });
     const told: string[] = [];
     const connection = network.connect(0, 1, () => told.push('ended'));
@@ -76,7 +76,7 @@ describe('a connection', () => {
     expect(told).toEqual(['gone 2', 'ended']);
   });
 
-  it('tells nothing to a dialer that is dead, whose requests may still arrive', () => {
+  it('does not notify a dead dialer, whose requests may still arrive', () => {
     const { clock, network, from, arrived, answers, noting } = startNetwork();
     from.forward('s2', 3).request(request(1), noting(1));
     network.disconnect(0);
@@ -84,7 +84,7 @@ describe('a connection', () => {
     expect([arrived.length, answers]).toEqual([1, []]);
   });
 
-  it('outlives a short cut, and not a long one', () => {
+  it('survives a short cut, but not a long one', () => {
     const { clock, from, answers, noting, begin } = startNetwork();
     const stream = from.forward('s2', 3);
     const mend = begin({ kind: 'isolate', server: 1 }, 1);
@@ -100,7 +100,7 @@ describe('a connection', () => {
     expect(answers).toEqual(['1 done', '2 unknown']);
   });
 
-  it('ends sooner or later where messages get lost', () => {
+  it('eventually breaks under packet loss', () => {
     const { clock, from, answers, noting, begin } = startNetwork();
     begin({ kind: 'loss', percent: 60 });
     const stream = from.forward('s2', 3);
@@ -110,7 +110,7 @@ describe('a connection', () => {
     expect(answers.filter((answer) => answer.endsWith('unknown')).length).toBeGreaterThan(0);
   });
 
-  it('closed by its dialer, answers unknown at once', () => {
+  it('reports unknown at once when its dialer closes it', () => {
     const { from, answers, noting } = startNetwork();
     const stream = from.forward('s2', 3);
     stream.request(request(1), noting(1));
@@ -118,11 +118,11 @@ describe('a connection', () => {
     expect(answers).toEqual(['1 unknown']);
   });
 
-  it('of a client is cut off with the server that it stands beside, and tells of its end', () => {
+  it('of a client is cut off together with the nearby server, and reports its end', () => {
     const { clock, network, answers, noting, begin } = startNetwork();
     begin({ kind: 'isolate', server: 1 }, 1);
     const ended: number[] = [];
-    // Clients 0 and 1 stand beside s1 and s2.
+    // Clients 0 and 1 are located at s1 and s2.
     for (const client of [0, 1]) {
       const connection = network.connect(client, 1, () => ended.push(client));
       connection.request(request(client), noting(client));

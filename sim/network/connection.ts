@@ -1,8 +1,8 @@
 /**
- * A connection of the simulated network, as a socket is one: requests flow from its dialer, answers
- * to it, as bytes through the codec that ships, in order either way. Nothing on it is lost or
- * doubled; it is late, or it ends: when an end dies or closes it, when its link is cut for long, or
- * by chance while messages get lost. Then what has no answer is *unknown*.
+ * A simulated TCP-like connection. Requests and responses are encoded with the production codec and
+ * arrive in order, without loss or duplication, but possibly late. The connection breaks when
+ * either end dies, when its link is cut for too long, or at random under packet loss. Requests
+ * without a response then have an unknown outcome.
  */
 
 import {
@@ -23,18 +23,18 @@ import { draw, purposes } from '../chance.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Weather } from './activeFaults.js';
 
-/** What is sent arrives after so long, and up to one ms more. */
+/** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;
-/** What does not get through is sent again after so long, */
+/** Retransmission interval while the link is cut, in ms. */
 const resendMs = 20;
-/** and for so long; then the connection is over. */
+/** The connection breaks once its link has been cut for this long, in ms. */
 const cutMs = 200;
 
-/** One end: a process, or a client. */
+/** One end of a connection: a server process or a client. */
 export interface ConnectionEnd {
-  /** Whether it still runs and listens. */
+  /** Whether this end is still running. */
   readonly isOpen: boolean;
-  /** Lets it hear of something, when it can. */
+  /** Calls `run` as soon as this end can process input. */
   hear(run: () => void): void;
 }
 
@@ -42,21 +42,21 @@ export interface ConnectionOptions {
   readonly clock: VirtualClock;
   readonly weather: Weather;
   readonly seed: number;
-  /** Names it among all connections of a run: chance depends on it. */
+  /** Identifies the connection within its run, and keys its random draws. */
   readonly key: readonly [link: number, count: number];
   readonly from: ConnectionEnd;
   readonly to: ConnectionEnd;
-  /** Beside which servers the ends stand: what cuts those off cuts it, too. */
+  /** The servers at which the two ends are located. Cutting their link cuts the connection. */
   readonly between: readonly [from: number, to: number];
-  /** The term of the leader that it is meant for; 0: whoever leads. */
+  /** The term of the leader that the requests are meant for; 0 for any leader. */
   readonly term: number;
-  /** A request has arrived. False: nobody takes any. */
+  /** Called for each arriving request. Returns false if there is no listener. */
   readonly arrived: (request: Forwarded) => boolean;
-  /** Nothing will come of it any more; told to a dialer that has not closed it itself. */
+  /** Called when the connection breaks, unless the dialer has closed it. */
   readonly ended?: (() => void) | undefined;
 }
 
-/** What is under way in one direction, in order. */
+/** The messages in flight in one direction, in order. */
 interface Direction {
   readonly from: number;
   readonly to: number;
@@ -70,13 +70,13 @@ interface Direction {
 export class Connection implements ForwardStream {
   readonly #options: ConnectionOptions;
   readonly #pending = new PendingAnswers();
-  /** Who is to be told that nobody waits for the answer to a request any more. */
+  /** By request id, the callbacks to run if the connection breaks before the response is sent. */
   readonly #whenGone = new Map<number, () => void>();
   readonly #there: Direction;
   readonly #back: Direction;
   #messages = 0;
   #isOver: boolean;
-  /** Its dialer wants nothing of it any more; what it has sent still arrives. */
+  /** Whether the dialer has closed the connection. Requests already sent still arrive. */
   #isClosed = false;
 
   constructor(options: ConnectionOptions) {
@@ -118,7 +118,7 @@ export class Connection implements ForwardStream {
     this.#pending.settleAll(answers.streamEnded);
   }
 
-  /** One of its ends is gone, or the link: a dialer that is still there is told. */
+  /** Breaks the connection, and notifies the dialer if it is still running. */
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -146,7 +146,9 @@ export class Connection implements ForwardStream {
     clock.schedule(direction.lastMs - clock.nowMs, () => this.#pass(direction));
   }
 
-  /** The next message gets through, or is sent again, or the connection is over. */
+  /**
+   * Delivers the next message, or retries while the link is cut, until the connection times out.
+   */
   #pass(direction: Direction): void {
     if (this.#isOver) return;
     const { clock, weather } = this.#options;
@@ -180,7 +182,7 @@ export class Connection implements ForwardStream {
     if (!this.#options.arrived(forwarded)) answer(answers.nobodyListens);
   }
 
-  /** Of a server that runs no more there is nobody to be told. */
+  /** Runs the `whenGone` callbacks, unless the server has died. */
   #tellGone(): void {
     const whenGone = [...this.#whenGone.values()];
     this.#whenGone.clear();

@@ -1,4 +1,4 @@
-/** One process of a server, as the network sees it. */
+/** The network endpoint of one server process. */
 import { Subject } from '../../actors/observing/subject.js';
 import type { Forwarded, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
@@ -10,19 +10,19 @@ export class Endpoint implements ConnectionEnd {
   readonly notices$ = new Subject<TransportNotice>();
   readonly forwarded$ = new Subject<Forwarded>();
   readonly clients$ = new Subject<Forwarded>();
-  /** Lets the process hear of something, when it can. */
+  /** Calls `run` as soon as the process can handle input. */
   readonly hear: (run: () => void) => void;
-  /** Those that end here. */
+  /** The inbound connections. */
   readonly connections: Connection[] = [];
   isOpen = false;
-  /** Whom it talks to; undefined until it opens. */
+  /** The peer checks of this process; undefined until the endpoint opens. */
   hands: Hands | undefined;
 
   constructor(hear: (run: () => void) => void) {
     this.hear = hear;
   }
 
-  /** Nothing is heard there any more, and nothing said. */
+  /** Stops sending and receiving, and breaks the inbound connections. */
   close(): void {
     this.isOpen = false;
     for (const connection of this.connections.splice(0)) connection.end();

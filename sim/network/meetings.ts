@@ -1,4 +1,6 @@
-/** How servers of a simulated network meet: who is let in, and what those are told who are not. */
+/**
+ * Simulates the transport handshake: which peers are admitted, and what rejected peers are told.
+ */
 import type { Newcomer, TransportOptions } from '../../actors/transport/transport.js';
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -7,21 +9,21 @@ import type { Weather } from './activeFaults.js';
 import type { Endpoint } from './endpoint.js';
 import { Hands, type Stores } from './peerIdentity.js';
 
-/** What is said takes this long to arrive. */
+/** One-way latency of a handshake message, in ms. */
 const latencyMs = 1;
 
 export interface MeetingsOptions {
   readonly clock: VirtualClock;
   readonly weather: Weather;
   readonly ids: readonly ServerId[];
-  /** Where each server is now. */
+  /** The current endpoint of each server. */
   readonly endpoints: readonly (Endpoint | undefined)[];
 }
 
 export class Meetings {
   /**
-   * Whether servers are told whose stores they meet, and keep it on their disks; else all have met
-   * each other before the run begins.
+   * Whether handshakes report new store ids to the servers, which persist them. If false, all
+   * servers share one table of store ids.
    */
   areTold = false;
   readonly #options: MeetingsOptions;
@@ -31,7 +33,7 @@ export class Meetings {
     this.#options = options;
   }
 
-  /** A process has opened: it dials all others, so that each knows the store of each. */
+  /** Performs a handshake between a newly opened process and every reachable peer. */
   dialAll(from: number): void {
     if (!this.areTold) return;
     const { clock, weather, ids, endpoints } = this.#options;
@@ -47,7 +49,7 @@ export class Meetings {
     });
   }
 
-  /** How a process introduces itself that opens. */
+  /** Creates the peer checks for a process that is opening its transport. */
   handsOf(endpoint: Endpoint, options: TransportOptions): Hands {
     if (!this.areTold) return new Hands(options, this.#stores);
     const known = new Map(Object.entries(options.knownStores));
@@ -57,14 +59,16 @@ export class Meetings {
     });
   }
 
-  /** Whether one server would talk to another as that is now; one that is down may come back so. */
+  /** Whether server `from` would talk to the current store of `to`. True if `to` has not opened. */
   accepts(from: number, to: number): boolean {
     const { ids, endpoints } = this.#options;
     const there = endpoints[to]?.hands;
     return there === undefined || endpoints[from]!.hands!.accepts(ids[to]!, there.storeId);
   }
 
-  /** Whether a server lets another in that comes with this store. */
+  /**
+   * Whether server `to` admits a message from `from` with this store id. Notifies a removed sender.
+   */
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
     const hands = endpoints[to]!.hands!;
@@ -74,7 +78,7 @@ export class Meetings {
     return isAccepted;
   }
 
-  /** Shakes hands once with a server that is to be added. */
+  /** Performs one handshake with a server that is about to be added. */
   meet(from: number, to: number, done: (error?: Error, newcomer?: Newcomer) => void): void {
     const { clock, weather, endpoints } = this.#options;
     const here = endpoints[from]!;

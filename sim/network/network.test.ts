@@ -8,7 +8,7 @@ import { type Crossing, Network } from './network.js';
 
 const ids = ['s1', 's2', 's3'];
 
-/** A network of three servers that are all there, and what was delivered on it. */
+/** Creates a network of three open servers, and records its deliveries. */
 function startNetwork({ seed = 1, deviations = [] as readonly Deviation[] } = {}) {
   const clock = new VirtualClock();
   const { weather, begin } = faultyWeather(clock, seed);
@@ -25,7 +25,7 @@ function startNetwork({ seed = 1, deviations = [] as readonly Deviation[] } = {}
     return { transport, arrived };
   };
   const servers = ids.map((_, server) => open(server));
-  /** Sends messages that are told apart by their term, one a millisecond. */
+  /** Sends one message per ms, numbered by their terms. */
   const send = (from: number, to: number, count: number) => {
     for (let number = 1; number <= count; number++) {
       clock.schedule(number, () => {
@@ -46,7 +46,7 @@ function startNetwork({ seed = 1, deviations = [] as readonly Deviation[] } = {}
 }
 
 describe('the network', () => {
-  it('delivers every message once, a millisecond or two later, if nothing is wrong', () => {
+  it('delivers every message once, after 1 to 2 ms, without faults', () => {
     const { send, run, network, latencies } = startNetwork();
     send(0, 1, 1_000);
     expect(run()).toHaveLength(1_000);
@@ -57,7 +57,7 @@ describe('the network', () => {
     expect(new Set(ms.map((took) => Math.round(took * 16))).size).toBe(16);
   });
 
-  it('delivers what was sent, as bytes that nobody can change any more', () => {
+  it('delivers a copy that the sender cannot modify', () => {
     const { servers, run } = startNetwork();
     const bytes = Uint8Array.of(1, 2, 3);
     const sent = appendEntries({ from: 's1', term: 4, terms: [4] });
@@ -71,17 +71,17 @@ describe('the network', () => {
     expect((arrived as typeof message).entries[0]!.bytes).toEqual(Uint8Array.of(1, 2, 3));
   });
 
-  it('loses by the percentage', () => {
+  it('loses the given percentage of messages', () => {
     const { send, run, begin, network } = startNetwork();
     begin({ kind: 'loss', percent: 30 });
     send(0, 1, 10_000);
     run();
-    // Five deviations (46) of what is expected.
+    // Five standard deviations (46 each).
     expect(Math.abs(network.lost - 3_000)).toBeLessThan(230);
     expect(network.lost + network.delivered).toBe(10_000);
   });
 
-  it('doubles by the percentage, the second one later', () => {
+  it('duplicates the given percentage of messages, and delivers the duplicate later', () => {
     const { send, run, begin } = startNetwork();
     begin({ kind: 'duplication', percent: 20 });
     send(0, 1, 10_000);
@@ -93,7 +93,7 @@ describe('the network', () => {
     for (const [first, second] of doubled) expect(second!).toBeGreaterThanOrEqual(first! + 1);
   });
 
-  it('delays by the percentage and up to its bound, so that later ones overtake', () => {
+  it('delays the given percentage of messages up to the bound, which reorders them', () => {
     const { send, run, begin, latencies } = startNetwork();
     begin({ kind: 'delay', percent: 40, maxMs: 100 });
     send(0, 1, 10_000);
@@ -105,7 +105,7 @@ describe('the network', () => {
     expect(numbers).not.toEqual(numbers.toSorted((a, b) => a - b));
   });
 
-  it('lets nothing pass that a fault cuts, not even what is under way when it begins', () => {
+  it('drops all messages on a cut link, including those in flight', () => {
     const { clock, send, begin, network } = startNetwork();
     send(0, 1, 10);
     clock.runUntil(5); // the fifth was just sent
@@ -118,7 +118,7 @@ describe('the network', () => {
     expect([network.delivered, network.lost]).toEqual([before + 2, 8 - before]);
   });
 
-  it('drops and holds up the very messages that a deviation names', () => {
+  it('drops or delays exactly the messages that a deviation names', () => {
     const deviations = [
       { from: 0, to: 1, message: 2, drop: true },
       { from: 0, to: 1, message: 3, extraMs: 50 },
@@ -137,7 +137,7 @@ describe('the network', () => {
     }
   });
 
-  it('does on one link what it would do anyway, whatever happens on another', () => {
+  it('keeps each link independent of events on other links', () => {
     const quiet = startNetwork();
     const busy = startNetwork({ deviations: [{ from: 2, to: 1, message: 1, drop: true }] });
     busy.begin({ kind: 'isolate', server: 2 }, 2);
@@ -149,7 +149,7 @@ describe('the network', () => {
     expect(busy.latencies('0 1')).toEqual(quiet.latencies('0 1'));
   });
 
-  it('takes as long for a message whether or not others before it are lost', () => {
+  it('gives a message the same latency whether or not earlier ones are lost', () => {
     const quiet = startNetwork();
     const lossy = startNetwork();
     lossy.begin({ kind: 'loss', percent: 50 });
@@ -163,7 +163,7 @@ describe('the network', () => {
     for (const [number, ms] of left) expect(ms).toBe(took.get(number!));
   });
 
-  it('is another for another seed', () => {
+  it('draws different latencies for a different seed', () => {
     const runs = [1, 2].map((seed) => {
       const { send, run, latencies } = startNetwork({ seed });
       send(0, 1, 100);
@@ -173,7 +173,7 @@ describe('the network', () => {
     expect(runs[0]).not.toEqual(runs[1]);
   });
 
-  it('carries nothing from or to a server before it is open, or once it was killed', () => {
+  it('carries nothing from or to a server before it opens or after it is killed', () => {
     const { network, servers, run, open } = startNetwork();
     const message = vote({ from: 's1', term: 1, granted: true });
     const unopened = network.transport(2);
@@ -192,7 +192,7 @@ describe('the network', () => {
     ]);
   });
 
-  it('does not confuse one life of a server with the next', () => {
+  it('keeps the incarnations of a server apart', () => {
     const { servers, run, open } = startNetwork();
     const message = vote({ from: 's1', term: 1, granted: true });
     const next = open(1);
@@ -206,7 +206,7 @@ describe('the network', () => {
     ]);
   });
 
-  it('says when a message of some sort is sent, once, whether or not it arrives', () => {
+  it('reports the first matching message that is sent, even if it is lost', () => {
     const { network, servers, begin } = startNetwork();
     const voters: number[] = [];
     begin({ kind: 'isolate', server: 1 }, 1);

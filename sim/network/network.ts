@@ -1,7 +1,6 @@
 /**
- * The network of a run. Every message crosses as bytes, through the codec that ships. By itself a
- * link takes a millisecond or two and keeps neither order nor secrets; faults and deviations do the
- * rest.
+ * The simulated network. Every message is encoded and decoded with the production codec. Without
+ * faults, a message takes 1 to 2 ms and may overtake others.
  */
 import type { Subject } from '../../actors/observing/subject.js';
 import type { Forwarded, Transport } from '../../actors/transport/transport.js';
@@ -17,10 +16,10 @@ import { Connection, type ConnectionEnd } from './connection.js';
 import { Endpoint } from './endpoint.js';
 import { Meetings } from './meetings.js';
 
-/** A message takes this long, and up to one ms more. */
+/** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;
 
-/** A message that was sent, lost or delivered, for a trace. */
+/** A delivered or lost message, as reported to listeners. */
 export interface Crossing {
   readonly from: number;
   readonly to: number;
@@ -28,13 +27,13 @@ export interface Crossing {
   readonly sentAt: number;
 }
 
-/** A message under way, as bytes. */
+/** An encoded message in flight. */
 interface Flight {
   readonly from: number;
   readonly to: number;
   readonly bytes: Uint8Array;
   readonly sentAt: number;
-  /** With which its sender has introduced itself. */
+  /** The store id of the sender. */
   readonly storeId: string;
   readonly tellOnArrival: readonly (() => void)[];
 }
@@ -50,13 +49,13 @@ export class Network {
   readonly #dialed: number[] = [];
   readonly #deviations = new Map<string, Deviation>();
   readonly #writer = new ByteWriter();
-  /** Lets a server hear of what has arrived, when it can. */
+  /** Calls `deliver` as soon as the receiving process can handle input. */
   readonly #hearing: (to: number, hear: () => void) => void;
-  /** Called for each delivery, before it. */
+  /** Called before each delivery. */
   onDelivery: ((crossing: Crossing) => void) | undefined;
-  /** Called for each message that is lost. */
+  /** Called for each lost message. */
   onLoss: ((crossing: Crossing) => void) | undefined;
-  /** A server has sent what no server can read. */
+  /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
   #awaited: { is(message: Message): boolean; tell(from: number): void }[] = [];
   #lost = 0;
@@ -89,15 +88,12 @@ export class Network {
     return this.#delivered;
   }
 
-  /** Messages that servers have sent to each other, and their bytes. */
+  /** The number of messages and bytes that servers have sent to each other. */
   get sent(): { readonly messages: number; readonly bytes: number } {
     return { messages: this.#sent, bytes: this.#sentBytes };
   }
 
-  /**
-   * The transport of one incarnation of a server; the one before it hears and sends nothing any
-   * more.
-   */
+  /** Creates the transport for a new incarnation of a server, and disconnects the previous one. */
   transport(server: number): Transport {
     this.disconnect(server);
     const endpoint = this.#endpoint(server);
@@ -131,9 +127,8 @@ export class Network {
   }
 
   /**
-   * Connects a client to a server. It stands beside one of the servers, and shares whatever cuts
-   * that one off; or beside none, with a number that no server has. `ended` tells it that the
-   * connection is over.
+   * Connects a client to a server. The client shares the network faults of server `beside`, or of
+   * none if no server has that number. `onEnded` is called when the connection breaks.
    */
   connect(client: number, to: number, ended: () => void, beside?: number): Connection {
     const count = this.#ids.length;
@@ -143,14 +138,13 @@ export class Network {
   }
 
   /**
-   * Calls `tell`, once, when a server sends a message of this sort; whether it arrives is another
-   * matter.
+   * Calls `listener` once, when a server next sends a matching message, even if that is then lost.
    */
   onceSent(is: (message: Message) => boolean, tell: (from: number) => void): void {
     this.#awaited.push({ is, tell });
   }
 
-  /** Ends the connections of a server that was killed. */
+  /** Closes the endpoint of a server that was killed. */
   disconnect(server: number): void {
     this.#endpoints[server]?.close();
   }
@@ -159,7 +153,7 @@ export class Network {
     return new Endpoint((run) => this.#hearing(server, run));
   }
 
-  /** Dials a server, for somebody with this number that stands beside this server. */
+  /** Opens a connection from `dialer`, which is located at server `beside`, to `server`. */
   #dial(
     from: ConnectionEnd,
     [dialer, beside, server]: readonly [dialer: number, beside: number, server: number],
@@ -245,7 +239,7 @@ export class Network {
     this.#clock.schedule(ms, () => this.#arrive(flight));
   }
 
-  /** What a partition cut while a message was under way is lost, too. */
+  /** Decodes a message, or reports it as unreadable and returns undefined. */
   #decoded(from: number, bytes: Uint8Array): Message | undefined {
     try {
       return decodeMessage(new ByteReader(bytes), this.#ids[from]!);

@@ -1,12 +1,12 @@
 /**
- * Whom one process talks to, as it would find out by shaking hands. A server is its data folder:
- * one that comes with another than it was met with, or that the log names, has forgotten what it
- * promised, and is not heard. Nor is one that the log does not name, once members have changed.
+ * The peer checks of the transport handshake. A server is identified by its store id. A peer with a
+ * different id than was first seen, or than the log records, has lost its durable state and is
+ * rejected. After a membership change, peers that the log does not list are rejected too.
  */
 import type { Reach, TransportOptions } from '../../actors/transport/transport.js';
 import type { ServerId } from '../../machines/entry.js';
 
-/** The stores that servers were met with. */
+/** The store id that was first seen for each server. */
 export type Stores = Map<ServerId, string>;
 
 export class Hands {
@@ -15,7 +15,7 @@ export class Hands {
   readonly #met: (serverId: ServerId, storeId: string) => void;
   #reach: Reach | undefined;
 
-  /** `met` is called when somebody is heard that was never met before. */
+  /** `onNewPeer` is called the first time that a peer is seen. */
   constructor(
     { storeId, serverId }: Pick<TransportOptions, 'storeId' | 'serverId'>,
     stores: Stores,
@@ -27,12 +27,12 @@ export class Hands {
     if (!stores.has(serverId)) stores.set(serverId, storeId);
   }
 
-  /** From now on the log says who is talked to. */
+  /** Sets the peers that the log allows. */
   reach(reach: Reach): void {
     this.#reach = reach;
   }
 
-  /** Whether that server, with that store, is one to talk to. */
+  /** Whether the server with this store id is an acceptable peer. */
   accepts(serverId: ServerId, storeId: string): boolean {
     const reach = this.#reach;
     if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
@@ -40,14 +40,14 @@ export class Hands {
     return known === undefined || known === storeId;
   }
 
-  /** Somebody who is accepted is heard. */
+  /** Records the store id of an accepted peer. */
   meet(serverId: ServerId, storeId: string): void {
     if (this.#stores.has(serverId)) return;
     this.#stores.set(serverId, storeId);
     this.#met(serverId, storeId);
   }
 
-  /** Whether the log says that it was removed, which it is told. */
+  /** Whether the log records the server as removed. */
   knowsRemoved(serverId: ServerId): boolean {
     return this.#reach?.retired.includes(serverId) === true;
   }

@@ -1,13 +1,12 @@
 /**
- * The time of one simulated machine: its monotonic clock may run fast or slow, and its wall clock
- * may be set.
+ * The clocks of one host: a monotonic clock that can drift, and a wall clock that can also jump.
  */
 import type { VirtualClock } from './virtualClock.js';
 
-/** The wall clock at the beginning of every run: 2020-01-01. */
+/** The wall clock at the start of every run: 2020-01-01. */
 const epochMs = 1_577_836_800_000;
 
-/** By how much it is wrong at this moment, and who is told when that made a difference. */
+/** An active clock fault. `amount` returns its current size: ms for a jump, percent for drift. */
 interface Wrong {
   readonly by: () => number;
   readonly mattered: () => void;
@@ -15,9 +14,9 @@ interface Wrong {
 
 export class LocalTime {
   readonly #clock: VirtualClock;
-  /** Local ms for each virtual one. */
+  /** Local ms per virtual ms. */
   #rate = 1;
-  /** Where the present rate began, in virtual and in local ms. */
+  /** The virtual and the local time of the last rate change, in ms. */
   #fromMs = 0;
   #localMs = 0;
   readonly #drifts = new Set<Wrong>();
@@ -41,19 +40,19 @@ export class LocalTime {
     return ms;
   }
 
-  /** Somebody sets the wall clock by so many ms; answers how it is set back. */
+  /** Shifts the wall clock by `ms`. Returns a function that undoes the shift. */
   jump(ms: number, mattered: () => void): () => void {
     return this.#setWall({ by: () => ms, mattered });
   }
 
-  /** The same, and back, again and again, every so many ms. */
+  /** Alternately shifts the wall clock by `ms` and back, every `everyMs`. */
   strobe(ms: number, everyMs: number, mattered: () => void): () => void {
     const fromMs = this.#clock.nowMs;
     const isAhead = () => Math.floor((this.#clock.nowMs - fromMs) / everyMs) % 2 === 0;
     return this.#setWall({ by: () => (isAhead() ? ms : 0), mattered });
   }
 
-  /** From now on it runs fast by so many percent; slow, if negative. Answers how that ends. */
+  /** Speeds the clock up by `percent`, or slows it down if negative. Returns the undo function. */
   drift(percent: number, mattered: () => void): () => void {
     const drift = { by: () => percent, mattered };
     this.#drifts.add(drift);
@@ -65,8 +64,8 @@ export class LocalTime {
   }
 
   /**
-   * How many virtual ms pass while `ms` do here, up to the next 1,024th: what is left of a wait
-   * must not be so little that time stands still over it.
+   * Converts a local duration to virtual ms. Rounds up to 1/1,024 ms, so that a timer for a tiny
+   * remainder still advances the clock.
    */
   virtual(ms: number): number {
     for (const { by, mattered } of this.#drifts) if (by() !== 0) mattered();

@@ -13,14 +13,14 @@ function startPace() {
   return { clock, pace, done, mattered, note, hear, differences: () => differences };
 }
 
-describe('the pace of a process', () => {
-  it('is that of what comes, if nothing is wrong', () => {
+describe('the process scheduler', () => {
+  it('runs tasks immediately without faults', () => {
     const { hear, done } = startPace();
     hear('a');
     expect(done).toEqual(['a 0']);
   });
 
-  it('is none while it stands still; then it speaks, wakes and hears, in this order', () => {
+  it('queues tasks during a pause, then runs outputs, timers and inputs in that order', () => {
     const { clock, pace, hear, note, done, mattered, differences } = startPace();
     const goOn = pace.pause(mattered);
     hear('a');
@@ -34,7 +34,7 @@ describe('the pace of a process', () => {
     expect(done).toEqual(['output 10', 'timer 10', 'a 10', 'b 10']);
   });
 
-  it('stays none until the last of several pauses is over', () => {
+  it('stays paused until the last of several pauses ends', () => {
     const { clock, pace, hear, done, mattered } = startPace();
     const [first, second] = [pace.pause(mattered), pace.pause(mattered)];
     hear('a');
@@ -47,7 +47,7 @@ describe('the pace of a process', () => {
     expect([done, pace.isPaused]).toEqual([['a 5'], false]);
   });
 
-  it('is late by the sum of what slows it, and keeps the order when that is over', () => {
+  it('delays tasks by the sum of all slowdowns, and keeps their order afterwards', () => {
     const { clock, pace, hear, done, mattered } = startPace();
     const heals = [pace.slow(10, mattered), pace.slow(5, mattered)];
     hear('a');
@@ -60,7 +60,7 @@ describe('the pace of a process', () => {
     expect(done).toEqual(['a 15', 'b 15', 'c 15']);
   });
 
-  it('holds what was late when it stands still meanwhile', () => {
+  it('queues a delayed task if a pause begins meanwhile', () => {
     const { clock, pace, hear, done, mattered } = startPace();
     pace.slow(10, mattered);
     hear('a');
@@ -71,7 +71,7 @@ describe('the pace of a process', () => {
     expect(done).toEqual(['a 30']);
   });
 
-  it('ends with the process: the next one does nothing that was left to do', () => {
+  it('drops the tasks of a dead process', () => {
     const { clock, pace, hear, done, mattered } = startPace();
     const heal = pace.slow(10, mattered);
     hear('late');

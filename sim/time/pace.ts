@@ -1,6 +1,6 @@
 /**
- * The pace of a process: it does things as they come, or so much later, or, while it stands still,
- * not before it goes on.
+ * Decides when a simulated process does its work: immediately, after a delay while it is slowed, or
+ * on resumption while it is paused.
  */
 
 import type { Heal } from '../faults/heal.js';
@@ -8,14 +8,14 @@ import { lasting, type Mattered, tell, telling } from '../faults/lasting.js';
 import type { VirtualClock } from './virtualClock.js';
 
 /**
- * What a process does by itself or hears. Also the order in which it goes on after it stood still:
- * first what it was about to say, then what its timers missed, then what has arrived meanwhile.
+ * The kinds of work, in the order in which a paused process resumes them: unsent messages, expired
+ * timers, then the inputs that arrived meanwhile.
  */
 const sorts = ['outputs', 'timers', 'inputs'] as const;
 
 type Sort = (typeof sorts)[number];
 
-/** What a process will do as soon as it runs, and what it comes of. */
+/** Work that waits for a pause to end, with the trace event that caused it. */
 interface Held {
   readonly run: () => void;
   readonly origin: number;
@@ -26,9 +26,9 @@ export class Pace {
   readonly #pauses = new Set<Mattered>();
   readonly #lateness = new Set<{ readonly extraMs: number; readonly mattered: Mattered }>();
   #held: Record<Sort, Held[]> = nothingHeld();
-  /** Nothing overtakes what was late before it. */
+  /** The time of the last delayed task. Later tasks must not overtake it. */
   #lateUntilMs = 0;
-  /** Counts processes: what one has not done is not done by the next. */
+  /** Counts processes, so that the tasks of a dead process are not run by its successor. */
   #life = 0;
 
   constructor(clock: VirtualClock) {
@@ -39,17 +39,17 @@ export class Pace {
     return this.#pauses.size > 0;
   }
 
-  /** It stands still from now on. */
+  /** Pauses the process until the returned function is called. */
   pause(mattered: Mattered): Heal {
     return telling(this.#pauses, mattered, () => this.#goOn());
   }
 
-  /** It hears everything, and wakes, so much later. */
+  /** Delays all inputs and timers by `extraMs`. */
   slow(extraMs: number, mattered: Mattered): Heal {
     return lasting(this.#lateness, { extraMs, mattered }, () => {});
   }
 
-  /** Lets it do this, when it does. */
+  /** Calls `run` as soon as the active pauses and slowdowns allow. */
   when(sort: Sort, run: () => void): void {
     if (this.#pauses.size > 0) return this.#hold(sort, run);
     const isLate = this.#lateness.size > 0 || this.#clock.nowMs < this.#lateUntilMs;
@@ -57,7 +57,7 @@ export class Pace {
     else run();
   }
 
-  /** The process is gone, and with it all that it has not done. */
+  /** Drops all tasks of a process that has died. */
   end(): void {
     this.#life++;
     this.#held = nothingHeld();

@@ -1,15 +1,17 @@
-/** The clock of one simulated process: that of its machine, for as long as the process lives. */
+/**
+ * The `Clock` of one simulated process: its host's local time, with timers that die with the
+ * process.
+ */
 import type { Clock } from '../../actors/time/clock.js';
 import type { LocalTime } from './localTime.js';
 import type { VirtualClock } from './virtualClock.js';
 
-/** A process as its clock sees it. */
 export interface ClockedProcess {
-  /** After its end, nothing that it scheduled happens. */
+  /** Timers of a dead process do not fire. */
   readonly isAlive: () => boolean;
-  /** Lets it do what is due, as soon as it runs. */
+  /** Runs a due timer as soon as the process is able to. */
   readonly wake: (run: () => void) => void;
-  /** What it leaves for its next turn waits so long, virtual ms (0). */
+  /** Delay of work deferred to the next event-loop tick, in virtual ms. Default 0. */
   readonly turnMs?: number | undefined;
 }
 

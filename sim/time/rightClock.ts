@@ -1,8 +1,8 @@
-/** A clock of a run that is never wrong: virtual time itself. */
+/** A `Clock` that reads virtual time directly. */
 import type { Clock } from '../../actors/time/clock.js';
 import type { VirtualClock } from './virtualClock.js';
 
-/** What clients have, which no fault befalls. */
+/** Returns a clock that no fault affects. Clients use it. */
 export function rightClock(clock: VirtualClock): Clock {
   return {
     monotonicMs: () => clock.nowMs,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { VirtualClock } from './virtualClock.js';
 
 describe('virtual time', () => {
-  it('passes only from one happening to the next', () => {
+  it('jumps from one event to the next', () => {
     const clock = new VirtualClock();
     const times: number[] = [];
     for (const ms of [3_600_000, 5, 0.5]) clock.schedule(ms, () => times.push(clock.nowMs));
@@ -15,7 +15,7 @@ describe('virtual time', () => {
     expect(clock.nextMs).toBeUndefined();
   });
 
-  it('lets what happens at one instant happen first come, first served', () => {
+  it('runs simultaneous events in FIFO order', () => {
     const clock = new VirtualClock();
     const order: number[] = [];
     for (let i = 0; i < 100; i++) clock.schedule(i % 2, () => order.push(i));
@@ -24,7 +24,7 @@ describe('virtual time', () => {
     expect(order).toEqual([...inTurn, ...inTurn.map((i) => i + 1)]);
   });
 
-  it('puts what is scheduled for now behind what waits for now already', () => {
+  it('runs an event scheduled for now after those already due', () => {
     const clock = new VirtualClock();
     const order: string[] = [];
     clock.schedule(1, () => {
@@ -37,7 +37,7 @@ describe('virtual time', () => {
     expect(order).toEqual(['first', 'second', 'third', 'fourth']);
   });
 
-  it('forgets what is taken back, whenever that is', () => {
+  it('skips cancelled events, whenever they are cancelled', () => {
     const clock = new VirtualClock();
     const order: number[] = [];
     const happenings = [1, 2, 3].map((ms) => clock.schedule(ms, () => order.push(ms)));
@@ -51,7 +51,7 @@ describe('virtual time', () => {
     expect(clock.step()).toBe(false);
   });
 
-  it('comes to the given moment, and does nothing of later', () => {
+  it('advances to the given time, and runs no later event', () => {
     const clock = new VirtualClock();
     const order: number[] = [];
     for (const ms of [1, 10, 10.5]) clock.schedule(ms, () => order.push(ms));
@@ -65,7 +65,7 @@ describe('virtual time', () => {
     expect(order).toEqual([1, 10, 10.25, 10.5]);
   });
 
-  it('knows for everything what it came of', () => {
+  it('restores the origin of each event', () => {
     const clock = new VirtualClock();
     const origins: number[] = [];
     const note = () => origins.push(clock.origin);
@@ -84,7 +84,7 @@ describe('virtual time', () => {
     expect(clock.scheduled).toBe(7);
   });
 
-  it('is in order, whatever is scheduled and taken back', () => {
+  it('runs events in time order for any mix of scheduling and cancelling', () => {
     const action = fc.record({ ms: fc.nat(20), isTakenBack: fc.boolean(), later: fc.nat(3) });
     const property = fc.property(fc.array(action, { maxLength: 200, size: 'max' }), (actions) => {
       const clock = new VirtualClock();

@@ -1,46 +1,46 @@
 /**
- * Virtual time: a queue of what happens when. Nothing passes but from one happening to the next, so
- * that an hour of a quiet cluster takes no longer than what happens in it.
+ * Virtual time: a discrete-event queue. The clock jumps from one event to the next, so idle time
+ * costs nothing.
  */
 
-/** Something that is to happen. */
+/** A scheduled callback. */
 export interface Happening {
-  /** Virtual ms. */
+  /** Due time, in virtual ms. */
   readonly at: number;
-  /** Order among those of the same instant: first come, first served. */
+  /** Sequence number. Events with the same due time run in FIFO order. */
   readonly number: number;
-  /** What it came of: the clock's `origin` when it was scheduled. */
+  /** The clock's `origin` when the event was scheduled. */
   readonly origin: number;
   run: (() => void) | undefined;
 }
 
 export class VirtualClock {
   /**
-   * What is scheduled from here on comes of this: a number that means something to whoever sets it.
-   * When something happens, it is again what that came of; 0 at the beginning.
+   * The current cause, used for tracing; initially 0. Each event captures it when scheduled, and
+   * restores it when run.
    */
   origin = 0;
   #nowMs = 0;
   #number = 0;
   readonly #heap: Happening[] = [];
 
-  /** The present, virtual ms since the beginning. */
+  /** The current time, in virtual ms since the start. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** Number of what was scheduled so far. */
+  /** The number of events scheduled so far. */
   get scheduled(): number {
     return this.#number;
   }
 
-  /** When the next thing happens, if anything does. */
+  /** The due time of the next event, if any. */
   get nextMs(): number | undefined {
     this.#dropCancelled();
     return this.#heap[0]?.at;
   }
 
-  /** Lets `run` happen `ms` from now. Its `run` may be set to undefined to take it back. */
+  /** Schedules `run` after `ms`. To cancel, set `run` of the returned event to undefined. */
   schedule(ms: number, run: () => void, origin = this.origin): Happening {
     const at = this.#nowMs + Math.max(0, ms);
     const happening = { at, number: ++this.#number, origin, run };
@@ -48,7 +48,7 @@ export class VirtualClock {
     return happening;
   }
 
-  /** Lets the next thing happen. Answers whether there was one. */
+  /** Runs the next event. Returns false if there is none. */
   step(): boolean {
     this.#dropCancelled();
     const next = this.#pop();
@@ -59,7 +59,7 @@ export class VirtualClock {
     return true;
   }
 
-  /** Lets all happen that happens until `ms`, and moves the present there. */
+  /** Runs all events that are due by `ms`, and advances the clock to `ms`. */
   runUntil(ms: number): void {
     for (let at = this.nextMs; at !== undefined && at <= ms; at = this.nextMs) this.step();
     this.#nowMs = Math.max(this.#nowMs, ms);
