@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { draw, happens, otherwise, purposes, serverRandom } from './chance.js';
+import { draw, happens, purposes, serverRandom, withSeedSalt } from './chance.js';
 
-const many = 10_000;
-const numbers = Array.from({ length: many }, (_, i) => i);
+const sampleSize = 10_000;
+const numbers = Array.from({ length: sampleSize }, (_, i) => i);
 
 describe('a draw', () => {
   it('is the same for the same seed and purpose, regardless of the order of draws', () => {
@@ -32,14 +32,14 @@ describe('a draw', () => {
       for (let bit = 0; bit < 32; bit++) ones[bit]! += (drawn >>> bit) & 1;
     }
     // Each bit is expected 5,000 times in 10,000 draws; five standard deviations are 250.
-    for (const count of ones) expect(Math.abs(count - many / 2)).toBeLessThan(250);
+    for (const count of ones) expect(Math.abs(count - sampleSize / 2)).toBeLessThan(250);
   });
 
   it('is independent of the previous draw', () => {
-    let alike = 0;
+    let repeats = 0;
     const lowBits = numbers.map((i) => draw(7, purposes.latency, 0, i) % 16);
-    for (const i of numbers.slice(1)) if (lowBits[i] === lowBits[i - 1]) alike++;
-    expect(Math.abs(alike - many / 16)).toBeLessThan(125);
+    for (const i of numbers.slice(1)) if (lowBits[i] === lowBits[i - 1]) repeats++;
+    expect(Math.abs(repeats - sampleSize / 16)).toBeLessThan(125);
   });
 });
 
@@ -47,7 +47,7 @@ describe('happens', () => {
   it('is true for the given percentage of draws', () => {
     for (const percent of [0, 0.5, 1, 30, 60, 100]) {
       const happened = numbers.filter((i) => happens(percent, draw(3, purposes.loss, 1, i))).length;
-      const expected = (many * percent) / 100;
+      const expected = (sampleSize * percent) / 100;
       const deviation = Math.sqrt(expected * (1 - percent / 100));
       expect(Math.abs(happened - expected)).toBeLessThanOrEqual(5 * deviation);
     }
@@ -58,11 +58,11 @@ describe('serverRandom', () => {
   it('keeps the draws for different purposes independent', () => {
     const [quiet, busy] = [serverRandom(1, 2), serverRandom(1, 2)];
     const alone = [1, 2, 3].map(() => quiet.integer(1_000, 'timer.election'));
-    const among = [1, 2, 3].map(() => {
+    const interleaved = [1, 2, 3].map(() => {
       busy.integer(1_000, 'storeId');
       return busy.integer(1_000, 'timer.election');
     });
-    expect(among).toEqual(alone);
+    expect(interleaved).toEqual(alone);
     expect(new Set(alone).size).toBe(3);
   });
 
@@ -84,12 +84,12 @@ describe('a seed salt', () => {
 
   it('changes the draws for each future, and only while it is set', () => {
     const before = drawn();
-    const [one, other] = [1, 2].map((future) => otherwise(future, drawn));
-    expect(one).not.toEqual(before);
-    expect(other).not.toEqual(before);
-    expect(other).not.toEqual(one);
-    expect(otherwise(1, drawn)).toEqual(one);
-    expect(otherwise(0, drawn)).toEqual(before);
+    const [first, second] = [1, 2].map((future) => withSeedSalt(future, drawn));
+    expect(first).not.toEqual(before);
+    expect(second).not.toEqual(before);
+    expect(second).not.toEqual(first);
+    expect(withSeedSalt(1, drawn)).toEqual(first);
+    expect(withSeedSalt(0, drawn)).toEqual(before);
     expect(drawn()).toEqual(before);
   });
 
@@ -98,7 +98,7 @@ describe('a seed salt', () => {
     const fail = () => {
       throw new Error('no');
     };
-    expect(() => otherwise(3, fail)).toThrow('no');
+    expect(() => withSeedSalt(3, fail)).toThrow('no');
     expect(drawn()).toEqual(before);
   });
 });

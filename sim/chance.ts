@@ -24,30 +24,30 @@ export const purposes = {
 } as const;
 
 /** Mixed into the seed of every draw; 0 leaves the seed unchanged. */
-let otherness = 0;
+let seedSalt = 0;
 
 /**
  * Calls `run` with `future` (1 to 2^32 - 1; 0 for none) mixed into the seed of every draw. This
  * lets a fork diverge from its original run, although its components keep the original seed.
  */
-export function otherwise<T>(future: number, run: () => T): T {
-  const before = otherness;
-  otherness = future;
+export function withSeedSalt<T>(future: number, run: () => T): T {
+  const previousSalt = seedSalt;
+  seedSalt = future;
   try {
     return run();
   } finally {
-    otherness = before;
+    seedSalt = previousSalt;
   }
 }
 
 /** Returns an integer from 0 to 2^32 - 1 that depends only on the arguments and the seed salt. */
 export function draw(seed: number, purpose: number, a: number, b: number, c = 0): number {
   let x =
-    Math.imul(seed ^ Math.imul(otherness, 0x2c1b3c6d) ^ 0x9e3779b9, 0x85ebca6b) ^
+    Math.imul(seed ^ Math.imul(seedSalt, 0x2c1b3c6d) ^ 0x9e3779b9, 0x85ebca6b) ^
     Math.imul(purpose + 0x7f4a7c15, 0xc2b2ae35);
-  x = mixed(x ^ Math.imul(a + 0x165667b1, 0x27d4eb2f));
-  x = mixed(x ^ Math.imul(b + 0x9e3779b1, 0x85ebca77));
-  return mixed(x ^ Math.imul(c + 0x61c88647, 0xc2b2ae3d)) >>> 0;
+  x = mixBits(x ^ Math.imul(a + 0x165667b1, 0x27d4eb2f));
+  x = mixBits(x ^ Math.imul(b + 0x9e3779b1, 0x85ebca77));
+  return mixBits(x ^ Math.imul(c + 0x61c88647, 0xc2b2ae3d)) >>> 0;
 }
 
 /** Returns true for `percent` percent of all draws. */
@@ -69,19 +69,19 @@ export function serverRandom(seed: number, server: number): Random {
   };
 }
 
-const hashes = new Map<string, number>();
+const hashCache = new Map<string, number>();
 
 function textHash(text: string): number {
-  let hash = hashes.get(text);
+  let hash = hashCache.get(text);
   if (hash === undefined) {
     hash = 0;
-    for (const character of text) hash = mixed(Math.imul(hash, 31) + character.charCodeAt(0));
-    hashes.set(text, hash);
+    for (const character of text) hash = mixBits(Math.imul(hash, 31) + character.charCodeAt(0));
+    hashCache.set(text, hash);
   }
   return hash;
 }
 
-function mixed(x: number): number {
+function mixBits(x: number): number {
   let y = Math.imul(x ^ (x >>> 16), 0x21f0aaad);
   y = Math.imul(y ^ (y >>> 15), 0x735a2d97);
   return y ^ (y >>> 15);

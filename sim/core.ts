@@ -3,25 +3,34 @@ import type { ServerId } from '../machines/entry.js';
 import { type Halves, isQuorum } from '../machines/quorum.js';
 import type { Weather } from './network/activeFaults.js';
 
-interface Member {
+interface QuorumCandidate {
   readonly number: number;
   readonly id: ServerId;
   /** Whether the server is running and its disk accepts writes. */
-  readonly isFit: boolean;
+  readonly isHealthy: boolean;
 }
 
 /** Whether some quorum of healthy servers is fully connected in both directions. */
-export function hasCore(servers: readonly Member[], weather: Weather, halves: Halves): boolean {
-  const fit = servers.filter(({ id, isFit }) => isFit && halves.some((half) => half.includes(id)));
-  const hear = ({ number: one }: Member, { number: other }: Member) =>
-    weather.reaches(one, other) && weather.reaches(other, one);
+export function hasConnectedQuorum(
+  servers: readonly QuorumCandidate[],
+  activeFaults: Weather,
+  halves: Halves,
+): boolean {
+  const healthy = servers.filter(
+    ({ id, isHealthy }) => isHealthy && halves.some((half) => half.includes(id)),
+  );
+  const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
+    activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
   /** Whether the fully connected set `clique` can be extended to a quorum with `candidates`. */
-  const grows = (core: readonly Member[], rest: readonly Member[]): boolean => {
-    if (isQuorum(halves, (id) => core.some((member) => member.id === id))) return true;
-    return rest.some((next, at) => {
-      const hearsAll = core.every((member) => hear(member, next));
-      return hearsAll && grows([...core, next], rest.slice(at + 1));
+  const extendsToQuorum = (
+    clique: readonly QuorumCandidate[],
+    candidates: readonly QuorumCandidate[],
+  ): boolean => {
+    if (isQuorum(halves, (id) => clique.some((member) => member.id === id))) return true;
+    return candidates.some((next, index) => {
+      const reachesAll = clique.every((member) => areConnected(member, next));
+      return reachesAll && extendsToQuorum([...clique, next], candidates.slice(index + 1));
     });
   };
-  return grows([], fit);
+  return extendsToQuorum([], healthy);
 }

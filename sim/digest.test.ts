@@ -49,7 +49,7 @@ describe('a digest', () => {
   });
 
   it('depends on the first value, however many follow', () => {
-    const noughts = Array<number>(10_000).fill(0);
-    expect(digestOf(1, ...noughts)).not.toBe(digestOf(2, ...noughts));
+    const zeros = Array<number>(10_000).fill(0);
+    expect(digestOf(1, ...zeros)).not.toBe(digestOf(2, ...zeros));
   });
 });

@@ -5,9 +5,9 @@ import { Digest } from './digest.js';
 /**
  * Patches `store` to call `onCommitted` with the index and digest of each snapshot that it commits.
  */
-export function digestingSnapshots(
+export function withSnapshotDigests(
   store: LogStore,
-  placed: (index: number, digest: string) => void,
+  onCommitted: (index: number, digest: string) => void,
 ): LogStore {
   const create: LogStore['createSnapshot'] = store.createSnapshot.bind(store);
   store.createSnapshot = (base, done) =>
@@ -15,13 +15,16 @@ export function digestingSnapshots(
       if (error !== undefined) return done(error, writer);
       done(
         undefined,
-        digesting(writer, (digest) => placed(base.index, digest)),
+        digestingWriter(writer, (digest) => onCommitted(base.index, digest)),
       );
     });
   return store;
 }
 
-function digesting(writer: SnapshotWriter, placed: (digest: string) => void): SnapshotWriter {
+function digestingWriter(
+  writer: SnapshotWriter,
+  onCommitted: (digest: string) => void,
+): SnapshotWriter {
   const digest = new Digest();
   return {
     write(bytes, done) {
@@ -30,7 +33,7 @@ function digesting(writer: SnapshotWriter, placed: (digest: string) => void): Sn
     },
     commit: (done) =>
       writer.commit((error) => {
-        if (error === undefined) placed(digest.toString());
+        if (error === undefined) onCommitted(digest.toString());
         done(error);
       }),
     abandon: () => writer.abandon(),

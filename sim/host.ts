@@ -13,95 +13,95 @@ import type { ServerId } from '../machines/entry.js';
 import { draw, purposes } from './chance.js';
 import { SectorDisk } from './disks/disk.js';
 import type { DiskOperation } from './disks/diskRules.js';
-import { DiskTroubles } from './disks/diskTroubles.js';
-import { DataFolder, type Folder } from './disks/folder.js';
+import { ActiveDiskFaults } from './disks/diskTroubles.js';
+import { DataFolder, type FolderContents } from './disks/folder.js';
 import { watchLog } from './disks/watchLog.js';
 import { type Heal, nothingToHeal } from './faults/heal.js';
-import { type Mattered, once } from './faults/lasting.js';
-import { foundedFiles, foundFolder } from './founding.js';
+import { addOneShotFault, type OnFaultEffect } from './faults/lasting.js';
+import { bootstrapFolder, bootstrappedFiles } from './founding.js';
 import {
-  type Machine,
-  pacedTransport,
+  type HostResources,
+  pausableTransport,
   processOptions,
-  timeoutMs,
-  watches,
+  requestTimeoutMs,
+  watchOptions,
 } from './processOptions.js';
 import type { Operation } from './run.js';
 import type { SimulatedServer } from './simulatedServer.js';
 import { LocalTime } from './time/localTime.js';
-import { Pace } from './time/pace.js';
-import type { World } from './world.js';
+import { ProcessScheduler } from './time/pace.js';
+import type { HostEnvironment } from './world.js';
 
 /** Minimum duration of an fsync, in ms. Up to 1 ms of jitter is added. */
-const syncMs = 0.5;
+const minSyncMs = 0.5;
 /** An error from a server or its disk. */
 type CodedError = Error & { readonly code?: string };
 
-export class Host<C, R> implements SimulatedServer<C, R>, Machine {
+export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   readonly number: number;
   readonly id: ServerId;
   readonly disk: SectorDisk;
   readonly folder: DataFolder;
   /** The active faults of the disk, the clock and the process. */
-  readonly troubles: DiskTroubles;
+  readonly diskFaults: ActiveDiskFaults;
   readonly time: LocalTime;
-  readonly pace: Pace;
+  readonly scheduler: ProcessScheduler;
   readonly waiting = new Set<Operation<C, R>>();
   actor: ServerActor | undefined;
   durableIndex = 0;
   /** The context after the server's last step. It is kept while the server is down. */
-  known: ServerContext | undefined;
-  readonly #world: World<C, R>;
+  lastContext: ServerContext | undefined;
+  readonly #world: HostEnvironment<C, R>;
   #incarnation = 0;
-  #syncs = 0;
+  #syncCount = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
-  readonly impatience = new Set<Mattered>();
+  readonly shortTimerFaults = new Set<OnFaultEffect>();
   /** One-shot hooks that run during the next step, and when the next command is applied. */
-  readonly #atStep = new Set<() => void>();
-  readonly #atApply = new Set<() => void>();
+  readonly #stepHooks = new Set<() => void>();
+  readonly #applyHooks = new Set<() => void>();
   /** Whether the process has stopped, or failed to start, because of a disk error. */
   #hasFailed = false;
   /** The number of active faults that keep the process down. */
-  #faultsDown = 0;
+  #downFaultCount = 0;
 
-  constructor(world: World<C, R>, number: number, id: ServerId) {
+  constructor(world: HostEnvironment<C, R>, number: number, id: ServerId) {
     this.#world = world;
     this.number = number;
     this.id = id;
     this.time = new LocalTime(world.clock);
-    this.pace = new Pace(world.clock);
-    this.troubles = new DiskTroubles(world.clock, () => this.#syncMs(++this.#syncs));
+    this.scheduler = new ProcessScheduler(world.clock);
+    this.diskFaults = new ActiveDiskFaults(world.clock, () => this.#syncMs(++this.#syncCount));
     this.disk = new SectorDisk(
       (kind, _file, run) => {
-        const answer = () => this.whenRunning(run);
-        if (kind === 'sync') this.troubles.sync(answer);
-        else answer();
+        const complete = () => this.whenRunning(run);
+        if (kind === 'sync') this.diskFaults.sync(complete);
+        else complete();
       },
       `disk of ${id}`,
-      (kind) => this.troubles.failureOf(kind),
+      (kind) => this.diskFaults.failureOf(kind),
     );
     this.folder = new DataFolder(id, this.disk);
     watchLog(this, world);
   }
 
   /** Bootstraps the data folder and starts the first process. */
-  found(): void {
-    this.folder.found();
-    foundFolder(this.#world, this, 0, () => this.#start());
+  bootstrap(): void {
+    this.folder.markBootstrapped();
+    bootstrapFolder(this.#world, this, 0, () => this.#start());
   }
 
   /** Kills the process and replaces its folder with a fresh one under the same server id. */
-  foundAnew(mattered: Mattered): Heal {
-    const files = foundedFiles(this.#world, this, this.#incarnation);
-    const harm = { isDamage: false, mattered };
-    return this.replaceFolder({ foundedFor: this.id, harm, files }, true);
+  rebootstrap(mattered: OnFaultEffect): Heal {
+    const files = bootstrappedFiles(this.#world, this, this.#incarnation);
+    const damage = { isCorrupt: false, mattered };
+    return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
 
   /**
    * Simulates a power loss, which drops unsynced sectors at random. Healing restarts the server.
    */
-  crash(mattered: Mattered): Heal {
-    if (!this.#end()) return nothingToHeal;
+  crash(mattered: OnFaultEffect): Heal {
+    if (!this.#endProcess()) return nothingToHeal;
     mattered();
     const drawn = (sector: number, write: number) =>
       draw(this.#world.seed, purposes.sector, this.number, sector, write);
@@ -110,23 +110,23 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
   }
 
   /** Kills the process. Unsynced writes survive in the page cache. */
-  kill(mattered: Mattered = () => {}): Heal {
-    if (!this.#end()) return nothingToHeal;
+  kill(mattered: OnFaultEffect = () => {}): Heal {
+    if (!this.#endProcess()) return nothingToHeal;
     mattered();
     this.disk.kill();
     return this.#startLater();
   }
 
   /** Kills the process and replaces its data folder. Healing restarts the server. */
-  replaceFolder(folder: Folder, isAnotherStore = false): Heal {
-    this.#end();
+  replaceFolder(folder: FolderContents, isAnotherStore = false): Heal {
+    this.#endProcess();
     this.folder.replace(folder);
     this.#world.observer.folderReplaced(this, isAnotherStore);
     return this.#startLater();
   }
 
   /** Starts a second process on the folder of a running server, and checks that it is refused. */
-  startSecondProcess(mattered: Mattered): void {
+  startSecondProcess(mattered: OnFaultEffect): void {
     const first = this.actor;
     if (first === undefined || first.isStopped) return;
     mattered();
@@ -136,34 +136,34 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
     const transport = memoryNetwork(options.clock).transport(this.id);
     const second = new ServerActor({ ...options, transport });
     second.start((error) => {
-      if (isAlive()) this.#refuses(error, 'RAFT_STORE_LOCKED');
+      if (isAlive()) this.#checkRefusal(error, 'RAFT_STORE_LOCKED');
     });
   }
 
   get isPaused(): boolean {
-    return this.pace.isPaused;
+    return this.scheduler.isPaused;
   }
 
   /** Delivers an input to the process: at once, or later if the process is paused or slowed. */
   whenRunning(run: () => void): void {
-    this.pace.when('inputs', run);
+    this.scheduler.dispatch('inputs', run);
   }
 
   /** Pauses the process in its next step, after the transition and before its effects. */
-  stall(mattered: Mattered): Heal {
-    return once(this.#atStep, () => this.pace.pause(mattered));
+  stall(mattered: OnFaultEffect): Heal {
+    return addOneShotFault(this.#stepHooks, () => this.scheduler.pause(mattered));
   }
 
   /** Kills the process while it applies its next command. */
-  exhaustMemory(mattered: Mattered): Heal {
-    return once(this.#atApply, () => {
+  exhaustMemory(mattered: OnFaultEffect): Heal {
+    return addOneShotFault(this.#applyHooks, () => {
       // Ignore whatever the dying process does in the rest of this step.
       this.#incarnation++;
-      const goOn = this.pace.pause(() => {});
+      const resume = this.scheduler.pause(() => {});
       const start = this.#startLater();
       this.#world.clock.schedule(0, () => {
         this.kill(mattered)();
-        goOn();
+        resume();
       });
       // Scheduled, so that the restart follows the kill even if the fault heals at once.
       return () => this.#world.clock.schedule(0, start);
@@ -171,49 +171,56 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
   }
 
   /** Makes disk operations fail. A server that stops as a result restarts when the fault heals. */
-  failDisk(operation: DiskOperation, mattered: Mattered): Heal {
-    return this.troubles.fail(operation, mattered, () => {
+  failDisk(operation: DiskOperation, mattered: OnFaultEffect): Heal {
+    return this.diskFaults.fail(operation, mattered, () => {
       if (this.#hasFailed) this.kill()();
     });
   }
 
   /** Whether the server is running, its disk works, and its durable state is intact. */
-  get isFit(): boolean {
+  get isHealthy(): boolean {
     const isRunning = this.actor?.isStopped === false && !this.isPaused;
-    return isRunning && this.troubles.isSound && !this.folder.isRuined;
+    return isRunning && this.diskFaults.isHealthy && !this.folder.hasLostState;
   }
 
   #syncMs(sync: number): number {
     const { seed, schedule } = this.#world;
     const drawn = draw(seed, purposes.disk, this.number, sync);
-    const isFounded = this.#incarnation > 0;
-    const slowMs = isFounded ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
-    return syncMs + (drawn % 16) / 16 + slowMs;
+    const isBootstrapped = this.#incarnation > 0;
+    const slowMs = isBootstrapped ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
+    return minSyncMs + (drawn % 16) / 16 + slowMs;
   }
 
   /** Keeps the server down. The returned function restarts it unless another fault is active. */
   #startLater(): Heal {
-    this.#faultsDown++;
-    let isOver = false;
+    this.#downFaultCount++;
+    let isHealed = false;
     return () => {
-      if (isOver) return;
-      isOver = true;
-      if (--this.#faultsDown === 0) this.#start();
+      if (isHealed) return;
+      isHealed = true;
+      if (--this.#downFaultCount === 0) this.#start();
     };
   }
 
   #start(): void {
     const number = ++this.#incarnation;
     const isAlive = () => this.#incarnation === number;
-    const transport = pacedTransport(this.#world.network.transport(this.number), this.pace);
+    const transport = pausableTransport(this.#world.network.transport(this.number), this.scheduler);
     const options = processOptions(this.#world, this, { number, isAlive });
     const actor = new ServerActor({ ...options, transport });
     this.actor = actor;
     const { clock, encodeValue } = options;
-    const router = new Router({ actor, transport, clock, encodeValue, timeoutMs, watches });
-    this.#watch(actor, router, isAlive);
+    const router = new Router({
+      actor,
+      transport,
+      clock,
+      encodeValue,
+      timeoutMs: requestTimeoutMs,
+      watches: watchOptions,
+    });
+    this.#subscribe(actor, router, isAlive);
     actor.start((error) => {
-      if (isAlive() && this.#refuses(error, this.folder.refusalDue)) this.#end();
+      if (isAlive() && this.#checkRefusal(error, this.folder.expectedRefusal)) this.#endProcess();
     });
   }
 
@@ -221,79 +228,82 @@ export class Host<C, R> implements SimulatedServer<C, R>, Machine {
    * Returns whether the start was correctly refused. If a refusal with `expectedCode` is required,
    * any other result is a violation, except for an I/O error or detected corruption.
    */
-  #refuses(error: CodedError | undefined, due: RaftErrorCode | undefined): boolean {
-    if (error !== undefined && (error.code === due || this.folder.isUnreadable(error.code))) {
-      this.#tellRefusal(error);
+  #checkRefusal(error: CodedError | undefined, expectedCode: RaftErrorCode | undefined): boolean {
+    if (
+      error !== undefined &&
+      (error.code === expectedCode || this.folder.reportsCorruption(error.code))
+    ) {
+      this.#reportRefusal(error);
       return true;
     }
-    if (due === undefined || error?.code === 'EIO') {
-      if (error !== undefined) this.#failed(error);
+    if (expectedCode === undefined || error?.code === 'EIO') {
+      if (error !== undefined) this.#handleFailure(error);
       return false;
     }
-    const what = `expected ${due}, but: ${error?.message ?? 'the server started'}`;
-    this.#world.observer.failed(this, new Error(what));
+    const detail = `expected ${expectedCode}, but: ${error?.message ?? 'the server started'}`;
+    this.#world.observer.failed(this, new Error(detail));
     return false;
   }
 
-  #tellRefusal({ code, message }: CodedError): void {
-    const { refused, clock } = this.#world;
-    this.folder.noticed();
+  #reportRefusal({ code, message }: CodedError): void {
+    const { onStartRefused: refused, clock } = this.#world;
+    this.folder.markDetected();
     refused({ server: this.id, code: code as RaftErrorCode, message, at: clock.nowMs });
   }
 
-  #watch(actor: ServerActor, router: Router, isAlive: () => boolean): void {
-    const { observer, stepped } = this.#world;
+  #subscribe(actor: ServerActor, router: Router, isAlive: () => boolean): void {
+    const { observer, onStep: stepped } = this.#world;
     actor.steps$.subscribe((step) => {
       if (!isAlive()) return;
-      this.#noteDurable(step);
+      this.#trackDurableIndex(step);
       stepped(this.number, step);
-      if (this.#atStep.size > 0) for (const happen of this.#atStep) happen();
+      if (this.#stepHooks.size > 0) for (const hook of this.#stepHooks) hook();
     });
     actor.applied$.subscribe((applied) => isAlive() && observer.applied(this, applied));
     actor.events$.subscribe((event) => {
       const isRemoved = event.type === 'removed';
       if ((event.type !== 'failed' && !isRemoved) || !isAlive()) return;
       router.stop();
-      if (isRemoved) this.#end();
-      else this.#failed(event.error);
+      if (isRemoved) this.#endProcess();
+      else this.#handleFailure(event.error);
     });
   }
 
-  #noteDurable({ event, after }: Step): void {
-    this.known = after.context;
+  #trackDurableIndex({ event, after }: Step): void {
+    this.lastContext = after.context;
     if (event === undefined) this.durableIndex = after.context.log.lastIndex;
     else if (event.type === 'persisted' && event.lastIndex > 0) this.durableIndex = event.lastIndex;
   }
 
   /** Called before the process applies a command. */
-  applying(entry: AppliedEntry): void {
-    if (this.#atApply.size === 0) return this.#world.observer.executed(this, entry);
-    for (const happen of this.#atApply) happen();
+  beforeApply(entry: AppliedEntry): void {
+    if (this.#applyHooks.size === 0) return this.#world.observer.executed(this, entry);
+    for (const hook of this.#applyHooks) hook();
     throw new Error('out of memory');
   }
 
   /** Handles a server failure. Any cause other than a failed or corrupt disk is a violation. */
-  #failed(error: CodedError): void {
-    if (this.folder.isUnreadable(error.code)) {
-      this.#tellRefusal(error);
-      this.#end();
+  #handleFailure(error: CodedError): void {
+    if (this.folder.reportsCorruption(error.code)) {
+      this.#reportRefusal(error);
+      this.#endProcess();
       return;
     }
     if (error.code !== 'EIO') return this.#world.observer.failed(this, error);
-    if (this.troubles.fails) this.#hasFailed = true;
+    if (this.diskFaults.isFailing) this.#hasFailed = true;
     else this.kill()();
   }
 
   /** Ends the current process. Returns false if there was none. */
-  #end(): boolean {
+  #endProcess(): boolean {
     if (this.actor === undefined) return false;
     this.#incarnation++;
     this.#hasFailed = false;
     this.actor = undefined;
-    this.pace.end();
-    this.troubles.end();
+    this.scheduler.dropTasks();
+    this.diskFaults.dropStalledSyncs();
     this.#world.network.disconnect(this.number);
-    this.#world.lost([...this.waiting]);
+    this.#world.onOperationsLost([...this.waiting]);
     this.waiting.clear();
     return true;
   }

@@ -47,7 +47,7 @@ export interface Watch {
    */
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
   /** A client's command settled, or the client switched servers. */
-  client?(happening: ClientHappening): string | undefined;
+  client?(event: ClientHappening): string | undefined;
   /** A server has committed a snapshot to disk, either its own or one that it received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
@@ -72,7 +72,7 @@ export interface Watch {
    * A server has created, switched or deleted a log segment. `recovered` is the state that it would
    * recover after a power loss at this moment.
    */
-  folderCopied?(server: ServerId, found: Recovered): string | undefined;
+  folderCopied?(server: ServerId, recovered: Recovered): string | undefined;
   /** A starting server has truncated a torn write of `bytes` bytes at the end of its log. */
   tornTailCut?(server: ServerId, bytes: number): void;
   /**

@@ -8,12 +8,12 @@ import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Halves } from '../machines/quorum.js';
 
-interface Member {
+interface TrackedServer {
   /** The server's last context, even if it is down. */
-  readonly known: ServerContext | undefined;
+  readonly lastContext: ServerContext | undefined;
 }
 
-export class Members {
+export class MembershipTracker {
   /** The initial members. */
   readonly founders: readonly ServerId[];
   /** The latest configuration that any server has known to be committed. */
@@ -24,7 +24,7 @@ export class Members {
   }
 
   /** Called after each step. Leaders see every committed configuration, so none is missed. */
-  stepped({ configuration, commitIndex }: ServerContext): void {
+  onStep({ configuration, commitIndex }: ServerContext): void {
     if (configuration.index > this.#committed.index && configuration.index <= commitIndex) {
       this.#committed = configuration;
     }
@@ -34,16 +34,22 @@ export class Members {
    * Returns every voter set whose majority may be needed from here on: those of the committed
    * configuration, of later ones in the logs of `servers`, and the target of a pending change.
    */
-  halvesOf(servers: readonly Member[]): Halves {
-    const all = new Map([[this.#committed.index, [this.#committed]]]);
-    for (const { known } of servers) {
-      if (known === undefined || known.configuration.index <= this.#committed.index) continue;
-      for (const one of configurationsInForce(known)) {
-        if (one.index <= this.#committed.index) continue;
-        all.set(one.index, [...(all.get(one.index) ?? []), one]);
+  voterSetsOf(servers: readonly TrackedServer[]): Halves {
+    const byIndex = new Map([[this.#committed.index, [this.#committed]]]);
+    for (const { lastContext } of servers) {
+      if (lastContext === undefined || lastContext.configuration.index <= this.#committed.index)
+        continue;
+      for (const configuration of configurationsInForce(lastContext)) {
+        if (configuration.index <= this.#committed.index) continue;
+        byIndex.set(configuration.index, [
+          ...(byIndex.get(configuration.index) ?? []),
+          configuration,
+        ]);
       }
     }
-    const halves = [...all.values()].flat().flatMap(({ voters, wanted }) => [...voters, wanted]);
-    return halves.filter((half) => half.length > 0);
+    const voterSets = [...byIndex.values()]
+      .flat()
+      .flatMap(({ voters, wanted }) => [...voters, wanted]);
+    return voterSets.filter((voterSet) => voterSet.length > 0);
   }
 }

@@ -11,27 +11,27 @@ import type { VirtualClock } from './time/virtualClock.js';
 import type { Tracer } from './tracer.js';
 
 /** The server or client that an observation is attributed to. */
-interface Observed {
+interface EventSource {
   readonly number: number;
   readonly id: ServerId;
 }
 
 /** State machine digests are compared at every index that is a multiple of this. */
-const entriesPerLook = 16;
+const stateCheckInterval = 16;
 
 /** An invariant and its checker for this run. */
-interface Watching {
+interface LawChecker {
   readonly law: Law;
   readonly watch: Watch;
 }
 
-const readableMessages = {
+const readableMessagesLaw = {
   name: 'Readable Messages',
   sentence: 'No server sends what no server can read.',
 };
 
 /** No survivable disk fault may keep a server from starting. */
-const recovery = {
+const recoveryLaw = {
   name: 'Recovery',
   sentence:
     'A server that was killed starts again, with everything that its disk had synced; one whose ' +
@@ -41,31 +41,31 @@ const recovery = {
 export class Observer {
   readonly violations: Violation[] = [];
   readonly #clock: VirtualClock;
-  readonly #watches: readonly Watching[];
+  readonly #checkers: readonly LawChecker[];
   /** The checkers with a `step` or `applied` hook, filtered once because these are the hot path. */
-  readonly #steppers: readonly Watching[];
-  readonly #appliers: readonly Watching[];
+  readonly #stepCheckers: readonly LawChecker[];
+  readonly #applyCheckers: readonly LawChecker[];
   /** Whether any checker has a `stateSeen` hook. */
-  readonly #seesStates: boolean;
+  readonly #checksStates: boolean;
   /** Whether any checker has a `folderCopied` hook. */
-  readonly #seesFolders: boolean;
+  readonly #checksFolders: boolean;
   readonly #tracer: Tracer;
   readonly #digest = new Digest();
-  #events = 0;
+  #eventCount = 0;
 
   constructor(clock: VirtualClock, laws: readonly Law[], tracer: Tracer) {
     this.#clock = clock;
-    this.#watches = laws.map((law) => ({ law, watch: law.watch() }));
-    this.#steppers = this.#watches.filter(({ watch }) => watch.step !== undefined);
-    this.#appliers = this.#watches.filter(({ watch }) => watch.applied !== undefined);
-    this.#seesStates = this.#watches.some(({ watch }) => watch.stateSeen !== undefined);
-    this.#seesFolders = this.#watches.some(({ watch }) => watch.folderCopied !== undefined);
+    this.#checkers = laws.map((law) => ({ law, watch: law.watch() }));
+    this.#stepCheckers = this.#checkers.filter(({ watch }) => watch.step !== undefined);
+    this.#applyCheckers = this.#checkers.filter(({ watch }) => watch.applied !== undefined);
+    this.#checksStates = this.#checkers.some(({ watch }) => watch.stateSeen !== undefined);
+    this.#checksFolders = this.#checkers.some(({ watch }) => watch.folderCopied !== undefined);
     this.#tracer = tracer;
   }
 
   /** The number of messages, timers and disk completions delivered to servers. */
   get events(): number {
-    return this.#events;
+    return this.#eventCount;
   }
 
   get digest(): string {
@@ -74,40 +74,43 @@ export class Observer {
 
   /** The coverage counters of all invariants. */
   get sometimes(): Record<string, number> {
-    return Object.assign({}, ...this.#watches.map(({ watch }) => watch.sometimes));
+    return Object.assign({}, ...this.#checkers.map(({ watch }) => watch.sometimes));
   }
 
-  stepped(server: Observed, step: Step): void {
+  stepped(server: EventSource, step: Step): void {
     const { event } = step;
     if (event !== undefined && event.type !== 'ClientRequest' && event.type !== 'ReadRequest') {
-      this.#events++;
+      this.#eventCount++;
     }
     this.#digestStep(server, step);
     this.#tracer.stepped(server.id, step);
     if (event === undefined) return this.ask(server, (watch) => watch.started?.(server.id, step));
-    for (const { law, watch } of this.#steppers) {
-      this.#hold(law, server, () => watch.step!(server.id, step));
+    for (const { law, watch } of this.#stepCheckers) {
+      this.#runCheck(law, server, () => watch.step!(server.id, step));
     }
   }
 
   applied(server: SimulatedServer, applied: Applied): void {
     this.#digest.add(applied.entry.index);
     this.#digest.addBytes(applied.entry.bytes);
-    for (const { law, watch } of this.#appliers) {
-      this.#hold(law, server, () => watch.applied!(server.id, applied));
+    for (const { law, watch } of this.#applyCheckers) {
+      this.#runCheck(law, server, () => watch.applied!(server.id, applied));
     }
-    if (applied.entry.index % entriesPerLook === 0) this.#seeState(server);
+    if (applied.entry.index % stateCheckInterval === 0) this.#checkState(server);
   }
 
   /** A server's state machine is about to execute the command of this entry. */
-  executed(server: Observed, { index, term }: { readonly index: number; readonly term: number }) {
+  executed(
+    server: EventSource,
+    { index, term }: { readonly index: number; readonly term: number },
+  ) {
     this.ask(server, (watch) => watch.executed?.(server.id, index, term));
   }
 
   /** Reports a client event. */
-  client(happening: ClientHappening): void {
-    const { client: number } = happening;
-    this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(happening));
+  client(event: ClientHappening): void {
+    const { client: number } = event;
+    this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));
   }
 
   /** Reports how long the cluster took to commit after the last fault; undefined if it did not. */
@@ -128,53 +131,54 @@ export class Observer {
   /** Runs the final checks on the servers' states and the client history. */
   ended(history: readonly Operation[], servers: readonly SimulatedServer[]): void {
     // A paused server may have stopped halfway through applying an entry.
-    for (const server of servers) if (!server.isPaused) this.#seeState(server);
+    for (const server of servers) if (!server.isPaused) this.#checkState(server);
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.ended?.(history));
   }
 
   /** Reports that a server's data folder was damaged or replaced. */
-  folderReplaced({ id }: Observed, isAnotherStore: boolean): void {
-    for (const { watch } of this.#watches) watch.folderReplaced?.(id, isAnotherStore);
+  folderReplaced({ id }: EventSource, isAnotherStore: boolean): void {
+    for (const { watch } of this.#checkers) watch.folderReplaced?.(id, isAnotherStore);
   }
 
   /** Reports that a starting server has truncated a torn write at the end of its log. */
-  tornTailCut({ id }: Observed, bytes: number): void {
-    for (const { watch } of this.#watches) watch.tornTailCut?.(id, bytes);
+  tornTailCut({ id }: EventSource, bytes: number): void {
+    for (const { watch } of this.#checkers) watch.tornTailCut?.(id, bytes);
   }
 
   /** Reports a change of log segments. `recover` returns the state that a restart would recover. */
-  folderCopied(server: Observed, recover: () => Recovered): void {
-    if (!this.#seesFolders) return;
+  folderCopied(server: EventSource, recover: () => Recovered): void {
+    if (!this.#checksFolders) return;
     try {
-      const found = recover();
-      this.ask(server, (watch) => watch.folderCopied?.(server.id, found));
+      const recovered = recover();
+      this.ask(server, (watch) => watch.folderCopied?.(server.id, recovered));
     } catch (error) {
       this.failed(server, error as Error);
     }
   }
 
   /** Calls `check` on every invariant's checker, and attributes any violation to `server`. */
-  ask(server: Observed, about: (watch: Watch) => string | undefined): void {
-    for (const { law, watch } of this.#watches) {
-      this.#hold(law, server, () => about(watch));
+  ask(server: EventSource, check: (watch: Watch) => string | undefined): void {
+    for (const { law, watch } of this.#checkers) {
+      this.#runCheck(law, server, () => check(watch));
     }
   }
 
   /** Records a violation for a server that stopped by itself or failed to start. */
-  failed(server: Observed, error: Error): void {
-    if (!(error instanceof InvariantBroken)) return this.#broken(recovery, server, error.message);
-    const asserted = { name: error.law, sentence: 'A server asserted it of itself.' };
-    this.#broken(asserted, server, error.message);
+  failed(server: EventSource, error: Error): void {
+    if (!(error instanceof InvariantBroken))
+      return this.#recordViolation(recoveryLaw, server, error.message);
+    const assertedLaw = { name: error.law, sentence: 'A server asserted it of itself.' };
+    this.#recordViolation(assertedLaw, server, error.message);
   }
 
   /** Records a violation for a server that sent a message which cannot be decoded. */
-  unreadable(server: Observed, reason: string): void {
-    this.#broken(readableMessages, server, reason);
+  unreadable(server: EventSource, reason: string): void {
+    this.#recordViolation(readableMessagesLaw, server, reason);
   }
 
-  #seeState(server: SimulatedServer): void {
+  #checkState(server: SimulatedServer): void {
     const { id, actor } = server;
-    if (!this.#seesStates || actor === undefined || actor.isStopped) return;
+    if (!this.#checksStates || actor === undefined || actor.isStopped) return;
     const digest = new Digest();
     for (const bytes of actor.stateMachine.snapshot()) digest.addBytes(bytes);
     const state = digest.toString();
@@ -182,17 +186,17 @@ export class Observer {
   }
 
   /** Runs one check. A checker that throws counts as a violation. */
-  #hold(law: Law, server: Observed, asked: () => string | undefined): void {
+  #runCheck(law: Law, server: EventSource, check: () => string | undefined): void {
     let detail: string | undefined;
     try {
-      detail = asked();
+      detail = check();
     } catch (error) {
       detail = `the law threw: ${(error as Error).stack ?? String(error)}`;
     }
-    if (detail !== undefined) this.#broken(law, server, detail);
+    if (detail !== undefined) this.#recordViolation(law, server, detail);
   }
 
-  #digestStep({ number }: Observed, { event, after }: Step): void {
+  #digestStep({ number }: EventSource, { event, after }: Step): void {
     const { currentTerm, log, commitIndex } = after.context;
     const digest = this.#digest;
     digest.add(this.#clock.nowMs);
@@ -204,7 +208,11 @@ export class Observer {
     digest.add(commitIndex);
   }
 
-  #broken({ name, sentence }: Pick<Law, 'name' | 'sentence'>, server: Observed, detail: string) {
+  #recordViolation(
+    { name, sentence }: Pick<Law, 'name' | 'sentence'>,
+    server: EventSource,
+    detail: string,
+  ) {
     const { nowMs: at } = this.#clock;
     this.violations.push({ law: name, sentence, detail, at, server: server.id });
   }

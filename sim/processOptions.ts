@@ -11,38 +11,38 @@ import type { Clock } from '../actors/time/clock.js';
 import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
 import { serverRandom } from './chance.js';
-import { digestingSnapshots } from './digestingSnapshots.js';
+import { withSnapshotDigests } from './digestingSnapshots.js';
 import type { SectorDisk } from './disks/disk.js';
-import { type Mattered, tell } from './faults/lasting.js';
+import { type OnFaultEffect, reportMattered } from './faults/lasting.js';
 import type { LocalTime } from './time/localTime.js';
-import type { Pace } from './time/pace.js';
+import type { ProcessScheduler } from './time/pace.js';
 import { processClock } from './time/processClock.js';
-import type { World } from './world.js';
+import type { HostEnvironment } from './world.js';
 
 /** Segments are small, so that a run of a few seconds rolls over several times. */
-const segmentBytesDefault = 256 * 1024;
+const defaultSegmentBytes = 256 * 1024;
 
 /** Request timeout, in ms, including the wait for a leader. It is short because runs are short. */
-export const timeoutMs = 1_000;
+export const requestTimeoutMs = 1_000;
 
 /** Long-poll time of watch requests, shorter than in production because runs are short. */
-export const watches = { holdMs: 400 };
+export const watchOptions = { holdMs: 400 };
 
 /** The parts of a host that its processes use. */
-export interface Machine {
+export interface HostResources {
   readonly number: number;
   readonly id: ServerId;
   readonly disk: SectorDisk;
   readonly time: LocalTime;
-  readonly pace: Pace;
+  readonly scheduler: ProcessScheduler;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
-  readonly impatience: ReadonlySet<Mattered>;
+  readonly shortTimerFaults: ReadonlySet<OnFaultEffect>;
   /** Called before a command is applied. Throws to simulate the death of the process. */
-  applying(entry: AppliedEntry): void;
+  beforeApply(entry: AppliedEntry): void;
 }
 
 /** One process of a host. `number` is its incarnation. */
-export interface MachineProcess {
+export interface HostProcess {
   readonly number: number;
   readonly isAlive: () => boolean;
 }
@@ -55,25 +55,25 @@ interface ProcessClockAndCodec {
 
 /** Returns all server options except the transport. */
 export function processOptions<C, R>(
-  world: World<C, R>,
-  machine: Machine,
-  life: MachineProcess,
+  world: HostEnvironment<C, R>,
+  host: HostResources,
+  hostProcess: HostProcess,
 ): Omit<ServerActorOptions, 'transport' | 'clock' | 'encodeValue'> & ProcessClockAndCodec {
-  const { id, number, pace, time, impatience } = machine;
-  const { isAlive } = life;
+  const { id, number, scheduler, time, shortTimerFaults } = host;
+  const { isAlive } = hostProcess;
   const { sessionsMax, turns } = world.schedule;
-  const random = serverRandom(world.seed, number + life.number * 64);
-  const wake = (run: () => void) => pace.when('timers', () => isAlive() && run());
-  const plain = onBytes(world.stateMachine(id, { isSimulated: true }), world.codec);
+  const random = serverRandom(world.seed, number + hostProcess.number * 64);
+  const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
+  const bytesStateMachine = onBytes(world.stateMachine(id, { isSimulated: true }), world.codec);
   return {
     id,
     clusterId: 'simulated',
     servers: world.addresses,
-    stateMachine: told(plain, (entry) => isAlive() && machine.applying(entry)),
+    stateMachine: withApplyHook(bytesStateMachine, (entry) => isAlive() && host.beforeApply(entry)),
     encodeValue: (value) => world.codec.encode(value),
-    proposalTimeoutMs: timeoutMs,
-    store: machineStore(world, machine),
-    random: hurried(random, impatience),
+    proposalTimeoutMs: requestTimeoutMs,
+    store: hostStore(world, host),
+    random: withShortTimers(random, shortTimerFaults),
     clock: processClock(world.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
     settings: world.schedule.settings,
     sessionLimits: sessionsMax === undefined ? undefined : { sessionsMax },
@@ -85,48 +85,48 @@ export function processOptions<C, R>(
 /**
  * Creates a host's log store on its simulated disk, and reports its snapshots to the invariants.
  */
-export function machineStore<C, R>(
-  world: World<C, R>,
-  machine: Pick<Machine, 'id' | 'number' | 'disk'>,
+export function hostStore<C, R>(
+  world: HostEnvironment<C, R>,
+  host: Pick<HostResources, 'id' | 'number' | 'disk'>,
 ): LogStore {
-  const { segmentBytes = segmentBytesDefault, segmentRecordsMax } = world.schedule;
-  const { disk, id } = machine;
+  const { segmentBytes = defaultSegmentBytes, segmentRecordsMax } = world.schedule;
+  const { disk, id } = host;
   const store = walStore({ disk, segmentBytes, segmentRecordsMax });
-  return digestingSnapshots(store, (index, digest) =>
-    world.observer.ask(machine, (watch) => watch.snapshotPlaced?.(id, index, digest)),
+  return withSnapshotDigests(store, (index, digest) =>
+    world.observer.ask(host, (watch) => watch.snapshotPlaced?.(id, index, digest)),
   );
 }
 
 /** Wraps a transport so that messages sent during a pause leave when the process resumes. */
-export function pacedTransport(transport: Transport, pace: Pace): Transport {
+export function pausableTransport(transport: Transport, scheduler: ProcessScheduler): Transport {
   const send: Transport['send'] = (to, group, message) => {
-    if (!pace.isPaused) transport.send(to, group, message);
-    else pace.when('outputs', () => transport.send(to, group, message));
+    if (!scheduler.isPaused) transport.send(to, group, message);
+    else scheduler.dispatch('outputs', () => transport.send(to, group, message));
   };
   return { ...transport, send };
 }
 
 /** Makes every random timer draw return 0 while an `impatient` fault is active. */
-function hurried(random: Random, impatience: ReadonlySet<Mattered>): Random {
+function withShortTimers(random: Random, shortTimerFaults: ReadonlySet<OnFaultEffect>): Random {
   return {
     integer: (below, purpose) => {
       const drawn = random.integer(below, purpose);
-      if (drawn === 0 || impatience.size === 0 || !purpose.startsWith('timer.')) return drawn;
-      tell(impatience);
+      if (drawn === 0 || shortTimerFaults.size === 0 || !purpose.startsWith('timer.')) return drawn;
+      reportMattered(shortTimerFaults);
       return 0;
     },
   };
 }
 
 /** Wraps a state machine to call `beforeApply` for each command that it executes. */
-function told(
+function withApplyHook(
   stateMachine: BytesStateMachine,
-  applying: (entry: AppliedEntry) => void,
+  beforeApply: (entry: AppliedEntry) => void,
 ): BytesStateMachine {
   return {
     ...stateMachine,
     apply: (bytes, entry) => {
-      applying(entry);
+      beforeApply(entry);
       return stateMachine.apply(bytes, entry);
     },
   };

@@ -28,13 +28,13 @@ describe('a recording', () => {
     const steps = trace.filter((event) => event.type === 'step');
     const elected = steps.find(({ role }) => role === 'leader')!;
     expect(elected.event).toBe('RequestVoteResponse');
-    const story: string[] = [];
-    for (let at = steps.find(({ number }) => number === elected.cause); at !== undefined; ) {
-      story.unshift(`${at.server} ${at.event}`);
-      const { cause } = at;
-      at = steps.find(({ number }) => number === cause);
+    const causes: string[] = [];
+    for (let step = steps.find(({ number }) => number === elected.cause); step !== undefined; ) {
+      causes.unshift(`${step.server} ${step.event}`);
+      const { cause } = step;
+      step = steps.find(({ number }) => number === cause);
     }
-    expect(story).toEqual([
+    expect(causes).toEqual([
       's2 Restart',
       's2 timer.election',
       's1 PreVoteRequest',

@@ -47,7 +47,7 @@ export function resolveTarget<S extends SimulatedServer>(
     case 'follower':
       return followersOf(servers)[0];
     case 'candidate':
-      return servers.find((server) => /candidate/iu.test(roleIn(server) ?? ''));
+      return servers.find((server) => /candidate/iu.test(roleOfServer(server) ?? ''));
     case 'upToDate':
       return mostUpToDate(servers)[0];
     case 'onlyUpToDate': {
@@ -63,7 +63,7 @@ function followersOf<S extends SimulatedServer>(servers: readonly S[]): S[] {
   return servers.filter((server) => server.actor?.snapshot && !server.actor.isLeader);
 }
 
-function roleIn({ actor }: SimulatedServer): string | undefined {
+function roleOfServer({ actor }: SimulatedServer): string | undefined {
   const snapshot = actor?.snapshot;
   return snapshot === undefined ? undefined : roleOf(snapshot);
 }

@@ -28,16 +28,16 @@ describe('a run', () => {
   });
 
   it('is the same whether it runs at once, by single steps or in time slices', () => {
-    const whole = play(busy);
+    const uninterrupted = play(busy);
     const stepped = start(busy);
     while (stepped.nowMs < 1_000) stepped.step();
     stepped.runUntil(busy.forMs);
-    expect(stepped.result()).toEqual(whole);
+    expect(stepped.result()).toEqual(uninterrupted);
 
-    const inPieces = start(busy);
-    for (let ms = 0; ms <= busy.forMs; ms += 7) inPieces.runUntil(ms);
-    inPieces.runUntil(busy.forMs);
-    expect(inPieces.result()).toEqual(whole);
+    const sliced = start(busy);
+    for (let ms = 0; ms <= busy.forMs; ms += 7) sliced.runUntil(ms);
+    sliced.runUntil(busy.forMs);
+    expect(sliced.result()).toEqual(uninterrupted);
   });
 
   it('is the same whether a fault is injected midway or scheduled from the start', () => {
@@ -74,12 +74,12 @@ describe('a client request', () => {
   });
 
   it('is notDone without a leader, and a read returns the current state', () => {
-    const asked = [
+    const requests = [
       { at: 10, client: 0, command: 1 },
       { at: 1_000, client: 0 },
       { at: 1_100, client: 0, command: 1 },
     ];
-    const { history } = play({ ...benign(3, 2_000), load: asked });
+    const { history } = play({ ...benign(3, 2_000), load: requests });
     expect(history.map(({ outcome, output }) => [outcome, output])).toEqual([
       ['notDone', undefined],
       ['done', 0],
@@ -93,14 +93,14 @@ describe('every event', () => {
     const { trace } = record({ schedule: busy, seed: 1, stateMachine });
     const byNumber = new Map(trace.map((event) => [event.number, event]));
     expect(trace.length).toBeGreaterThan(200);
-    const beginning = new Set(['Restart', 'timer.election', 'fault', 'asked']);
+    const rootEvents = new Set(['Restart', 'timer.election', 'fault', 'asked']);
     for (const event of trace) {
       const { number, cause, at, type } = event;
       expect(cause).toBeLessThan(number);
-      const before = byNumber.get(cause);
-      const what = type === 'step' ? event.event : type;
-      if (before === undefined) expect([cause, beginning.has(what)], what).toEqual([0, true]);
-      else expect(before.at).toBeLessThanOrEqual(at);
+      const causeEvent = byNumber.get(cause);
+      const name = type === 'step' ? event.event : type;
+      if (causeEvent === undefined) expect([cause, rootEvents.has(name)], name).toEqual([0, true]);
+      else expect(causeEvent.at).toBeLessThanOrEqual(at);
     }
   });
 });

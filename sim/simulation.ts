@@ -38,22 +38,22 @@ import { jsonCodec } from '../actors/applying/stateMachine.js';
 import type { Step } from '../actors/serverActor.js';
 import { withGuardOutcomes } from '../machines/guardOutcomes.js';
 import { server as serverMachine } from '../machines/server.js';
-import { otherwise } from './chance.js';
+import { withSeedSalt } from './chance.js';
 import { Clients } from './clients/clients.js';
 import type { Deed, Fault, FaultWindow } from './faults/fault.js';
-import { Misfortunes } from './faults/faultScheduler.js';
+import { FaultScheduler } from './faults/faultScheduler.js';
 import type { Heal } from './faults/heal.js';
 import type { ForkOptions } from './forkOptions.js';
 import { Host } from './host.js';
-import { Members } from './members.js';
+import { MembershipTracker } from './members.js';
 import { Weather } from './network/activeFaults.js';
-import { type Crossing, Network } from './network/network.js';
+import { type MessageTransit, Network } from './network/network.js';
 import { Observer } from './observer.js';
-import { leaveAlone, type Quiet } from './quiet.js';
+import { type QuietRun, runQuietPeriod } from './quiet.js';
 import type { Operation, Refusal, Run, ServerView } from './run.js';
 import type { LoadItem } from './schedule.js';
 import type { SimulatedServer } from './simulatedServer.js';
-import type { Intervention, SimulationOptions, Surroundings } from './simulationOptions.js';
+import type { Intervention, SimulationInternals, SimulationOptions } from './simulationOptions.js';
 import { VirtualClock } from './time/virtualClock.js';
 import { Tracer } from './tracer.js';
 
@@ -62,18 +62,18 @@ export type { SimulationOptions } from './simulationOptions.js';
 export class Simulation<C = unknown, R = unknown> {
   readonly #options: SimulationOptions<C, R>;
   readonly #clock: VirtualClock;
-  readonly #weather = new Weather();
-  readonly #members: Members;
+  readonly #activeFaults = new Weather();
+  readonly #members: MembershipTracker;
   readonly #network: Network;
   readonly #hosts: readonly Host<C, R>[];
   readonly #observer: Observer;
   readonly #tracer: Tracer;
   readonly #clients: Clients<C, R>;
-  readonly #misfortunes: Misfortunes<C, R>;
+  readonly #faultScheduler: FaultScheduler<C, R>;
   readonly #detected: Refusal[] = [];
-  #steps = 0;
+  #stepCount = 0;
   readonly #interventions: Intervention<Simulation<C, R>>[] = [];
-  #isHandled = false;
+  #areInternalsExposed = false;
   /** The seed salt of a fork that diverges from its original run; 0 for none. */
   #future = 0;
 
@@ -83,11 +83,16 @@ export class Simulation<C = unknown, R = unknown> {
     this.#options = options;
     this.#clock = clock;
     const ids = Array.from({ length: schedule.servers }, (_, number) => `s${number + 1}`);
-    this.#members = new Members(ids.slice(0, schedule.founders));
-    const [weather, tracer] = [this.#weather, new Tracer(clock, options.onEvent)];
+    this.#members = new MembershipTracker(ids.slice(0, schedule.founders));
+    const [activeFaults, tracer] = [this.#activeFaults, new Tracer(clock, options.onEvent)];
     const observer = new Observer(clock, laws, tracer);
-    const network = new Network(clock, seed, weather, ids, schedule.deviations, (to, hear) =>
-      this.#hosts[to]!.whenRunning(hear),
+    const network = new Network(
+      clock,
+      seed,
+      activeFaults,
+      ids,
+      schedule.deviations,
+      (to, deliver) => this.#hosts[to]!.whenRunning(deliver),
     );
     network.meetings.areTold = schedule.founders !== undefined;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
@@ -101,11 +106,13 @@ export class Simulation<C = unknown, R = unknown> {
       addresses: Object.fromEntries(ids.map((id) => [id, id])),
       stateMachine,
       codec: options.codec ?? jsonCodec,
-      machine: this.#machine(),
-      stepped: (number: number, step: Step) => this.#stepped(this.#hosts[number]!, step),
-      did: (number: number, deed: Deed) => this.#misfortunes.did(this.#hosts[number]!, [deed]),
-      lost: (operations: readonly Operation<C, R>[]) => this.#clients.lost(operations),
-      refused: (refusal: Refusal) => this.#detected.push(refusal),
+      machine: this.#serverMachine(),
+      onStep: (number: number, step: Step) => this.#onStep(this.#hosts[number]!, step),
+      onTrigger: (number: number, trigger: Deed) =>
+        this.#faultScheduler.onTriggers(this.#hosts[number]!, [trigger]),
+      onOperationsLost: (operations: readonly Operation<C, R>[]) =>
+        this.#clients.markUnknown(operations),
+      onStartRefused: (refusal: Refusal) => this.#detected.push(refusal),
     };
     this.#network = network;
     this.#observer = observer;
@@ -114,20 +121,25 @@ export class Simulation<C = unknown, R = unknown> {
     const [machine, settings, hosts] = [options.clientMachine, schedule.clients, this.#hosts];
     const shared = { clock, seed, network, tracer };
     this.#clients = new Clients({ ...shared, servers: hosts, observer, settings, machine });
-    this.#misfortunes = new Misfortunes({ ...shared, hosts, weather, members: this.#members });
-    this.#begin();
+    this.#faultScheduler = new FaultScheduler({
+      ...shared,
+      hosts,
+      activeFaults,
+      members: this.#members,
+    });
+    this.#start();
   }
 
-  #stepped(host: Host<C, R>, step: Step): void {
-    this.#members.stepped(step.after.context);
+  #onStep(host: Host<C, R>, step: Step): void {
+    this.#members.onStep(step.after.context);
     this.#observer.stepped(host, step);
-    this.#misfortunes.stepped(host, step);
+    this.#faultScheduler.onStep(host, step);
   }
 
-  #begin(): void {
+  #start(): void {
     const { windows, load } = this.#options.schedule;
-    for (const host of this.#hosts) host.found();
-    for (const window of windows) this.#misfortunes.plan(window);
+    for (const host of this.#hosts) host.bootstrap();
+    for (const window of windows) this.#faultScheduler.schedule(window);
     for (const item of load) this.#clock.schedule(item.at, () => this.#clients.request(item));
   }
 
@@ -142,7 +154,7 @@ export class Simulation<C = unknown, R = unknown> {
 
   /** Direct access to the servers. Reading this property makes the run impossible to fork. */
   get servers(): readonly SimulatedServer<C, R>[] {
-    this.#isHandled = true;
+    this.#areInternalsExposed = true;
     return this.#hosts;
   }
 
@@ -150,10 +162,10 @@ export class Simulation<C = unknown, R = unknown> {
    * The clock, network and observer, for callers that add their own faults or clients. Reading this
    * property makes the run impossible to fork.
    */
-  get surroundings(): Surroundings {
-    this.#isHandled = true;
-    const [clock, weather] = [this.#clock, this.#weather];
-    return { clock, weather, network: this.#network, observer: this.#observer };
+  get surroundings(): SimulationInternals {
+    this.#areInternalsExposed = true;
+    const [clock, activeFaults] = [this.#clock, this.#activeFaults];
+    return { clock, weather: activeFaults, network: this.#network, observer: this.#observer };
   }
 
   /** The number of messages and bytes that servers have sent to each other. */
@@ -162,14 +174,14 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /** Sets a listener for every delivered message. */
-  set onDelivery(listener: ((crossing: Crossing) => void) | undefined) {
+  set onDelivery(listener: ((crossing: MessageTransit) => void) | undefined) {
     this.#network.onDelivery = listener;
   }
 
   /** Runs the next event. Returns false if there is none or an invariant is violated. */
   step(): boolean {
-    if (this.isBroken || !otherwise(this.#future, () => this.#clock.step())) return false;
-    this.#steps++;
+    if (this.isBroken || !withSeedSalt(this.#future, () => this.#clock.step())) return false;
+    this.#stepCount++;
     return !this.isBroken;
   }
 
@@ -183,14 +195,14 @@ export class Simulation<C = unknown, R = unknown> {
 
   /** Schedules a fault for the present or a later time. */
   inject(window: FaultWindow): void {
-    this.#intervene((simulation) => simulation.#misfortunes.plan(window));
+    this.#intervene((simulation) => simulation.#faultScheduler.schedule(window));
   }
 
   /** Starts a fault immediately. It lasts until the returned function is called. */
   begin(fault: Fault): Heal {
     const heals = new Map<Simulation<C, R>, Heal>();
     this.#intervene((simulation) => {
-      heals.set(simulation, simulation.#misfortunes.begin(fault));
+      heals.set(simulation, simulation.#faultScheduler.begin(fault));
     });
     return () => this.#intervene((simulation) => heals.get(simulation)!());
   }
@@ -207,13 +219,14 @@ export class Simulation<C = unknown, R = unknown> {
    * start. With a `future`, the copy continues with different random draws.
    */
   fork({ future = 0, ...options }: ForkOptions = {}): Simulation<C, R> {
-    if (this.#isHandled) throw new Error('a run whose servers were handed out cannot be forked');
+    if (this.#areInternalsExposed)
+      throw new Error('a run whose servers were handed out cannot be forked');
     const fork = new Simulation<C, R>({ ...this.#options, onEvent: undefined, ...options });
     for (const { steps, nowMs, apply } of this.#interventions) {
-      fork.#repeat(steps, nowMs);
+      fork.#replayTo(steps, nowMs);
       fork.#intervene(apply);
     }
-    fork.#repeat(this.#steps, this.nowMs);
+    fork.#replayTo(this.#stepCount, this.nowMs);
     if (future !== 0) fork.#intervene((simulation) => (simulation.#future = future));
     return fork;
   }
@@ -223,7 +236,7 @@ export class Simulation<C = unknown, R = unknown> {
    * `quietMs` and that all client operations settle.
    */
   leaveAlone(quietMs: number): void {
-    leaveAlone(this.#quiet(), quietMs);
+    runQuietPeriod(this.#quietRun(), quietMs);
   }
 
   /** Runs to the end of the schedule or the first violation. */
@@ -259,13 +272,13 @@ export class Simulation<C = unknown, R = unknown> {
       events,
       violations,
       history: this.#clients.history,
-      faults: this.#misfortunes.counts,
+      faults: this.#faultScheduler.counts,
       detected: [...this.#detected],
       sometimes,
     };
   }
 
-  #machine(): typeof serverMachine | undefined {
+  #serverMachine(): typeof serverMachine | undefined {
     const { machine, guards = false } = this.#options;
     if (!guards) return machine;
     return withGuardOutcomes(machine ?? serverMachine, ({ guard, holds }) =>
@@ -273,15 +286,15 @@ export class Simulation<C = unknown, R = unknown> {
     );
   }
 
-  #quiet(): Quiet<C, R> {
+  #quietRun(): QuietRun<C, R> {
     const [nowMs, isBroken] = [() => this.nowMs, () => this.isBroken];
     return {
       hosts: this.#hosts,
       members: this.#members,
-      weather: this.#weather,
+      activeFaults: this.#activeFaults,
       observer: this.#observer,
       clients: this.#clients,
-      misfortunes: this.#misfortunes,
+      faultScheduler: this.#faultScheduler,
       get nowMs() {
         return nowMs();
       },
@@ -289,18 +302,18 @@ export class Simulation<C = unknown, R = unknown> {
         return isBroken();
       },
       runUntil: (ms) => this.runUntil(ms),
-      intervene: (apply) => this.#intervene((one) => apply(one.#quiet())),
+      intervene: (apply) => this.#intervene((simulation) => apply(simulation.#quietRun())),
     };
   }
 
   #intervene(apply: (simulation: Simulation<C, R>) => void): void {
-    this.#interventions.push({ steps: this.#steps, nowMs: this.nowMs, apply });
-    otherwise(this.#future, () => apply(this));
+    this.#interventions.push({ steps: this.#stepCount, nowMs: this.nowMs, apply });
+    withSeedSalt(this.#future, () => apply(this));
   }
 
   /** Replays until this run has taken `steps` steps and reached `nowMs`. */
-  #repeat(steps: number, nowMs: number): void {
-    while (this.#steps < steps && this.step());
+  #replayTo(steps: number, nowMs: number): void {
+    while (this.#stepCount < steps && this.step());
     if (!this.isBroken) this.#clock.runUntil(nowMs);
   }
 }

@@ -6,10 +6,11 @@ import { benign } from './schedule.js';
 import type { Simulation } from './simulation.js';
 
 /** Runs until some server leads. */
-function elected(simulation: Simulation<number, number>): number {
-  const leads = () => simulation.view().findIndex(({ snapshot }) => isLeader(snapshot?.value));
-  while (leads() < 0) expect(simulation.step()).toBe(true);
-  return leads();
+function runUntilElected(simulation: Simulation<number, number>): number {
+  const leaderNumber = () =>
+    simulation.view().findIndex(({ snapshot }) => isLeader(snapshot?.value));
+  while (leaderNumber() < 0) expect(simulation.step()).toBe(true);
+  return leaderNumber();
 }
 
 function isLeader(value: unknown): boolean {
@@ -18,7 +19,7 @@ function isLeader(value: unknown): boolean {
 
 describe('a fault without effect', () => {
   const always = { at: 0, dur: busy.forMs };
-  const idle: readonly Fault[] = [
+  const harmlessFaults: readonly Fault[] = [
     { kind: 'partition', side: [5] },
     { kind: 'partition', side: [0, 1, 2] },
     { kind: 'loss', percent: 0 },
@@ -28,11 +29,11 @@ describe('a fault without effect', () => {
     { kind: 'slowDisk', server: 0, extraMs: 0 },
   ];
 
-  for (const fault of idle) {
+  for (const fault of harmlessFaults) {
     it(`changes nothing: ${JSON.stringify(fault)}`, () => {
-      const calm = { ...busy, windows: windows.slice(0, 2) };
-      const changed = play({ ...calm, windows: [{ ...always, fault }, ...calm.windows] });
-      expect(changed.digest).toBe(play(calm).digest);
+      const baseline = { ...busy, windows: windows.slice(0, 2) };
+      const changed = play({ ...baseline, windows: [{ ...always, fault }, ...baseline.windows] });
+      expect(changed.digest).toBe(play(baseline).digest);
       expect(changed.faults[fault.kind]!.fired).toBeGreaterThan(0);
     });
   }
@@ -59,13 +60,13 @@ describe('a fault', () => {
     const simulation = start({ ...benign(3, 3_000), load });
     simulation.runUntil(1_000);
     const before = simulation.view();
-    const leader = elected(simulation);
+    const leader = runUntilElected(simulation);
     simulation.inject({ at: 1_000, dur: 100, fault });
     simulation.runUntil(1_050);
     const down = simulation.view().flatMap(({ isUp }, server) => (isUp ? [] : [server]));
     simulation.runUntil(1_200);
     expect(simulation.view().every(({ isUp }) => isUp)).toBe(true);
-    return { down, leader, last: before.map((one) => one.snapshot!.context.log.lastIndex) };
+    return { down, leader, last: before.map((view) => view.snapshot!.context.log.lastIndex) };
   }
 
   it('targets a server by its number, modulo the cluster size', () => {
@@ -89,8 +90,8 @@ describe('a fault', () => {
     expect(downAfter({ kind: 'crash', server: 'onlyUpToDate' }).down).toEqual([]);
     const simulation = start({ ...benign(3, 3_000), load });
     simulation.runUntil(800);
-    const [left, other] = [0, 1, 2].filter((server) => server !== elected(simulation));
-    simulation.inject({ at: 800, dur: 500, fault: { kind: 'isolate', server: left! } });
+    const [isolated, other] = [0, 1, 2].filter((server) => server !== runUntilElected(simulation));
+    simulation.inject({ at: 800, dur: 500, fault: { kind: 'isolate', server: isolated! } });
     simulation.inject({ at: 1_000, dur: 50, fault: { kind: 'crash', server: 'onlyUpToDate' } });
     simulation.runUntil(1_010);
     expect(simulation.view().map(({ isUp }) => isUp)[other!]).toBe(false);
@@ -113,18 +114,18 @@ describe('a fault', () => {
   it('can be triggered by one server and target another', () => {
     const simulation = start({ ...benign(3, 3_000), load });
     simulation.runUntil(1_000);
-    const leader = elected(simulation);
+    const leader = runUntilElected(simulation);
     const fault: Fault = { kind: 'crash', server: 'leader' };
     simulation.inject({ at: 1_000, when: 'quorum', dur: 50, fault });
     const isDown = () => !simulation.view()[leader]!.isUp;
     while (!isDown()) expect(simulation.step()).toBe(true);
     // An entry that is durable on a majority survives, although no server knew it was committed.
     const others = simulation.view().filter((_, server) => server !== leader);
-    const lasts = others.map(({ snapshot }) => snapshot!.context.log.lastIndex);
-    expect(Math.max(...lasts)).toBeGreaterThan(others[0]!.snapshot!.context.commitIndex);
+    const lastIndexes = others.map(({ snapshot }) => snapshot!.context.log.lastIndex);
+    expect(Math.max(...lastIndexes)).toBeGreaterThan(others[0]!.snapshot!.context.commitIndex);
     simulation.runUntil(3_000);
     for (const { lastApplied } of simulation.view())
-      expect(lastApplied).toBeGreaterThanOrEqual(Math.max(...lasts));
+      expect(lastApplied).toBeGreaterThanOrEqual(Math.max(...lastIndexes));
   });
 
   it('can target the next server that votes, is elected, or commits', () => {
@@ -141,7 +142,7 @@ describe('a fault', () => {
         expect(simulation.step()).toBe(true);
         leader = Math.max(
           leader,
-          simulation.view().findIndex((v) => isLeader(v.snapshot?.value)),
+          simulation.view().findIndex((view) => isLeader(view.snapshot?.value)),
         );
       }
       if (server === 'voter') expect(leader).toBe(-1);
@@ -178,13 +179,13 @@ describe('a fault', () => {
   });
 
   it('that slows a disk delays the response by the same amount', () => {
-    const took = (slowDisksMs: readonly number[]) => {
+    const latencyMs = (slowDisksMs: readonly number[]) => {
       const schedule = { ...benign(1, 3_000), slowDisksMs };
       const item = { at: 2_000, client: 0, command: 1 };
       const [operation] = play({ ...schedule, load: [item] }).history;
       return operation!.returned! - operation!.called;
     };
-    expect(took([30]) - took([0])).toBeCloseTo(30);
-    expect(took([0])).toBeLessThan(2);
+    expect(latencyMs([30]) - latencyMs([0])).toBeCloseTo(30);
+    expect(latencyMs([0])).toBeLessThan(2);
   });
 });

@@ -36,7 +36,7 @@ export interface Intervention<S> {
 }
 
 /** The parts of a simulation other than its servers. */
-export interface Surroundings {
+export interface SimulationInternals {
   readonly clock: VirtualClock;
   readonly weather: Weather;
   readonly network: Network;

@@ -17,8 +17,8 @@ export interface SpaceTimeOptions {
 const laneWidth = 5;
 
 /** The character that draws a server's lane, by role. */
-const strokes = { follower: '│', preCandidate: '┆', candidate: '┊', leader: '┃' } as const;
-const down = ' ';
+const laneStrokes = { follower: '│', preCandidate: '┆', candidate: '┊', leader: '┃' } as const;
+const downStroke = ' ';
 
 /** One line of the diagram: its time, the drawn lanes and the caption beside them. */
 interface Line {
@@ -37,11 +37,11 @@ export function spaceTime(
   for (const event of trace) drawing.add(event);
   const { lines } = drawing;
   const shown = lines.slice(-linesMax);
-  const head = servers.map((id) => id.padEnd(laneWidth)).join('');
-  const left = lines.length - shown.length;
+  const header = servers.map((id) => id.padEnd(laneWidth)).join('');
+  const omitted = lines.length - shown.length;
   return [
-    `${'ms'.padStart(9)}  ${head}`.trimEnd(),
-    ...(left === 0 ? [] : [`${'...'.padStart(9)}  ${left} earlier lines`]),
+    `${'ms'.padStart(9)}  ${header}`.trimEnd(),
+    ...(omitted === 0 ? [] : [`${'...'.padStart(9)}  ${omitted} earlier lines`]),
     ...shown.map(({ at, lanes, text }) =>
       `${at.toFixed(1).padStart(9)}  ${lanes}${text}`.trimEnd(),
     ),
@@ -51,7 +51,7 @@ export function spaceTime(
 class Drawing {
   readonly lines: Line[] = [];
   readonly #servers: readonly ServerId[];
-  readonly #last = new Map<ServerId, StepEvent>();
+  readonly #lastSteps = new Map<ServerId, StepEvent>();
 
   constructor(servers: readonly ServerId[]) {
     this.#servers = servers;
@@ -60,80 +60,84 @@ class Drawing {
   add(event: TraceEvent): void {
     switch (event.type) {
       case 'step':
-        return this.#step(event);
+        return this.#addStep(event);
       case 'lost':
-        return this.#lost(event);
+        return this.#addLoss(event);
       case 'fault':
       case 'healed':
-        return this.#fault(event);
+        return this.#addFault(event);
       default:
-        return this.#client(event);
+        return this.#addClientEvent(event);
     }
   }
 
-  #step(event: StepEvent): void {
-    const before = this.#last.get(event.server);
-    this.#last.set(event.server, event);
-    const changes = changesOf(before, event);
+  #addStep(event: StepEvent): void {
+    const before = this.#lastSteps.get(event.server);
+    this.#lastSteps.set(event.server, event);
+    const changes = describeChanges(before, event);
     if (changes.length === 0) return;
-    const said = `${event.event}: ${changes.join(', ')}`;
-    this.#say(event.at, said, event.from, event.server, event.role === 'leader' ? '◆' : '●');
+    const caption = `${event.event}: ${changes.join(', ')}`;
+    this.#addLine(event.at, caption, event.from, event.server, event.role === 'leader' ? '◆' : '●');
   }
 
   /**
    * Lost AppendEntries messages are omitted: most are heartbeats, and they would flood the diagram.
    */
-  #lost({ at, from, to, event }: LossEvent): void {
+  #addLoss({ at, from, to, event }: LossEvent): void {
     if (event.startsWith('AppendEntries')) return;
-    this.#say(at, `${event} is lost`, from, to, '×');
+    this.#addLine(at, `${event} is lost`, from, to, '×');
   }
 
-  #fault({ type, at, fault, server }: FaultEvent): void {
-    const ends = ['crash', 'kill', 'wipe', 'swap'].includes(fault.kind);
-    if (type === 'fault' && ends && server !== undefined) this.#last.delete(server);
+  #addFault({ type, at, fault, server }: FaultEvent): void {
+    const stopsServer = ['crash', 'kill', 'wipe', 'swap'].includes(fault.kind);
+    if (type === 'fault' && stopsServer && server !== undefined) this.#lastSteps.delete(server);
     const mark = type === 'fault' ? '↯' : '○';
-    const said = `${type === 'fault' ? 'FAULT' : 'healed:'} ${wordsOf(fault)}`;
-    this.#say(at, said, undefined, server, mark);
+    const caption = `${type === 'fault' ? 'FAULT' : 'healed:'} ${describeFault(fault)}`;
+    this.#addLine(at, caption, undefined, server, mark);
   }
 
-  #client({ type, at, client, input, outcome, output }: ClientEvent): void {
-    const what = input === undefined ? 'a read' : valueText(input);
-    const answer = output === undefined ? '' : ` ${valueText(output)}`;
-    const said =
+  #addClientEvent({ type, at, client, input, outcome, output }: ClientEvent): void {
+    const inputText = input === undefined ? 'a read' : valueText(input);
+    const outputText = output === undefined ? '' : ` ${valueText(output)}`;
+    const caption =
       type === 'asked'
-        ? `client ${client} requests ${what}`
-        : `client ${client}: ${outcome}${answer}`;
-    this.#say(at, said, undefined, undefined, '');
+        ? `client ${client} requests ${inputText}`
+        : `client ${client}: ${outcome}${outputText}`;
+    this.#addLine(at, caption, undefined, undefined, '');
   }
 
-  #say(
+  #addLine(
     at: number,
     text: string,
     from: ServerId | undefined,
     to: ServerId | undefined,
     mark: string,
   ): void {
-    const [begin, end] = [from, to].map((id) => this.#servers.indexOf(id ?? '') * laneWidth);
+    const [fromColumn, toColumn] = [from, to].map(
+      (id) => this.#servers.indexOf(id ?? '') * laneWidth,
+    );
     const lanes = this.#servers.map((id) => this.#stroke(id).padEnd(laneWidth));
     const cells = lanes.join('').split('');
-    if (begin! >= 0 && end! >= 0 && begin !== end) {
-      const [left, right] = [Math.min(begin!, end!), Math.max(begin!, end!)];
-      for (let at = left + 1; at < right; at++) cells[at] = cells[at] === ' ' ? '─' : '┼';
-      cells[begin!] = begin! < end! ? '├' : '┤';
-      cells[begin! < end! ? end! - 1 : end! + 1] = begin! < end! ? '▷' : '◁';
+    if (fromColumn! >= 0 && toColumn! >= 0 && fromColumn !== toColumn) {
+      const [left, right] = [Math.min(fromColumn!, toColumn!), Math.max(fromColumn!, toColumn!)];
+      for (let column = left + 1; column < right; column++)
+        cells[column] = cells[column] === ' ' ? '─' : '┼';
+      cells[fromColumn!] = fromColumn! < toColumn! ? '├' : '┤';
+      cells[fromColumn! < toColumn! ? toColumn! - 1 : toColumn! + 1] =
+        fromColumn! < toColumn! ? '▷' : '◁';
     }
-    if (end! >= 0 && mark !== '') cells[end!] = mark;
+    if (toColumn! >= 0 && mark !== '') cells[toColumn!] = mark;
     this.lines.push({ at, lanes: cells.join(''), text });
   }
 
   #stroke(id: ServerId): string {
-    const last = this.#last.get(id);
-    return last === undefined ? down : strokes[last.role as keyof typeof strokes];
+    const last = this.#lastSteps.get(id);
+    return last === undefined ? downStroke : laneStrokes[last.role as keyof typeof laneStrokes];
   }
 }
 
 /** Describes what a step changed. */
-function changesOf(before: StepEvent | undefined, after: StepEvent): string[] {
+function describeChanges(before: StepEvent | undefined, after: StepEvent): string[] {
   const changes: string[] = [];
   const { role, term, votedFor, lastIndex, commitIndex } = after;
   if (before === undefined) {
@@ -152,7 +156,7 @@ function changesOf(before: StepEvent | undefined, after: StepEvent): string[] {
 }
 
 /** Formats a fault, for example as `delay percent 30 maxMs 40`. */
-function wordsOf({ kind, ...rest }: Fault): string {
+function describeFault({ kind, ...rest }: Fault): string {
   const parts = Object.entries(rest).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
   return [kind, ...parts].join(' ').replaceAll('"', '');
 }

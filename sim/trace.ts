@@ -3,7 +3,7 @@ import type { ServerId } from '../machines/entry.js';
 import type { Fault } from './faults/fault.js';
 
 /** The fields that all trace events share. */
-interface Happened {
+interface TraceEventBase {
   /** Sequence number, starting at 1. */
   readonly number: number;
   /** The number of the event that caused this one; 0 if there is none. */
@@ -19,7 +19,7 @@ export interface GuardAnswer {
 }
 
 /** A server processed an event. The fields show its state afterwards. */
-export interface StepEvent extends Happened {
+export interface StepEvent extends TraceEventBase {
   readonly type: 'step';
   readonly server: ServerId;
   /** The type of the message, timer, disk completion or request; `Restart` after a start. */
@@ -36,7 +36,7 @@ export interface StepEvent extends Happened {
 }
 
 /** A message was lost. */
-export interface LossEvent extends Happened {
+export interface LossEvent extends TraceEventBase {
   readonly type: 'lost';
   readonly from: ServerId;
   readonly to: ServerId;
@@ -44,7 +44,7 @@ export interface LossEvent extends Happened {
 }
 
 /** A fault started or healed. */
-export interface FaultEvent extends Happened {
+export interface FaultEvent extends TraceEventBase {
   readonly type: 'fault' | 'healed';
   /** The sequence number of the fault in its run, starting at 1. */
   readonly count: number;
@@ -54,7 +54,7 @@ export interface FaultEvent extends Happened {
 }
 
 /** A client issued an operation (`asked`) or learned its outcome (`settled`). */
-export interface ClientEvent extends Happened {
+export interface ClientEvent extends TraceEventBase {
   readonly type: 'asked' | 'settled';
   readonly client: number;
   /** The index of the operation in the history. */

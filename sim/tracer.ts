@@ -8,12 +8,12 @@ import type { VirtualClock } from './time/virtualClock.js';
 import type { GuardAnswer, TraceEvent } from './trace.js';
 
 /** A trace event without the fields that the tracer fills in. */
-type Untimed<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
+type EventFields<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
 
 export class Tracer {
   readonly #clock: VirtualClock;
   readonly #listener: ((event: TraceEvent) => void) | undefined;
-  #events = 0;
+  #eventCount = 0;
   /** The guard results since the last step. */
   readonly #guards: GuardAnswer[] = [];
 
@@ -22,16 +22,16 @@ export class Tracer {
     this.#listener = listener;
   }
 
-  guard(answer: GuardAnswer): void {
-    this.#guards.push(answer);
+  guard(guardResult: GuardAnswer): void {
+    this.#guards.push(guardResult);
   }
 
   stepped(server: ServerId, { event, after }: Step): void {
-    const cause = this.#happens();
+    const cause = this.#beginEvent();
     if (this.#listener === undefined) return;
     const { currentTerm, votedFor, log, commitIndex } = after.context;
     const guards = this.#guards.splice(0);
-    this.#tell(cause, {
+    this.#emit(cause, {
       type: 'step',
       server,
       event: event?.type ?? 'Restart',
@@ -47,39 +47,39 @@ export class Tracer {
 
   lost(from: ServerId, to: ServerId, event: string): void {
     // A loss causes no further events, so it does not become the clock's origin.
-    this.#events++;
-    this.#tell(this.#clock.origin, { type: 'lost', from, to, event });
+    this.#eventCount++;
+    this.#emit(this.#clock.origin, { type: 'lost', from, to, event });
   }
 
   fault(type: 'fault' | 'healed', count: number, fault: Fault, server: ServerId | undefined): void {
-    const cause = this.#happens();
-    this.#tell(cause, { type, count, fault, ...(server !== undefined && { server }) });
+    const cause = this.#beginEvent();
+    this.#emit(cause, { type, count, fault, ...(server !== undefined && { server }) });
   }
 
-  asked(operation: number, { client, input }: Operation): void {
-    const cause = this.#happens();
-    this.#tell(cause, { type: 'asked', client, operation, ...(input !== undefined && { input }) });
+  requested(operation: number, { client, input }: Operation): void {
+    const cause = this.#beginEvent();
+    this.#emit(cause, { type: 'asked', client, operation, ...(input !== undefined && { input }) });
   }
 
   settled(operation: number, { client, output, outcome }: Operation): void {
-    const answer = output === undefined ? {} : { output };
-    this.#events++;
-    this.#tell(this.#clock.origin, { type: 'settled', client, operation, outcome, ...answer });
+    const outputField = output === undefined ? {} : { output };
+    this.#eventCount++;
+    this.#emit(this.#clock.origin, { type: 'settled', client, operation, outcome, ...outputField });
   }
 
   /**
    * Numbers a new event and makes it the cause of all that is scheduled next. Returns its own
    * cause.
    */
-  #happens(): number {
+  #beginEvent(): number {
     const cause = this.#clock.origin;
-    this.#clock.origin = ++this.#events;
+    this.#clock.origin = ++this.#eventCount;
     return cause;
   }
 
-  #tell(cause: number, event: Untimed<TraceEvent>): void {
+  #emit(cause: number, event: EventFields<TraceEvent>): void {
     if (this.#listener === undefined) return;
     const at = this.#clock.nowMs;
-    this.#listener({ number: this.#events, cause, at, ...event } as TraceEvent);
+    this.#listener({ number: this.#eventCount, cause, at, ...event } as TraceEvent);
   }
 }

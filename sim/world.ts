@@ -11,7 +11,7 @@ import type { Operation, Refusal } from './run.js';
 import type { Schedule } from './schedule.js';
 import type { VirtualClock } from './time/virtualClock.js';
 
-export interface World<C, R> {
+export interface HostEnvironment<C, R> {
   readonly clock: VirtualClock;
   readonly seed: number;
   readonly schedule: Schedule<C>;
@@ -22,11 +22,11 @@ export interface World<C, R> {
   readonly codec: Codec;
   readonly machine: typeof serverMachine | undefined;
   /** Called after each step of a server. */
-  readonly stepped: (server: number, step: Step) => void;
+  readonly onStep: (server: number, step: Step) => void;
   /** Reports a fault trigger that cannot be derived from a step. */
-  readonly did: (server: number, deed: Deed) => void;
+  readonly onTrigger: (server: number, trigger: Deed) => void;
   /** Reports the operations that were pending in a process that died. */
-  readonly lost: (operations: readonly Operation<C, R>[]) => void;
+  readonly onOperationsLost: (operations: readonly Operation<C, R>[]) => void;
   /** Reports that a process correctly refused to start. */
-  readonly refused: (refusal: Refusal) => void;
+  readonly onStartRefused: (refusal: Refusal) => void;
 }

@@ -4,7 +4,7 @@ import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
 import { campaignLines } from './campaignReport.js';
 
-/** One run of one server, with more to say of it. */
+/** Returns a campaign of one run with one server, with `overrides` applied. */
 function played(more: Partial<Campaign> = {}): Campaign {
   const [first] = campaign({
     schedules: schedules({ servers: 1, forMs: 100 }),
@@ -13,8 +13,8 @@ function played(more: Partial<Campaign> = {}): Campaign {
   return { ...first!, ...more };
 }
 
-describe('what is said of a campaign', () => {
-  it('counts one run as one', () => {
+describe('the report of a campaign', () => {
+  it('uses the singular for one run', () => {
     const broken = { 'Log Matching': 1, Progress: 2 };
     const lines = campaignLines(played({ ok: false, broken }), 1_000);
     expect(lines[0]).toMatch(/^1 run, /u);
@@ -22,7 +22,7 @@ describe('what is said of a campaign', () => {
     expect(lines).toContain('Progress: broken by 2 runs');
   });
 
-  it('names what had to be seen, and was not, apart from what was', () => {
+  it('lists missed coverage separately', () => {
     const sometimes = { 'a leader was elected': 1_200, 'a session had expired': 0 };
     const lines = campaignLines(played({ sometimes, missed: ['a session had expired'] }), 1);
     const at = lines.indexOf('Never seen:');

@@ -1,4 +1,4 @@
-/** What `simulate` and `replay` say of runs: to people, and as JSON. */
+/** Formats the results of `simulate` and `replay`, as text and as JSON. */
 import type { Campaign, Case, Failure } from '../../properties/search/campaign.js';
 import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
@@ -7,19 +7,19 @@ import { textTable } from '../terminal/textTable.js';
 import type { CampaignScope } from './campaignScope.js';
 import { transitionLines } from './transitionReport.js';
 
-/** The exit codes of commands that hold laws against runs. */
+/** The exit codes of the commands that check invariants. */
 export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 
-/** The name under which an undecided check breaks. */
+/** The invariant name under which an undecided linearizability check is reported. */
 const undecided = 'Linearizability (undecided)';
 
-/** The exit code for runs that broke these laws. */
+/** Returns the exit code for these violated invariants. */
 export function verdictCode(broken: readonly string[]): number {
   if (broken.length === 0) return verdictCodes.held;
   return broken.every((law) => law === undecided) ? verdictCodes.undecided : verdictCodes.broken;
 }
 
-/** The result of a campaign as it is written down; `docs/formats.md` describes it. */
+/** The JSON result of a campaign; `docs/formats.md` describes it. */
 export interface CampaignResult extends Omit<Campaign, 'failures'> {
   readonly scope: CampaignScope;
   readonly wallMs: number;
@@ -40,7 +40,7 @@ export function campaignResult(
   return { ...counts, scope, wallMs: Math.round(wallMs), violations };
 }
 
-/** The campaign that was written down so. */
+/** Converts a JSON result back to a campaign. */
 export function campaignOf({ violations, ...result }: CampaignResult): Campaign {
   const { wallMs: _, scope: __, ...counts } = result;
   const failures = violations.map(({ run, schedule, seed, ...violation }) => ({
@@ -51,28 +51,28 @@ export function campaignOf({ violations, ...result }: CampaignResult): Campaign 
   return { ...counts, failures };
 }
 
-/** The result of one run, as `replay --json` ends with. */
+/** Returns the result of one run, which is the last line of `replay --json`. */
 export function runResult(seed: number, run: Run) {
   const { ok, digest, virtualMs, events, violations, faults, sometimes, detected } = run;
   return { ok, seed, virtualMs, events, digest, violations, faults, sometimes, detected };
 }
 
-/** What came of one run. */
+/** Summarizes one run. */
 export function runLines({ ok, virtualMs, events, digest, violations, detected }: Run): string[] {
   return [
     ...violations.slice(0, 1).flatMap(violationLines),
     ...detected.map(({ at, server, message }) => `${server} refused at ${at} ms: ${message}`),
-    `${ok ? 'every law held' : 'a law was broken'}; ${number(virtualMs)} virtual ms, ` +
-      `${number(events)} events, digest ${digest}`,
+    `${ok ? 'all invariants held' : 'an invariant was violated'}; ${number(virtualMs)} ` +
+      `virtual ms, ${number(events)} events, digest ${digest}`,
   ];
 }
 
-/** The law first, and its sentence. */
+/** Formats a violation: the invariant and its statement, then the time, server and detail. */
 export function violationLines({ law, sentence, detail, at, server }: Violation): string[] {
   return [`${law}: ${sentence}`, `Broken at ${at} ms by ${server}: ${detail}`];
 }
 
-/** A campaign in a line, as it goes on. */
+/** Formats the progress of a campaign in one line. */
 export function progressLine(campaign: Campaign, runs: number | undefined, wallMs: number): string {
   const { events, virtualMs, faults } = campaign;
   const fired = Object.values(faults).reduce((sum, count) => sum + count.fired, 0);
@@ -89,7 +89,7 @@ export function progressLine(campaign: Campaign, runs: number | undefined, wallM
   return parts.join(', ');
 }
 
-/** What a campaign tried and found, in full. */
+/** Formats the full report of a campaign. */
 export function campaignLines(campaign: Campaign, wallMs: number): string[] {
   const { faults, missed, broken } = campaign;
   const idle = neverMattered(faults);
@@ -98,32 +98,32 @@ export function campaignLines(campaign: Campaign, wallMs: number): string[] {
       `digest ${campaign.digest}`,
     '',
     ...faultTable(faults),
-    ...(idle.length === 0 ? [] : [`Faults that never made a difference: ${idle.join(', ')}`]),
+    ...(idle.length === 0 ? [] : [`Faults that never had an effect: ${idle.join(', ')}`]),
     '',
     ...sometimesTable(campaign),
     ...(missed.length === 0 ? [] : ['Never seen:', ...missed.map((what) => `  ${what}`)]),
     '',
     ...transitionLines(campaign.transitions),
     ...(campaign.ok
-      ? ['Every law held.']
+      ? ['All invariants held.']
       : Object.entries(broken).map(
           ([law, count]) => `${law}: broken by ${countText(count, 'run')}`,
         )),
   ];
 }
 
-/** Where a failure was written, if it was, and how to see it again. */
+/** Formats a failure, the folder of its report, and the command that replays it. */
 export function failureLines({ violation, run }: Failure, folder: string | Error): string[] {
   if (folder instanceof Error) return [...violationLines(violation), `Found by run ${run}.`];
   return [
     ...violationLines(violation),
-    `Found by run ${run}. Look through it, event by event: ${folder}/page.html`,
-    `Schedule, trace, history and a picture are in ${folder}; to play it again:`,
+    `Found by run ${run}. To step through it, open ${folder}/page.html`,
+    `The schedule, trace, history and a diagram are in ${folder}. To replay it:`,
     `  npx raftchart replay ${folder}/schedule.json`,
   ];
 }
 
-/** The kinds of fault that struck, and changed nothing. */
+/** Returns the fault kinds that were injected but never had an effect. */
 export function neverMattered(faults: Readonly<Record<string, FaultCount>>): string[] {
   return Object.keys(faults).filter((kind) => faults[kind]!.mattered === 0);
 }
@@ -144,7 +144,7 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
   );
 }
 
-/** What was missed stands apart, below. */
+/** Formats the coverage counters, except the missed ones, which are listed separately. */
 function sometimesTable({ sometimes, missed }: Campaign): string[] {
   const seen = Object.entries(sometimes).filter(([what]) => !missed.includes(what));
   return textTable(
@@ -156,7 +156,7 @@ function sometimesTable({ sometimes, missed }: Campaign): string[] {
   );
 }
 
-/** With commas between thousands. */
+/** Formats a number with thousands separators. */
 function number(value: number, digits = 0): string {
   return value.toLocaleString('en-US', {
     minimumFractionDigits: digits,

@@ -1,6 +1,6 @@
 /**
- * What a campaign was asked to try. The results of its shards say so, that nobody puts together
- * what does not belong together; and on it depends what has to have been seen.
+ * The options that define a campaign. Each shard's result records them, so that `merge` can reject
+ * results of different campaigns. They also decide whether full coverage is required.
  */
 
 import { manyRuns } from '../../properties/laws/required.js';
@@ -10,20 +10,20 @@ import type { FaultKind } from '../../sim/faults/fault.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** Which part of a campaign: the `index`th of so many, from 0 on. */
+/** Part `index` of a campaign that is split into `of` parts, counted from 0. */
 export interface Shard {
   readonly index: number;
   readonly of: number;
 }
 
 export interface CampaignScope {
-  /** Of all shards together. */
+  /** The total over all shards. */
   readonly runs: number;
   readonly shard: Shard;
-  /** Cluster sizes and kinds of faults, if not all. */
+  /** Cluster sizes and fault kinds, if restricted. */
   readonly servers?: readonly number[];
   readonly faults?: readonly FaultKind[];
-  /** The digest of the schedule that every run played, if they were not drawn. */
+  /** The digest of the schedule, if all runs used the same one. */
   readonly schedule?: string;
 }
 
@@ -33,7 +33,7 @@ interface Asked extends Omit<CampaignScope, 'shard' | 'schedule'> {
   readonly shard?: Shard;
 }
 
-/** The scope of these options, and of the schedule that is played, if there is one. */
+/** Returns the scope for these options and the fixed schedule, if there is one. */
 export function scopeOf(options: Asked, schedule: Schedule<number> | undefined): CampaignScope {
   const { runs, shard = whole, servers, faults } = options;
   if (schedule === undefined) {
@@ -45,13 +45,12 @@ export function scopeOf(options: Asked, schedule: Schedule<number> | undefined):
 }
 
 /**
- * Whether a campaign of many runs, under everything that there is, has seen what it must; if not,
- * it says so.
+ * Returns false, and prints an error, if a large unrestricted campaign missed required coverage.
  */
 export function isTried({ runs, missed }: Campaign, scope: CampaignScope): boolean {
   const { servers, faults, schedule } = scope;
   const isNarrow = [servers, faults, schedule].some((one) => one !== undefined);
   if (runs < manyRuns || missed.length === 0 || isNarrow) return true;
-  console.error(`raftchart: ${runs} runs have not tried what they must: ${missed.join('; ')}`);
+  console.error(`raftchart: ${runs} runs missed required coverage: ${missed.join('; ')}`);
   return false;
 }

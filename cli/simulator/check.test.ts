@@ -23,7 +23,7 @@ afterEach(() => {
 
 const kv: CheckOptions = { model: 'kv' };
 
-/** The exit code that it sets, or that of its refusal, and what that says. */
+/** Runs the command. Returns its exit code, together with the message if it refuses. */
 async function checked(path: string, options = kv): Promise<unknown> {
   try {
     await check(path, options);
@@ -46,23 +46,23 @@ const first = { client: 0, input: put, called: 0, returned: 1, outcome: 'done' }
 const good = { client: 1, input: get, output: 'a', called: 2, returned: 3, outcome: 'done' };
 const open = { client: 2, input: put, called: 2, outcome: 'unknown' };
 
-describe('the command check', () => {
-  it('ends with 0 for a history that holds', async () => {
+describe('raftchart check', () => {
+  it('exits with 0 for a linearizable history', async () => {
     expect(await checked(fileOf(first, open, good), kv)).toBe(0);
     expect(printed).toEqual(['linearizable: 3 operations, 1 of them unknown']);
   });
 
-  it('ends with 1 for one that does not, and says why', async () => {
+  it('exits with 1 for a violation, and explains it', async () => {
     expect(await checked(fileOf(first, { ...good, output: null }), kv)).toBe(1);
     expect(printed[0]).toBe(
-      'violated: Key "x": {"type":"get","key":"x"} of client 1 from 2 to 3 ms answered null. ' +
-        'After the longest order found, 1 of 2 operations, it would be "a", ' +
-        'and nothing that may still come before it explains its answer.',
+      'violated: Key "x": {"type":"get","key":"x"} of client 1 from 2 to 3 ms returned ' +
+        'null. After the longest valid order (1 of 2 operations), it would be "a", and no ' +
+        'operation that could still precede it explains its result.',
     );
-    expect(printed.slice(1).join()).toMatch(/line 1: .*put.*What does not fit.*line 2: .*get/u);
+    expect(printed.slice(1).join()).toMatch(/line 1: .*put.*cannot follow.*line 2: .*get/u);
   });
 
-  it('refuses with 2 a file that is no history, in one line', async () => {
+  it('exits with 2 and one line for an invalid history', async () => {
     const path = fileOf(first, { ...good, outcome: 'ok' });
     const flaw = 'outcome is "ok", and has to be one of done, notDone, unknown';
     const line = `${path}, line 2: ${flaw}; docs/formats.md describes the format`;
@@ -70,7 +70,7 @@ describe('the command check', () => {
     expect(printed).toEqual([]);
   });
 
-  it('reads a list of operations as well, and says where it is wrong', async () => {
+  it('also reads a JSON array, and locates errors in it', async () => {
     const path = join(folder, 'list.json');
     const checkedList = (...operations: object[]) => {
       writeFileSync(path, JSON.stringify(operations, null, 2));
@@ -85,7 +85,7 @@ describe('the command check', () => {
     expect(await checkedList()).toEqual([2, expect.stringContaining('the history is empty')]);
   });
 
-  it('refuses with 2 a file that is not there, or is no text', async () => {
+  it('exits with 2 for a missing or binary file', async () => {
     const none = join(folder, 'none');
     const remedy = 'name a file that can be read';
     expect(await checked(none)).toEqual([2, `${none}: there is no such file; ${remedy}`]);
@@ -96,7 +96,7 @@ describe('the command check', () => {
     expect(await checked(bytes)).toEqual([2, line]);
   });
 
-  it('refuses with 2 a file that is too large, without reading it', async () => {
+  it('exits with 2 for a file that is too large, without reading it', async () => {
     const path = join(folder, 'large');
     writeFileSync(path, '');
     truncateSync(path, 2 ** 33);
@@ -104,12 +104,12 @@ describe('the command check', () => {
     expect(await checked(path)).toEqual([2, line]);
   });
 
-  it('ends with 3 where it was given up', async () => {
+  it('exits with 3 if the check is undecided', async () => {
     expect(await checked(fileOf(first, good), { ...kv, states: 1 })).toBe(3);
-    expect(printed[0]).toContain('undecided: given up after 1 configurations');
+    expect(printed[0]).toContain('undecided: gave up after 1 configurations');
   });
 
-  it('prints the verdict as JSON where it is asked to', async () => {
+  it('prints the verdict as JSON with --json', async () => {
     await checked(fileOf(first, good), { ...kv, json: true });
     expect(JSON.parse(printed[0]!)).toEqual({ verdict: 'linearizable', order: [0, 1] });
   });
@@ -121,7 +121,7 @@ describe('the command check', () => {
     expect(await checked(fileOf(write, { ...read, output: 2 }), { model: 'register' })).toBe(1);
   });
 
-  it('checks transactions over lists, and names what is wrong', async () => {
+  it('checks transactions over lists, and names the anomaly', async () => {
     const append = { type: 'append', key: 'x', value: 1 };
     const steps = { ...first, input: { steps: [append] }, output: [null] };
     const read = { ...good, input: { steps: [{ type: 'read', key: 'x' }] }, output: [[1]] };
@@ -139,7 +139,7 @@ describe('the command check', () => {
     ]);
     const [code, line] = (await checked(fileOf({ ...read, output: [null] }), lists)) as any[];
     expect(code).toBe(2);
-    expect(line).toContain('output[0] has to be a list, of a read');
+    expect(line).toContain('output[0] has to be a list, for a read');
   });
 
   it('checks the sums that the simulator writes', async () => {
@@ -147,6 +147,6 @@ describe('the command check', () => {
     const read = { ...good, input: { type: 'read' }, output: 3 };
     expect(await checked(fileOf(add, read), { model: 'sum' })).toBe(0);
     expect(await checked(fileOf(add, { ...read, output: 4 }), { model: 'sum' })).toBe(1);
-    expect(printed[1]).toContain('violated: {"type":"read"} of client 1 from 2 to 3 ms answered 4');
+    expect(printed[1]).toContain('violated: {"type":"read"} of client 1 from 2 to 3 ms returned 4');
   });
 });

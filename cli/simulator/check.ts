@@ -1,5 +1,6 @@
 /**
- * `raftchart check`: whether a history that was written down, of whatever system, is linearizable.
+ * `raftchart check`: checks a recorded history of any system for linearizability or, with the model
+ * `transactions`, strict serializability.
  */
 import process from 'node:process';
 import { oneLine } from '../../actors/oneLine.js';
@@ -22,18 +23,18 @@ import { transactionReport } from './transactionReport.js';
 
 export interface CheckOptions {
   readonly model: HistoryModel;
-  /** The verdict as one JSON document instead of lines for people. */
+  /** Prints the verdict as one JSON document. */
   readonly json?: boolean;
-  /** After so many configurations of one key a check is given up (1,000,000). */
+  /** Gives up after this many configurations for one key. Default 1,000,000. */
   readonly states?: number;
 }
 
-/** Larger files are refused, bytes: 256 MiB. */
+/** Maximum size of a history file: 256 MiB. */
 const historyBytesMax = 256 * 1_024 * 1_024;
 
-/** Of the longest order its last operations are shown, and of what does not fit the first. */
+/** The number of operations shown from the longest order, and from the stuck ones. */
 const shownMax = 5;
-/** So much of an operation is shown. */
+/** Maximum length of a displayed operation. */
 const lineLengthMax = 200;
 
 const models: Readonly<Record<Exclude<HistoryModel, 'transactions'>, Model<any, any, any>>> = {
@@ -49,8 +50,8 @@ const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
 };
 
 /**
- * Checks the history in a file, or from standard input for `-`, prints what it comes to, and sets
- * the exit code. Rejects with a Refusal of what is no history.
+ * Checks the history in `file` (`-` for standard input), prints the verdict and sets the exit code.
+ * Rejects with a `Refusal` if the file is invalid.
  */
 export async function check(file: string, options: CheckOptions): Promise<void> {
   const { model, states = defaultLimits.states } = options;
@@ -72,7 +73,7 @@ function showTransactions(history: readonly Transaction[], { json }: CheckOption
   for (const line of lines) console.log(line);
 }
 
-/** `unit` is what the file is counted by. */
+/** Formats a verdict. `unit` is the word for a position in the file. */
 function linesOf(verdict: Verdict, operations: readonly Operation[], unit: string): string[] {
   if (verdict.verdict === 'linearizable') {
     const open = operations.filter((one) => one.outcome !== 'notDone' && !isDone(one)).length;
@@ -82,7 +83,7 @@ function linesOf(verdict: Verdict, operations: readonly Operation[], unit: strin
   if (verdict.verdict === 'undecided') {
     const { states } = verdict;
     const remedy = 'allow more with --states, or check a shorter history';
-    return [`undecided: given up after ${states} configurations, which says nothing: ${remedy}`];
+    return [`undecided: gave up after ${states} configurations; ${remedy}`];
   }
   const { explanation, longest, stuckAt } = verdict;
   const shown = (place: number): string =>
@@ -91,7 +92,7 @@ function linesOf(verdict: Verdict, operations: readonly Operation[], unit: strin
     `violated: ${explanation}`,
     longest.length > shownMax ? 'The longest order ends with' : 'The longest order is',
     ...longest.slice(-shownMax).map(shown),
-    'What does not fit any more:',
+    'These operations cannot follow it:',
     ...stuckAt.slice(0, shownMax).map(shown),
   ];
 }

@@ -19,34 +19,36 @@ const held: Exploration = {
 };
 
 describe('the report of an exploration', () => {
-  it('says that all was seen, and what that was', () => {
+  it('says that the search is complete, and gives its size', () => {
     expect(explorationLines(held)).toEqual([
-      'No law was broken in 83,389 worlds: all there are within the bounds.',
-      '83,389 worlds of 178 server states and 71 messages, by 1,520,590 actions, depth 40; ' +
-        '1.3 s, 66,711 worlds a second, 28 bytes a world, 3 MiB in all.',
+      'No invariant was violated in 83,389 states: the search is complete within its bounds.',
+      '83,389 states of 178 server states and 71 messages, 1,520,590 actions, depth 40; ' +
+        '1.3 s, 66,711 states/s, 28 bytes per state, 3 MiB in total.',
     ]);
   });
 
-  it('says which bound ended it, which left worlds out, and what never happened', () => {
+  it('names the limit that ended it, the bounds that pruned states, and missed coverage', () => {
     const lines = explorationLines({
       ...held,
       end: 'states',
       cuts: { newTerms: 1_200, messages: 7 },
       sometimes: { 'a leader was elected': 0, 'an entry was committed': 0 },
     });
-    expect(lines[0]).toBe('No law was broken in 83,389 worlds: then the bound on states ended it.');
-    expect(lines[1]).toBe('Left out, beyond a bound: 1,200 by newTerms, 7 by messages.');
+    expect(lines[0]).toBe(
+      'No invariant was violated in 83,389 states: stopped at the state limit.',
+    );
+    expect(lines[1]).toBe('Pruned by bounds: 1,200 by newTerms, 7 by messages.');
     expect(lines[3]).toBe(
       'It never happened that a leader was elected, or that an entry was committed.',
     );
   });
 
-  it('shows a broken law with the actions that lead to it', () => {
+  it('shows a violation with its counterexample', () => {
     const trace = ['Timeout S1', 'Receive S1 -> S2 PreVoteRequest term 2, log to 1@1'];
     const violation = { law: 'Election Safety', detail: 'S1 and S2 were both elected', trace };
     const broken = { ...held, end: 'broken', violation } as const;
     expect(explorationLines(broken).slice(0, 3)).toEqual([
-      'Election Safety is broken: S1 and S2 were both elected.',
+      'Election Safety is violated: S1 and S2 were both elected.',
       '  1 Timeout S1',
       '  2 Receive S1 -> S2 PreVoteRequest term 2, log to 1@1',
     ]);

@@ -1,16 +1,16 @@
-/** What an exploration found, in lines for people, and as a document. */
+/** Formats the result of an exploration, as text and as JSON. */
 import type { Exploration } from '../../sim/explore/explore.js';
 
-/** Why a search ended that broke no law. */
+/** Describes why a search without a violation ended. */
 const ends: Readonly<Record<Exploration['end'], string>> = {
-  exhausted: 'all there are within the bounds',
-  depth: 'then the bound on depth ended it',
-  states: 'then the bound on states ended it',
-  milliseconds: 'then its time was over',
+  exhausted: 'the search is complete within its bounds',
+  depth: 'stopped at the depth limit',
+  states: 'stopped at the state limit',
+  milliseconds: 'stopped at the time limit',
   broken: '',
 };
 
-/** A verdict first, then what it rests on. */
+/** Formats the verdict, followed by the statistics. */
 export function explorationLines(exploration: Exploration): string[] {
   return [
     ...verdictLines(exploration),
@@ -20,30 +20,30 @@ export function explorationLines(exploration: Exploration): string[] {
   ];
 }
 
-/** The exploration as one JSON document. */
+/** Returns the JSON result of an exploration. */
 export function explorationDocument(exploration: Exploration): object {
   const { milliseconds, ...rest } = exploration;
   return { ok: exploration.violation === undefined, ...rest, wallMs: Math.round(milliseconds) };
 }
 
-/** How far it is. */
+/** Formats the progress of a search. */
 export function depthLine({ depth, states }: { depth: number; states: number }): string {
-  return `depth ${depth}, ${counted(states)} worlds`;
+  return `depth ${depth}, ${counted(states)} states`;
 }
 
 function verdictLines({ end, states, violation }: Exploration): string[] {
   if (violation === undefined) {
-    return [`No law was broken in ${counted(states)} worlds: ${ends[end]}.`];
+    return [`No invariant was violated in ${counted(states)} states: ${ends[end]}.`];
   }
   const { law, detail, trace } = violation;
   const width = String(trace.length).length;
   const steps = trace.map((line, i) => `  ${String(i + 1).padStart(width)} ${line}`);
-  return [`${law} is broken: ${detail}.`, ...steps];
+  return [`${law} is violated: ${detail}.`, ...steps];
 }
 
 function cutLines({ cuts }: Exploration): string[] {
   const parts = Object.entries(cuts).map(([bound, count]) => `${counted(count)} by ${bound}`);
-  return parts.length === 0 ? [] : [`Left out, beyond a bound: ${parts.join(', ')}.`];
+  return parts.length === 0 ? [] : [`Pruned by bounds: ${parts.join(', ')}.`];
 }
 
 function sizeLine(exploration: Exploration): string {
@@ -51,10 +51,10 @@ function sizeLine(exploration: Exploration): string {
   const { statesPerSecond, tableBytes, frontierBytes } = exploration;
   const megabytes = Math.ceil((tableBytes + frontierBytes) / 2 ** 20);
   return (
-    `${counted(states)} worlds of ${counted(serverStates)} server states and ` +
-    `${counted(messages)} messages, by ${counted(steps)} actions, depth ${depth}; ` +
-    `${(milliseconds / 1_000).toFixed(1)} s, ${counted(statesPerSecond)} worlds a second, ` +
-    `${Math.round(tableBytes / states)} bytes a world, ${megabytes} MiB in all.`
+    `${counted(states)} states of ${counted(serverStates)} server states and ` +
+    `${counted(messages)} messages, ${counted(steps)} actions, depth ${depth}; ` +
+    `${(milliseconds / 1_000).toFixed(1)} s, ${counted(statesPerSecond)} states/s, ` +
+    `${Math.round(tableBytes / states)} bytes per state, ${megabytes} MiB in total.`
   );
 }
 
@@ -63,7 +63,7 @@ function sometimesLines({ sometimes }: Exploration): string[] {
   return never.length === 0 ? [] : [`It never happened that ${never.join(', or that ')}.`];
 }
 
-/** A number with commas between its thousands. */
+/** Formats an integer with thousands separators. */
 function counted(count: number): string {
   return String(count).replaceAll(/\B(?=(\d{3})+$)/gu, ',');
 }

@@ -1,6 +1,6 @@
 /**
- * `raftchart explore`: sees every world that a small cluster can come to, within bounds, and shows
- * the shortest way to one that breaks a law.
+ * `raftchart explore`: visits every state that a small cluster can reach within bounds, and prints
+ * a shortest counterexample if one violates an invariant.
  */
 import process from 'node:process';
 import type { Bounds } from '../../sim/explore/bounds.js';
@@ -11,19 +11,21 @@ import { Refusal } from '../refusal.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 import { depthLine, explorationDocument, explorationLines } from './explorationReport.js';
 
-/** How the cluster begins, and how far it goes; see {@link Bounds} for the bounds. */
+/** The initial state and the limits of the search; see {@link Bounds}. */
 export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly servers: number;
-  /** A file with the actions that come first, a line each, as a trace has them. */
+  /** A file of actions to take first, one per line, in the format of a trace. */
   readonly prefix?: string;
-  /** Writes take their time. */
+  /** Makes writes durable in a separate action. */
   readonly slowDisk?: boolean;
-  /** So long it may take. */
+  /** Time limit, in seconds. */
   readonly seconds: number;
   readonly json?: boolean;
 }
 
-/** Prints what it finds; exit code 1 if a law broke. Rejects with a Refusal of a bad prefix. */
+/**
+ * Prints the result, with exit code 1 for a violation. Rejects with a `Refusal` for a bad prefix.
+ */
 export async function explore(options: ExploreOptions): Promise<void> {
   const exploration = explored(options);
   if (options.json === true) console.log(JSON.stringify(explorationDocument(exploration)));

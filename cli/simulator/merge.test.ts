@@ -25,7 +25,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** What a shard of 4,000 runs says, of two, if it has seen all but these. */
+/** Returns the result of one of two shards of 4,000 runs, with full coverage except `missed`. */
 function result(index: number, more: Partial<CampaignScope> = {}, missed: readonly string[] = []) {
   const seen = required.map((what) => [what, missed.includes(what) ? 0 : 1]);
   return {
@@ -46,7 +46,7 @@ function result(index: number, more: Partial<CampaignScope> = {}, missed: readon
   } satisfies CampaignResult;
 }
 
-/** The exit code for these results, in files `0` and so on, or why they are refused. */
+/** Merges these results from files named `0`, `1`, … Returns the exit code and any error. */
 async function mergedAs(...results: readonly CampaignResult[]): Promise<unknown> {
   const files = results.map((one, at) => {
     const file = join(folder, `${at}`);
@@ -63,19 +63,19 @@ async function mergedAs(...results: readonly CampaignResult[]): Promise<unknown>
 }
 
 describe('the shards of a campaign', () => {
-  it('owe together what one machine owes after so many runs', async () => {
+  it('must together reach the coverage required of that many runs', async () => {
     expect(await mergedAs(result(0), result(1))).toBe(0);
     const missed = required.slice(0, 1);
     expect(await mergedAs(result(0, {}, missed), result(1))).toBe(0);
     expect(said).toEqual([]);
     expect(await mergedAs(result(0, {}, missed), result(1, {}, missed))).toBe(1);
-    expect(said).toEqual([`raftchart: 4000 runs have not tried what they must: ${missed[0]}`]);
+    expect(said).toEqual([`raftchart: 4000 runs missed required coverage: ${missed[0]}`]);
     const narrow = { servers: [3] };
     expect(await mergedAs(result(0, narrow, missed), result(1, narrow, missed))).toBe(0);
     expect(manyRuns).toBeLessThanOrEqual(4_000);
   });
 
-  it('are refused where one is missing, there twice, or of another campaign', async () => {
+  it('are rejected if one is missing, duplicated, or from another campaign', async () => {
     const refused: readonly (readonly [CampaignResult, CampaignResult | undefined, string])[] = [
       [result(0), undefined, 'shard 1/2 is missing: give the results of all 2'],
       [result(1), result(1), '0 and 1 are both shard 1/2: give each shard once'],

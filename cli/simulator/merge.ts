@@ -1,4 +1,4 @@
-/** `raftchart merge`: what the shards of one campaign found, put together. */
+/** `raftchart merge`: combines the results of the shards of one campaign. */
 import process from 'node:process';
 import { clearest, merged } from '../../properties/search/campaign.js';
 import { parseJson } from '../../sim/format/parseJson.js';
@@ -20,7 +20,7 @@ export interface MergeOptions {
   readonly json?: boolean;
 }
 
-/** Prints them as `simulate` would have done on one machine. Rejects with a Refusal. */
+/** Prints the combined result as `simulate` would. Rejects with a `Refusal` for invalid input. */
 export async function merge(files: readonly string[], { json }: MergeOptions): Promise<void> {
   const results = files.map((file) => {
     const text = inputText(file);

@@ -12,25 +12,25 @@ const written = (name: string) => readFileSync(inFolder(name), 'utf8');
 const schedule = { servers: 3, forMs: 400, windows: [], load: [], deviations: [] };
 const one = { schedule, seed: 1 };
 
-describe('the page and the picture of a run', () => {
-  it('are written where they are wanted, with the command that plays it again', async () => {
+describe('the page and the diagram of a run', () => {
+  it('are written to the given paths, with the replay command', async () => {
     await writePageFiles(one, 'again', { html: inFolder('a.html'), svg: inFolder('a.svg') });
     expect(written('a.html')).toContain('<code id="command">again</code>');
     expect(written('a.html')).not.toContain('"futures"');
-    expect(written('a.svg')).toContain('Every law held');
+    expect(written('a.svg')).toContain('All invariants held');
   });
 
-  it('end where they are told to', async () => {
+  it('end at the time given by until', async () => {
     await writePageFiles(one, 'again', { svg: inFolder('b.svg'), until: 100 });
     expect(written('b.svg')).toContain('seed 1, 100 virtual ms');
   });
 
-  it('tell of futures on request', async () => {
+  it('include the results of forks on request', async () => {
     await writePageFiles(one, 'again', { html: inFolder('c.html'), futures: 1, until: 60 });
     expect(written('c.html')).toContain('"futures":{"of":1,"moments":[{"at":0,"broken":0},');
   });
 
-  it('are refused in one line where nothing can be written, or shown', async () => {
+  it('are refused in one line for an unwritable path, or futures without a page', async () => {
     const refused = (options: object) => writePageFiles(one, 'again', options);
     await expect(refused({ futures: 3 })).rejects.toThrow('name a file for it with --html');
     const away = inFolder('away/a.html');

@@ -1,4 +1,4 @@
-/** The page and the picture of a run, written where `replay` was told to. */
+/** Writes the HTML page and the SVG diagram of a run, for `replay`. */
 import { writeFileSync } from 'node:fs';
 import { filmCase } from '../../properties/search/filmCase.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
@@ -9,19 +9,19 @@ import { verdictCodes } from './campaignReport.js';
 import { triedFutures } from './triedFutures.js';
 
 export interface PageFilesOptions {
-  /** Where the page is written. */
+  /** The path of the HTML page. */
   readonly html?: string;
-  /** Where the picture is written. */
+  /** The path of the SVG diagram. */
   readonly svg?: string;
-  /** From each of 60 moments on so many futures are tried, and the page tells how many fail. */
+  /** The number of forks to run from each of 60 points in time. The page shows how many fail. */
   readonly futures?: number;
-  /** Stop at this virtual time, ms. */
+  /** Stops at this virtual time, in ms. */
   readonly until?: number;
 }
 
 /**
- * Plays a case, and writes what was asked for. `command` plays it again. Throws a {@link Refusal}
- * where that cannot be written, or where nothing would show the futures.
+ * Runs a case and writes the requested files. `command` is the replay command that the page shows.
+ * @throws Refusal if a file cannot be written, or `futures` is set without `html`
  */
 export async function writePageFiles(
   one: Case,

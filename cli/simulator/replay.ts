@@ -1,4 +1,4 @@
-/** `raftchart replay`: plays one schedule again, and shows what happened. */
+/** `raftchart replay`: runs one schedule and shows its trace. */
 import process from 'node:process';
 import { playForTrace } from '../../properties/search/play.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
@@ -10,11 +10,11 @@ import { runLines, runResult, verdictCode } from './campaignReport.js';
 import { type PageFilesOptions, writePageFiles } from './pageFiles.js';
 
 export interface ReplayOptions extends PageFilesOptions {
-  /** The trace as lines of JSON, and the result as the last one. */
+  /** Prints the trace as JSON lines, with the result as the last line. */
   readonly json?: boolean;
-  /** At most so many lines of the diagram. */
+  /** Maximum number of lines in the diagram. */
   readonly lines: number;
-  /** Whether the trace tells what each guard said. */
+  /** Whether the trace includes the result of each guard. */
   readonly guards?: boolean;
 }
 

@@ -1,11 +1,11 @@
-/** The shards of one campaign, told from those of several. */
+/** Checks that results are the shards of one campaign. */
 import { Refusal } from '../refusal.js';
 import { type CampaignResult, verdictCodes } from './campaignReport.js';
 import { type CampaignScope, whole } from './campaignScope.js';
 
 /**
- * The scope of all shards together. Throws a {@link Refusal} where they are not those of one
- * campaign, each of them once.
+ * Returns the scope of the whole campaign.
+ * @throws Refusal unless the results are exactly the shards of one campaign, each once
  */
 export function scopeTogether(
   files: readonly string[],
@@ -32,7 +32,7 @@ export function scopeTogether(
   throw refusal(`shard ${missing}/${of} is missing: give the results of all ${of}`);
 }
 
-/** The option in which two results differ that should be shards of one campaign. */
+/** Returns the option in which two results differ, if any. */
 function differenceOf(one: CampaignResult, other: CampaignResult): string | undefined {
   const [these, those] = [one, other].map(({ seed, scope: { shard, ...rest } }) => ({
     seed,

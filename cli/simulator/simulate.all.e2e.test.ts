@@ -27,7 +27,7 @@ async function run(folder: string, ...words: string[]) {
   return { code, stdout, stderr };
 }
 
-/** A follower whose disk forgets what it has promised, while the leader is away. */
+/** A schedule in which a follower loses acknowledged entries, and then the leader is cut off. */
 const forgetful = JSON.stringify({
   servers: 3,
   windows: [
@@ -39,7 +39,7 @@ const forgetful = JSON.stringify({
 });
 
 describe('raftchart simulate', () => {
-  it('plays many runs, says what was tried, and makes the same of the same seed', async () => {
+  it('reports its runs, and is deterministic for a seed', async () => {
     const folder = newFolder();
     const words = ['simulate', '--runs', '3', '--seed', '3', '--json'];
     const [one, other] = [await run(folder, ...words), await run(folder, ...words)];
@@ -49,10 +49,10 @@ describe('raftchart simulate', () => {
     expect({ ...second, wallMs: 0 }).toEqual({ ...first, wallMs: 0 });
     const text = await run(folder, 'simulate', '--runs', '3', '--seed', '3');
     expect(text.stdout).toContain(`digest ${first.digest}`);
-    expect(text.stdout).toContain('Every law held.');
+    expect(text.stdout).toContain('All invariants held.');
   });
 
-  it.runIf(triesAll)('is spread over shards, which merge to what one machine finds', async () => {
+  it.runIf(triesAll)('can be split into shards that merge to the same result', async () => {
     const folder = newFolder();
     const words = ['simulate', '--runs', '3', '--seed', '3', '--json'];
     const whole = await run(folder, ...words);
@@ -66,7 +66,7 @@ describe('raftchart simulate', () => {
     expect({ ...got, wallMs: 0 }).toEqual({ ...expected, wallMs: 0 });
   });
 
-  it('shows a broken law, shrunk and drawn, and the command that plays it again', async () => {
+  it('shows a minimized violation, its diagram and its replay command', async () => {
     const folder = newFolder();
     writeFileSync(path.join(folder, 'forgetful.json'), forgetful);
     const found = await run(
@@ -118,7 +118,7 @@ describe('raftchart simulate', () => {
     expect([await checked(3), await checked(4)]).toEqual([0, 1]);
   });
 
-  it('refuses bad input in one line that names the place, with exit code 2', async () => {
+  it('rejects bad input in one line with its location, with exit code 2', async () => {
     const folder = newFolder();
     writeFileSync(path.join(folder, 'bad.json'), '{\n"servers": 3,\n"windows": [{"at": 1}]}');
     const bad: readonly (readonly [string[], string])[] = [
@@ -155,7 +155,7 @@ describe('raftchart replay', () => {
     expect(code).toBe(0);
     const lines = stdout.split('\n');
     expect(lines[0]).toMatch(/ms {2}s1 {3}s2 {3}s3/u);
-    expect(stdout).toContain('every law held; 300 virtual ms');
+    expect(stdout).toContain('all invariants held; 300 virtual ms');
     expect(lines.filter((line) => /^ +\d+\.\d /u.test(line))).toHaveLength(3);
   });
 });

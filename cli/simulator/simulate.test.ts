@@ -22,7 +22,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** A leader starts again on what its disk was before it was elected. */
+/** A schedule that restores a stale copy of a disk, which violates an invariant. */
 const forgetful = {
   servers: 3,
   forMs: 1_000,
@@ -39,7 +39,7 @@ function fileOf(schedule: object): string {
 }
 
 describe('a failure that was found', () => {
-  it('is shown all the same where it cannot be written down', async () => {
+  it('is printed even if its report cannot be written', async () => {
     const schedule = fileOf(forgetful);
     const options = { schedule, runs: 1, seed: 1, out: schedule, futures: 0 };
     await simulate(options);
@@ -48,7 +48,7 @@ describe('a failure that was found', () => {
     expect(printed.join('\n')).toContain('"kind":"restoreCopy"');
     const failures = said.filter((line) => line.startsWith('raftchart:'));
     expect(failures).toHaveLength(1);
-    expect(failures[0]).toMatch(/^raftchart: the failure is not written down: .*--out$/u);
+    expect(failures[0]).toMatch(/^raftchart: cannot write the failure report: .*--out$/u);
     printed = [];
     await simulate({ ...options, json: true });
     expect(JSON.parse(printed.join('\n')).violations).toHaveLength(1);
@@ -56,7 +56,7 @@ describe('a failure that was found', () => {
 });
 
 describe('a campaign', () => {
-  it('hears at once that it is to end, also where nobody is shown how far it is', async () => {
+  it('stops promptly on SIGINT, even without a terminal', async () => {
     const schedule = fileOf({ servers: 1, forMs: 100 });
     const simulated = simulate({
       schedule,
@@ -67,7 +67,7 @@ describe('a campaign', () => {
     });
     process.emit('SIGINT');
     await simulated;
-    // It tells how far it is every ten seconds, and has not come to that.
+    // Progress is printed every ten seconds, and the campaign ended before that.
     expect(said).toEqual([]);
     expect(JSON.parse(printed.join('\n'))).toMatchObject({ ok: true, violations: [] });
     expect(process.exitCode).toBe(0);

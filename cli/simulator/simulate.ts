@@ -1,6 +1,6 @@
 /**
- * `raftchart simulate`: plays many runs of whole clusters under generated faults, holds the laws
- * against every step, and shows what broke one, shrunk to the few faults that matter.
+ * `raftchart simulate`: runs clusters under generated faults, checks the invariants at every step,
+ * and reports a violation with a minimized schedule.
  */
 import path from 'node:path';
 import process from 'node:process';
@@ -43,19 +43,21 @@ export interface SimulateOptions {
   /** Cluster sizes. */
   readonly servers?: readonly number[];
   readonly faults?: readonly FaultKind[];
-  /** Stop after so many virtual minutes. */
+  /** Stops after this many virtual minutes. */
   readonly minutes?: number;
-  /** Play this schedule with many seeds, instead of drawing schedules. */
+  /** A schedule file to run with many seeds, instead of generated schedules. */
   readonly schedule?: string;
   readonly shard?: Shard;
   readonly json?: boolean;
-  /** Where failures are written. */
+  /** The folder for failure reports. */
   readonly out: string;
-  /** From each of 60 moments of a failure so many futures are tried; 0: none. */
+  /** The number of forks to run from each of 60 points in a failing run; 0 for none. */
   readonly futures: number;
 }
 
-/** So often signals are heard, and a terminal shows how far it is; others are told less often. */
+/**
+ * How often to yield to the event loop, and to print progress if stderr is not a terminal, in ms.
+ */
 const turnMs = 250;
 const sayMs = 10_000;
 
@@ -90,7 +92,7 @@ export async function simulate(options: SimulateOptions): Promise<void> {
     : verdictCodes.broken;
 }
 
-/** The campaign that is asked for: each step is one run. */
+/** Creates the campaign. Each step of the generator is one run. */
 function stepsOf(
   { runs, shard, servers, faults }: SimulateOptions,
   seed: number,
@@ -110,14 +112,14 @@ function stepsOf(
   });
 }
 
-/** The schedule of a file, if there is one that all runs play. */
+/** Reads the file of `--schedule`, if given. */
 function scheduleOf({ schedule }: SimulateOptions): Schedule<number> | undefined {
   if (schedule === undefined) return undefined;
   const text = inputText(schedule);
   return understood(() => parseSchedule(text, inputName(schedule))).schedule;
 }
 
-/** Lets it go on, shows how far it is, and ends it early when its time is over, or with Ctrl-C. */
+/** Runs the campaign and shows its progress. Ends early at the time limit or on Ctrl-C. */
 async function watched(
   steps: Generator<Campaign, Campaign, void>,
   { runs, minutes = Number.POSITIVE_INFINITY, shard = { index: 0, of: 1 } }: SimulateOptions,
@@ -136,7 +138,7 @@ async function watched(
     }
     if (nowMs - heardMs < turnMs) continue;
     heardMs = nowMs;
-    // Signals are heard between turns.
+    // Yield, so that the SIGINT handler can run.
     await new Promise(setImmediate);
     if (place === undefined && nowMs - shownMs < sayMs) continue;
     shownMs = nowMs;
@@ -147,8 +149,8 @@ async function watched(
 }
 
 /**
- * Writes a failure down: its schedule, what happened, what clients saw, and pictures of that.
- * Answers the folder, or why there is none.
+ * Writes the report of a failure: schedule, trace, history, page and diagram. Returns the folder,
+ * or the error that prevented writing it.
  */
 function written(
   { run, violation, case: one }: Failure,
@@ -162,7 +164,7 @@ function written(
 }
 
 function unwritten({ message }: Error): string {
-  return oneLine(`the failure is not written down: ${message}; name another folder with --out`);
+  return oneLine(`cannot write the failure report: ${message}; name another folder with --out`);
 }
 
 function shown(failure: Failure, { trace, servers }: Film, folder: string | Error): void {

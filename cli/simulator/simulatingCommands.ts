@@ -1,4 +1,4 @@
-/** The commands and options that simulate, replay, explore and check, and their help. */
+/** Defines the commands `simulate`, `merge`, `replay`, `explore` and `check`, with their help. */
 import { type Command, Option } from 'commander';
 import { historySchemas } from '../../sim/format/historySchema.js';
 import { failureFutures } from '../../sim/page/failureFutures.js';
@@ -32,7 +32,7 @@ export function addSimulating(raftchart: Command, actions: Actions): void {
     .command('check <history>')
     .description('check whether a history (JSON lines; - for standard input) is linearizable')
     .addOption(
-      new Option('--model <model>', 'what the operations do')
+      new Option('--model <model>', 'the data type that the operations act on')
         .choices(Object.keys(historySchemas))
         .makeOptionMandatory(),
     )
@@ -44,22 +44,17 @@ export function addSimulating(raftchart: Command, actions: Actions): void {
 function addReplay(raftchart: Command, actions: Actions): void {
   raftchart
     .command('replay <schedule>')
-    .description('run one schedule again and show what happens')
+    .description('run one schedule and show its trace')
     .option('--until <ms>', 'stop at this virtual time', amountValue)
-    .option(
-      '--lines <number>',
-      'show at most this many lines of the diagram, the last ones',
-      countValue,
-      60,
-    )
-    .option('--html <file>', 'write a page to step through the run, event by event')
+    .option('--lines <number>', 'show only the last this many lines of the diagram', countValue, 60)
+    .option('--html <file>', 'write an HTML page for stepping through the run')
     .option(
       '--futures <number>',
-      'with --html: try this many futures from each of 60 moments',
+      'with --html: fork the run this many times at each of 60 points, and show how many fail',
       countValue,
     )
-    .option('--svg <file>', 'write a picture of the run')
-    .option('--guards', 'with --json: add what each guard was asked and answered')
+    .option('--svg <file>', 'write a diagram of the run')
+    .option('--guards', 'with --json: include the result of each guard')
     .option('--json', 'print the trace as JSON lines, and the result as the last line')
     .action((file: string, options: ReplayOptions, command: Command) => {
       assertOfUse(options, command);
@@ -67,24 +62,24 @@ function addReplay(raftchart: Command, actions: Actions): void {
     });
 }
 
-/** Ends the command with an error where an option would do nothing for want of another one. */
+/** Fails the command if an option is given without the option that it depends on. */
 function assertOfUse({ futures, html, guards, json }: ReplayOptions, command: Command): void {
   if (futures !== undefined && html === undefined) {
-    command.error('error: --futures is for the page of a run: give --html <file>, too');
+    command.error('error: --futures requires --html <file>');
   }
   if (guards === true && json !== true) {
-    command.error('error: --guards is for the trace: give --json, too');
+    command.error('error: --guards requires --json');
   }
 }
 
 function addSimulate(raftchart: Command, actions: Actions): void {
   raftchart
     .command('simulate')
-    .description('search for faults that break the laws of Raft, on clusters in virtual time')
-    .option('--runs <number>', 'number of runs, each with a schedule of its own', countValue, 100)
+    .description('inject faults into simulated clusters and check the invariants of Raft')
+    .option('--runs <number>', 'number of runs, each with its own schedule', countValue, 100)
     .option(
       '--seed <number>',
-      'the same seed makes the same runs; default: from the clock',
+      'the same seed gives the same runs; default: from the clock',
       seedValue,
     )
     .option('--servers <range>', 'cluster sizes, such as 3 or 1..7', clusterSizesValue)
@@ -100,7 +95,7 @@ function addSimulate(raftchart: Command, actions: Actions): void {
     .option('--out <folder>', 'folder for failures', 'raftchart-failures')
     .option(
       '--futures <number>',
-      'for the page of a failure: try this many futures from each of 60 moments',
+      'for the page of a failure: fork the run this many times at each of 60 points',
       boundValue,
       failureFutures,
     )
@@ -113,7 +108,7 @@ function addExplore(raftchart: Command, actions: Actions): void {
     .command('explore')
     .description('check every state that a small cluster can reach, within bounds')
     .option('--servers <number>', 'number of servers, up to 5', exploredServersValue, 3)
-    .option('--prefix <file>', 'start with these actions, one on each line, as printed in a trace')
+    .option('--prefix <file>', 'start with these actions, one per line, as printed in a trace')
     .option('--slow-disk', 'let writes complete later than other events')
     .option('--new-terms <number>', 'limit: terms after the start', boundValue)
     .option('--new-entries <number>', 'limit: log entries after the start', boundValue)
@@ -121,7 +116,7 @@ function addExplore(raftchart: Command, actions: Actions): void {
     .option('--requests <number>', 'limit: client requests', boundValue)
     .option('--crashes <number>', 'limit: crashes', boundValue)
     .option('--duplicates <number>', 'limit: messages delivered twice', boundValue)
-    .option('--drops <number>', 'limit: messages dropped to make room for others', boundValue)
+    .option('--drops <number>', 'limit: dropped messages', boundValue)
     .option('--step-downs <number>', 'limit: leaders that step down without a quorum', boundValue)
     .option('--depth <number>', 'limit: actions after the start', boundValue)
     .option('--states <number>', 'limit: states of the cluster', countValue)

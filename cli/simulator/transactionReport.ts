@@ -1,13 +1,13 @@
-/** What a check of transactions comes to, for people: an anomaly is drawn as a cycle. */
+/** Formats the verdict of a transaction check. An anomaly is drawn as a dependency cycle. */
 import { oneLine } from '../../actors/oneLine.js';
 import type { TransactionVerdict, Why } from '../../sim/transactions/anomaly.js';
 import { listText, type Transaction } from '../../sim/transactions/transaction.js';
 import { countText } from '../terminal/countText.js';
 
-/** So much of a transaction is shown. */
+/** Maximum length of a displayed transaction. */
 const lineLengthMax = 100;
 
-/** Why one comes before the one that is drawn below it. */
+/** Describes each kind of dependency between a transaction and the next one in the cycle. */
 const reasons: Readonly<Record<Why, (key: string) => string>> = {
   'written over': (key) => `the next one appended to ${key} after it`,
   read: (key) => `the next one saw what it appended to ${key}`,

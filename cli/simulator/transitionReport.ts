@@ -1,15 +1,15 @@
-/** What is said of the lines of the statecharts: how many were taken, which not, and why. */
+/** Formats the transition coverage of the statecharts. */
 import type { Campaign } from '../../properties/search/campaign.js';
 import { unreachable } from '../../properties/search/unreachable.js';
 
-/** Lines that no run can take come with the reason. */
+/** Lists the untaken transitions. Those known to be unreachable are listed with the reason. */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];
   const open = untaken.filter((line) => unreachable[line] === undefined);
   const reasons = new Set(untaken.flatMap((line) => unreachable[line] ?? []));
   return [
-    `${taken} of ${total} lines of the statecharts were taken`,
-    ...(open.length === 0 ? [] : ['Never taken, by event and line:', ...grouped(open)]),
+    `${taken} of ${total} transitions of the statecharts were taken`,
+    ...(open.length === 0 ? [] : ['Never taken, by event and position:', ...grouped(open)]),
     ...[...reasons].flatMap((reason) => [
       `No run can take these: ${reason}`,
       ...grouped(untaken.filter((line) => unreachable[line] === reason)),
@@ -18,7 +18,7 @@ export function transitionLines({ taken, total, untaken }: Campaign['transitions
   ];
 }
 
-/** `leader: Ask line 1` and `leader: Ask line 3` become `  leader: Ask 1 3`. */
+/** Groups `leader: Ask line 1` and `leader: Ask line 3` into `  leader: Ask 1 3`. */
 function grouped(lines: readonly string[]): string[] {
   const charts = new Map<string, Map<string, string[]>>();
   for (const line of lines) {

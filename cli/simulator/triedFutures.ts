@@ -1,4 +1,4 @@
-/** The futures of a run, tried while somebody waits: it is said how far they are. */
+/** Runs the forks ("futures") of a run, and shows their progress. */
 import process from 'node:process';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { runningSum } from '../../properties/search/play.js';
@@ -7,12 +7,12 @@ import { type Futures, futuresOf } from '../../sim/page/futures.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 
 const moments = 60;
-/** Where lines stay, one is written so often. */
+/** Interval between progress lines if stderr is not a terminal, in ms. */
 const sayMs = 10_000;
 
 /**
- * Tries so many from each of 60 moments. Answers nothing if it was ended early: what is known of
- * some moments would look like a verdict on all.
+ * Runs `forkCount` forks from each of 60 points in time. Returns undefined if stopped early, since
+ * partial results would be misleading.
  */
 export async function triedFutures(
   { schedule, seed, run }: Film,
@@ -29,13 +29,13 @@ export async function triedFutures(
       place?.draw([]);
       return value;
     }
-    const line = `futures from ${value.moments.length} of ${moments} moments`;
+    const line = `forked at ${value.moments.length} of ${moments} points`;
     place?.draw([line]);
     if (place === undefined && performance.now() - saidMs >= sayMs) {
       saidMs = performance.now();
       console.error(line);
     }
-    // Signals are heard between turns.
+    // Yield, so that the SIGINT handler can run.
     await new Promise(setImmediate);
   }
   place?.draw([]);

@@ -4,15 +4,15 @@
  */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
-import type { Connection } from '../network/connection.js';
+import type { SimulatedConnection } from '../network/connection.js';
 import type { Network } from '../network/network.js';
-import { watches } from '../processOptions.js';
+import { watchOptions } from '../processOptions.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 
 /** The client fails over if a request has no response after this time, in ms. */
-const silenceMs = 250;
+const responseTimeoutMs = 250;
 /** The same timeout for watch requests, which the server may hold open. */
-const watchSilenceMs = silenceMs + watches.holdMs;
+const watchTimeoutMs = responseTimeoutMs + watchOptions.holdMs;
 
 export interface ClientPortOptions {
   readonly client: number;
@@ -25,7 +25,7 @@ export interface ClientPortOptions {
   readonly clock: VirtualClock;
   readonly network: Network;
   /** Called before each request is sent. */
-  readonly sending: (what: ForwardRequest) => void;
+  readonly sending: (request: ForwardRequest) => void;
   /** Called when the client switches to another server. */
   readonly moved: () => void;
 }
@@ -33,38 +33,38 @@ export interface ClientPortOptions {
 export class ClientPort implements RequestPort {
   readonly #options: ClientPortOptions;
   #server: number;
-  #connection: Connection | undefined;
+  #connection: SimulatedConnection | undefined;
 
   constructor(options: ClientPortOptions) {
     this.#options = options;
     this.#server = options.client % options.servers;
   }
 
-  request(what: ForwardRequest, done: (answer: ForwardAnswer) => void): void {
-    this.#options.sending(what);
+  request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
+    this.#options.sending(request);
     const connection = (this.#connection ??= this.#connect());
-    let isAnswered = false;
-    connection.request(what, (answer) => {
-      isAnswered = true;
-      if (answer.type === 'notDone') this.#leave(connection);
-      done(answer);
+    let hasResponse = false;
+    connection.request(request, (response) => {
+      hasResponse = true;
+      if (response.type === 'notDone') this.#failOver(connection);
+      done(response);
     });
-    const patienceMs = what.kind === 'watch' ? watchSilenceMs : silenceMs;
-    this.#options.clock.schedule(patienceMs, () => {
-      if (isAnswered) return;
-      this.#leave(connection);
+    const timeoutMs = request.kind === 'watch' ? watchTimeoutMs : responseTimeoutMs;
+    this.#options.clock.schedule(timeoutMs, () => {
+      if (hasResponse) return;
+      this.#failOver(connection);
       connection.close();
     });
   }
 
-  #connect(): Connection {
+  #connect(): SimulatedConnection {
     const { client, network, beside } = this.#options;
-    const ended = () => this.#leave(connection);
-    const connection = network.connect(client, this.#server, ended, beside);
+    const onEnded = () => this.#failOver(connection);
+    const connection = network.connect(client, this.#server, onEnded, beside);
     return connection;
   }
 
-  #leave(connection: Connection): void {
+  #failOver(connection: SimulatedConnection): void {
     if (this.#connection !== connection) return;
     const { servers, moved } = this.#options;
     this.#connection = undefined;

@@ -63,17 +63,17 @@ export class Clients<C, R> {
     const input = (command ?? query) as C | undefined;
     const operation: Operation<C, R> = { client, kind, input, called, outcome: 'unknown' };
     this.history.push(operation);
-    this.#options.tracer.asked(this.history.length - 1, operation);
+    this.#options.tracer.requested(this.history.length - 1, operation);
     if (client >= sessionClientsFrom) return this.#requestInSession(operation, abortAfterMs);
     const server = this.#pickServer(client, called);
-    if (server === undefined) this.#answered(operation, 'notDone');
+    if (server === undefined) this.#complete(operation, 'notDone');
     else if (command === undefined) this.#read(server, operation);
     else this.#propose(server, operation, command);
   }
 
   /** Marks the operations that were pending in a dead process as `unknown`. */
-  lost(operations: readonly Operation<C, R>[]): void {
-    for (const operation of operations) this.#answered(operation, 'unknown');
+  markUnknown(operations: readonly Operation<C, R>[]): void {
+    for (const operation of operations) this.#complete(operation, 'unknown');
   }
 
   /** Stops all session clients. */
@@ -86,10 +86,12 @@ export class Clients<C, R> {
    * completed.
    */
   get unsettled(): readonly Operation[] {
-    const stuck = new Set(
+    const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),
     );
-    const waiting = this.history.filter((one) => one.returned === undefined && !stuck.has(one));
+    const waiting = this.history.filter(
+      (operation) => operation.returned === undefined && !onPausedServers.has(operation),
+    );
     return [...waiting, ...this.#sessions.stopping];
   }
 
@@ -103,15 +105,15 @@ export class Clients<C, R> {
 
   #propose(server: SimulatedServer<C, R>, operation: Operation<C, R>, command: C): void {
     server.waiting.add(operation);
-    const names: CommandName[] = [];
+    const commandIds: CommandName[] = [];
     const settle = (outcome: EntryOutcome) =>
-      server.whenRunning(() => this.#settled(server, operation, names, outcome));
-    const place = server.actor!.propose(proposal('command', jsonCodec.encode(command)), settle);
-    if ('refusal' in place) settle({ type: 'notDone', reason: place.reason });
-    else names.push(place);
+      server.whenRunning(() => this.#onProposalSettled(server, operation, commandIds, outcome));
+    const position = server.actor!.propose(proposal('command', jsonCodec.encode(command)), settle);
+    if ('refusal' in position) settle({ type: 'notDone', reason: position.reason });
+    else commandIds.push(position);
   }
 
-  #settled(
+  #onProposalSettled(
     server: SimulatedServer<C, R>,
     operation: Operation<C, R>,
     names: readonly CommandName[],
@@ -121,7 +123,7 @@ export class Clients<C, R> {
     const { type } = outcome;
     const index = type === 'done' ? outcome.index : undefined;
     const value = type === 'done' ? outcome.value : undefined;
-    this.#answered(
+    this.#complete(
       operation,
       type === 'notDone' || type === 'unknown' ? type : 'done',
       value,
@@ -139,33 +141,33 @@ export class Clients<C, R> {
 
   #requestInSession(operation: Operation<C, R>, abortAfterMs: number | undefined): void {
     const { client, kind, input } = operation;
-    const known = this.#knownIndices();
+    const knownIndices = this.#knownIndices();
     this.#sessions.request(client, { kind, input, abortAfterMs }, (outcome, value, index) => {
-      this.#answered(operation, outcome, value, index);
+      this.#complete(operation, outcome, value, index);
       // A query that threw has no index, so its freshness cannot be checked.
       if (kind === 'command' || index === undefined) return;
-      this.#readAnswered({ number: client, id: `client ${client}` }, index, known);
+      this.#reportRead({ number: client, id: `client ${client}` }, index, knownIndices);
     });
   }
 
   #read(server: SimulatedServer<C, R>, operation: Operation<C, R>): void {
-    const known = this.#knownIndices();
+    const knownIndices = this.#knownIndices();
     server.waiting.add(operation);
-    const answer = (refusal: string | undefined) => {
+    const onReadReady = (rejection: string | undefined) => {
       if (!server.waiting.delete(operation)) return;
-      if (refusal !== undefined) return this.#answered(operation, 'notDone');
+      if (rejection !== undefined) return this.#complete(operation, 'notDone');
       const query = jsonCodec.encode(operation.input);
-      this.#answered(
+      this.#complete(
         operation,
         'done',
-        answerOf(() => server.actor!.stateMachine.query?.(query)),
+        resultOf(() => server.actor!.stateMachine.query?.(query)),
       );
-      this.#readAnswered(server, server.actor!.lastApplied, known);
+      this.#reportRead(server, server.actor!.lastApplied, knownIndices);
     };
-    server.actor!.read((refusal) => server.whenRunning(() => answer(refusal)));
+    server.actor!.read((rejection) => server.whenRunning(() => onReadReady(rejection)));
   }
 
-  #answered(
+  #complete(
     operation: Operation<C, R>,
     outcome: Operation['outcome'],
     value?: unknown,
@@ -192,17 +194,19 @@ export class Clients<C, R> {
     return [this.#acknowledgedIndex, committed];
   }
 
-  #readAnswered(
-    by: { readonly number: number; readonly id: ServerId },
+  #reportRead(
+    source: { readonly number: number; readonly id: ServerId },
     seenIndex: number,
-    known: readonly [acknowledged: number, committed: number],
+    knownIndices: readonly [acknowledged: number, committed: number],
   ): void {
-    this.#options.observer.ask(by, (watch) => watch.readAnswered?.(by.id, seenIndex, ...known));
+    this.#options.observer.ask(source, (watch) =>
+      watch.readAnswered?.(source.id, seenIndex, ...knownIndices),
+    );
   }
 }
 
 /** Returns the result of a query, or undefined if the state machine throws. */
-function answerOf(query: () => unknown): unknown {
+function resultOf(query: () => unknown): unknown {
   try {
     return query();
   } catch {

@@ -10,8 +10,8 @@ import { Simulation, simulate } from '../simulation.js';
 const client = 7;
 
 /** A run of three servers without faults. A leader is elected within 500 ms. */
-function quiet(load: readonly LoadItem<number>[], rest: Partial<Schedule<number>> = {}) {
-  return { ...benign(3, 1_500), ...rest, load };
+function faultFree(load: readonly LoadItem<number>[], overrides: Partial<Schedule<number>> = {}) {
+  return { ...benign(3, 1_500), ...overrides, load };
 }
 
 function outcomes(schedule: Schedule<number>): string[] {
@@ -19,7 +19,7 @@ function outcomes(schedule: Schedule<number>): string[] {
 }
 
 /** Returns an invariant that collects the operations still pending after the quiet period. */
-function tellsWaiting(waiting: (readonly Operation[])[]): Law {
+function collectingPending(waiting: (readonly Operation[])[]): Law {
   return {
     name: 'Waiting',
     sentence: 'Nobody waits.',
@@ -42,10 +42,10 @@ describe('a client that stops', () => {
       { at: 1_200, client, command: 100 },
       { at: 1_300, client: 8 },
     ];
-    const { history } = play(quiet(load));
+    const { history } = play(faultFree(load));
     expect(history.map(({ outcome }) => outcome)).toEqual(['done', 'notDone', 'notDone', 'done']);
     expect(history.at(-1)!.output).toBe(1);
-    for (const one of history.slice(1, 3)) expect(one.returned).toBe(one.called);
+    for (const operation of history.slice(1, 3)) expect(operation.returned).toBe(operation.called);
   });
 
   it('settles requests in flight at once, as unknown if they may have been sent', () => {
@@ -54,34 +54,34 @@ describe('a client that stops', () => {
       { at: 900, client, command: 1 },
       { at: 900.5, client, stop: true as const },
     ];
-    const { history } = play(quiet(load));
+    const { history } = play(faultFree(load));
     expect(history.at(-1)).toMatchObject({ outcome: 'unknown', returned: 900.5 });
   });
 
   it('adds nothing to the history, and is unaffected if it has no session', () => {
     const stop = true as const;
-    expect(outcomes(quiet([{ at: 700, client, stop }]))).toEqual([]);
+    expect(outcomes(faultFree([{ at: 700, client, stop }]))).toEqual([]);
     const load = [
       { at: 700, client: 1, stop },
       { at: 800, client: 1, command: 1 },
     ];
-    expect(outcomes(quiet(load))).toEqual(['done']);
+    expect(outcomes(faultFree(load))).toEqual(['done']);
   });
 });
 
 describe('a query that throws in the state machine', () => {
   it('is done, but is not checked for freshness', () => {
-    const schedule = quiet([
+    const schedule = faultFree([
       { at: 700, client, command: 1 },
       { at: 900, client },
     ]);
-    const refusing: typeof stateMachine = (id) => ({
+    const throwing: typeof stateMachine = (id) => ({
       ...stateMachine(id),
       query: () => {
         throw new Error('asked for nothing');
       },
     });
-    const run = simulate({ schedule, stateMachine: refusing, laws: [readsAreFresh] });
+    const run = simulate({ schedule, stateMachine: throwing, laws: [readsAreFresh] });
     expect(run.history.map(({ outcome }) => outcome)).toEqual(['done', 'done']);
     expect([run.violations, run.sometimes['a read was answered']]).toEqual([[], 0]);
   });
@@ -90,9 +90,9 @@ describe('a query that throws in the state machine', () => {
 describe('clients with custom settings', () => {
   it('reject requests beyond their limit of unanswered ones', () => {
     const load = [700, 900, 900, 900].map((at) => ({ at, client, command: 1 }));
-    expect(outcomes(quiet(load))).toEqual(['done', 'done', 'done', 'done']);
-    const few = { clients: { unansweredMax: 2 } };
-    expect(outcomes(quiet(load, few))).toEqual(['done', 'done', 'done', 'notDone']);
+    expect(outcomes(faultFree(load))).toEqual(['done', 'done', 'done', 'done']);
+    const limited = { clients: { unansweredMax: 2 } };
+    expect(outcomes(faultFree(load, limited))).toEqual(['done', 'done', 'done', 'notDone']);
   });
 });
 
@@ -103,7 +103,7 @@ describe('the quiet period', () => {
   ];
 
   it('stops the clients that were used', () => {
-    const simulation = start(quiet(load));
+    const simulation = start(faultFree(load));
     simulation.runUntil(1_500);
     simulation.leaveAlone(1_000);
     simulation.request({ client, command: 1 });
@@ -115,8 +115,12 @@ describe('the quiet period', () => {
 
   it('waits for every stop to complete, whether or not the cluster closes the session', () => {
     const waiting: (readonly Operation[])[] = [];
-    const schedule = quiet(load);
-    const simulation = new Simulation({ schedule, stateMachine, laws: [tellsWaiting(waiting)] });
+    const schedule = faultFree(load);
+    const simulation = new Simulation({
+      schedule,
+      stateMachine,
+      laws: [collectingPending(waiting)],
+    });
     simulation.runUntil(1_500);
     simulation.leaveAlone(1_000);
     expect(waiting).toEqual([[]]);

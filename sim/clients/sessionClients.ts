@@ -30,16 +30,16 @@ export const simulatedClients: ClientSettings = {
 const timeoutMs = 1_500;
 
 /** Receives an outcome. `index` is where a command was applied, or the index that a read saw. */
-export type TakeAnswer = (
+export type OutcomeCallback = (
   outcome: 'done' | 'notDone' | 'unknown',
   value?: unknown,
   index?: number,
 ) => void;
 
-interface OneClient {
+interface TrackedClient {
   readonly session: SessionClient;
   /** The ids of the pending commands, keyed by the identity of their encoded bytes. */
-  readonly names: Map<Uint8Array, CommandName[]>;
+  readonly commandIds: Map<Uint8Array, CommandName[]>;
 }
 
 export interface SessionClientsOptions {
@@ -63,7 +63,7 @@ export interface SessionRequest {
 export class SessionClients {
   readonly #options: SessionClientsOptions;
   readonly #clock: Clock;
-  readonly #clients: OneClient[] = [];
+  readonly #clients: TrackedClient[] = [];
   /** The stops that have not completed. */
   readonly #stopping = new Set<Operation>();
 
@@ -72,19 +72,23 @@ export class SessionClients {
     this.#clock = rightClock(options.clock);
   }
 
-  request(number: number, { kind, input, abortAfterMs }: SessionRequest, done: TakeAnswer): void {
+  request(
+    number: number,
+    { kind, input, abortAfterMs }: SessionRequest,
+    done: OutcomeCallback,
+  ): void {
     const client = (this.#clients[number] ??= this.#newClient(number));
     const bytes = jsonCodec.encode(input);
-    const names: CommandName[] = [];
-    client.names.set(bytes, names);
-    const asked = client.session.ask(kind, bytes, timeoutMs, (outcome) => {
-      client.names.delete(bytes);
-      if (kind === 'command') this.#settled(number, names, outcome);
+    const commandIds: CommandName[] = [];
+    client.commandIds.set(bytes, commandIds);
+    const call = client.session.ask(kind, bytes, timeoutMs, (outcome) => {
+      client.commandIds.delete(bytes);
+      if (kind === 'command') this.#reportSettled(number, commandIds, outcome);
       if (outcome.type === 'done') done('done', jsonCodec.decode(outcome.bytes), outcome.index);
       else done(outcome.type === 'threw' ? 'done' : outcome.type);
     });
     if (abortAfterMs === undefined) return;
-    this.#options.clock.schedule(abortAfterMs, () => client.session.abort(asked));
+    this.#options.clock.schedule(abortAfterMs, () => client.session.abort(call));
   }
 
   /** Stops a client, even one that has never sent a request. Idempotent. */
@@ -115,39 +119,43 @@ export class SessionClients {
     return [...this.#stopping];
   }
 
-  #newClient(number: number): OneClient {
+  #newClient(number: number): TrackedClient {
     const { clock, network, servers, observer, machine } = this.#options;
     const settings = { ...simulatedClients, ...this.#options.settings };
-    const names = new Map<Uint8Array, CommandName[]>();
+    const commandIds = new Map<Uint8Array, CommandName[]>();
     const port = new ClientPort({
       client: number,
       servers,
       clock,
       network,
-      sending: (what) => noteName(names.get(what.bytes), what),
+      sending: (request) => recordCommandId(commandIds.get(request.bytes), request),
       moved: () =>
         observer.client({
           type: 'moved',
           client: number,
         }),
     });
-    return { session: new SessionClient({ port, clock: this.#clock, settings, machine }), names };
+    return {
+      session: new SessionClient({ port, clock: this.#clock, settings, machine }),
+      commandIds,
+    };
   }
 
-  #settled(client: number, names: readonly CommandName[], outcome: CallOutcome): void {
+  #reportSettled(client: number, commandIds: readonly CommandName[], outcome: CallOutcome): void {
     this.#options.observer.client({
       type: 'settled',
       client,
-      names,
+      names: commandIds,
       outcome: outcome.type === 'threw' ? 'done' : outcome.type,
       index: outcome.type === 'done' ? outcome.index : undefined,
     });
   }
 }
 
-function noteName(names: CommandName[] | undefined, what: ForwardRequest): void {
-  const { kind, sessionId, sequence } = what;
-  const isNamed = (name: CommandName) =>
-    'sessionId' in name && name.sessionId === sessionId && name.sequence === sequence;
-  if (kind === 'command' && names?.some(isNamed) === false) names.push({ sessionId, sequence });
+function recordCommandId(commandIds: CommandName[] | undefined, request: ForwardRequest): void {
+  const { kind, sessionId, sequence } = request;
+  const isSameId = (id: CommandName) =>
+    'sessionId' in id && id.sessionId === sessionId && id.sequence === sequence;
+  if (kind === 'command' && commandIds?.some(isSameId) === false)
+    commandIds.push({ sessionId, sequence });
 }

@@ -5,19 +5,23 @@
 
 const decoder = new TextDecoder();
 /** Matches control characters, and the replacement character for invalid UTF-8. */
-const unreadable = /[\p{Cc}\uFFFD]/u;
+const nonTextPattern = /[\p{Cc}\uFFFD]/u;
 
 /** Returns undefined for values that JSON cannot represent. */
 export function valueText(value: unknown): string | undefined {
-  return JSON.stringify(value, readable);
+  return JSON.stringify(value, bytesReplacer);
 }
 
-function readable(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
+function bytesReplacer(
+  this: Readonly<Record<string, unknown>>,
+  name: string,
+  value: unknown,
+): unknown {
   // `value` has been through `toJSON`, which turns a Buffer into a plain object.
-  const own = this[name];
-  if (!(own instanceof Uint8Array)) return value;
-  const text = decoder.decode(own);
-  return unreadable.test(text) ? `0x${hexOf(own)}` : text;
+  const original = this[name];
+  if (!(original instanceof Uint8Array)) return value;
+  const text = decoder.decode(original);
+  return nonTextPattern.test(text) ? `0x${hexOf(original)}` : text;
 }
 
 function hexOf(bytes: Uint8Array): string {

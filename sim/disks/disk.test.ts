@@ -18,10 +18,10 @@ function eagerDisk(): SectorDisk {
 }
 
 /** Returns a disk whose operations complete when the test calls `flush`. */
-function heldDisk() {
-  const held: { kind: string; run: () => void }[] = [];
-  const disk = new SectorDisk((kind, _file, run) => held.push({ kind, run }));
-  return { disk, held, go: () => held.splice(0).forEach(({ run }) => run()) };
+function manualDisk() {
+  const pending: { kind: string; run: () => void }[] = [];
+  const disk = new SectorDisk((kind, _file, run) => pending.push({ kind, run }));
+  return { disk, held: pending, go: () => pending.splice(0).forEach(({ run }) => run()) };
 }
 
 function create(disk: SectorDisk, name: string, size: number): DiskFile {
@@ -76,12 +76,12 @@ describe('the sector disk', () => {
     const disk = eagerDisk();
     const file = create(disk, 'log', 4096);
     file.write(500, new Uint8Array(1_500).fill(1), ignore);
-    const asked: number[] = [];
+    const sectors: number[] = [];
     disk.crash((_file, sector) => {
-      asked.push(sector);
+      sectors.push(sector);
       return sector === 1 || sector === 3;
     });
-    expect(asked).toEqual([0, 1, 2, 3]);
+    expect(sectors).toEqual([0, 1, 2, 3]);
     const kept = [...content(disk, 'log').entries()].filter(([, byte]) => byte === 1);
     expect(kept.map(([at]) => at)).toEqual([
       ...Array.from({ length: 512 }, (_, i) => 512 + i),
@@ -99,77 +99,77 @@ describe('the sector disk', () => {
   });
 
   it('syncs only the writes that had completed when the sync was called', () => {
-    const { disk, held, go } = heldDisk();
+    const { disk, held: pending, go: flush } = manualDisk();
     let file: DiskFile | undefined;
     disk.create('log', 100, (_error, created) => {
       file = created;
     });
-    go();
+    flush();
     file!.write(0, bytes('a'), ignore);
-    go();
+    flush();
     file!.write(1, bytes('b'), ignore);
     file!.sync(ignore);
-    expect(held.map(({ kind }) => kind)).toEqual(['write', 'sync']);
-    go();
+    expect(pending.map(({ kind }) => kind)).toEqual(['write', 'sync']);
+    flush();
     disk.crash(() => false);
     disk.read('log', (_error, found) => expect(text(found.subarray(0, 2))).toBe('a.'));
-    go();
+    flush();
     expect.assertions(2);
   });
 
   it('completes no operation from before a crash', () => {
-    const { disk, go } = heldDisk();
-    const answers: string[] = [];
+    const { disk, go: flush } = manualDisk();
+    const completions: string[] = [];
     let file: DiskFile | undefined;
     disk.create('log', 100, (_error, created) => {
       file = created;
     });
-    go();
-    file!.write(0, bytes('a'), () => answers.push('written'));
-    disk.list(() => answers.push('listed'));
-    disk.create('other', 100, () => answers.push('created'));
+    flush();
+    file!.write(0, bytes('a'), () => completions.push('written'));
+    disk.list(() => completions.push('listed'));
+    disk.create('other', 100, () => completions.push('created'));
     disk.crash(() => false);
-    file!.sync(() => answers.push('synced'));
-    file!.close(() => answers.push('closed'));
-    file!.write(0, bytes('b'), () => answers.push('written later'));
-    go();
-    expect(answers).toEqual([]);
-    disk.list((_error, names) => answers.push(...names));
-    go();
-    expect(answers).toEqual(['log']);
+    file!.sync(() => completions.push('synced'));
+    file!.close(() => completions.push('closed'));
+    file!.write(0, bytes('b'), () => completions.push('written later'));
+    flush();
+    expect(completions).toEqual([]);
+    disk.list((_error, names) => completions.push(...names));
+    flush();
+    expect(completions).toEqual(['log']);
   });
 
   it('applies a pending file operation in a crash either fully or not at all', () => {
-    for (const happens of [true, false]) {
-      const { disk, go } = heldDisk();
+    for (const survives of [true, false]) {
+      const { disk, go: flush } = manualDisk();
       disk.replace('identity', bytes('old'), ignore);
-      go();
+      flush();
       disk.replace('identity', bytes('new'), ignore);
       disk.create('log', 10, ignore);
-      disk.crash(() => happens);
+      disk.crash(() => survives);
       const found: string[] = [];
       disk.read('identity', (_error, read) => found.push(text(read)));
       disk.list((_error, names) => found.push(...names));
-      go();
-      expect(found).toEqual(happens ? ['new', 'identity', 'log'] : ['old', 'identity']);
+      flush();
+      expect(found).toEqual(survives ? ['new', 'identity', 'log'] : ['old', 'identity']);
     }
   });
 
   it('keeps completed writes when the process dies, until the machine crashes', () => {
-    const { disk, go } = heldDisk();
+    const { disk, go: flush } = manualDisk();
     let file: DiskFile | undefined;
     disk.create('log', 100, (_error, created) => {
       file = created;
     });
-    go();
+    flush();
     file!.write(0, bytes('answered'), ignore);
-    go();
+    flush();
     file!.write(8, bytes('pending'), ignore);
     disk.kill();
     const found: string[] = [];
     const read = () => {
-      disk.read('log', (_error, all) => found.push(text(all.subarray(0, 15))));
-      go();
+      disk.read('log', (_error, contents) => found.push(text(contents.subarray(0, 15))));
+      flush();
     };
     read();
     disk.crash(() => false);
@@ -196,50 +196,50 @@ describe('the sector disk', () => {
   });
 
   it('either commits a growing file in a crash, or leaves it under its temporary name', () => {
-    for (const happens of [true, false]) {
-      const { disk, go } = heldDisk();
+    for (const survives of [true, false]) {
+      const { disk, go: flush } = manualDisk();
       let file: GrowingFile | undefined;
       disk.grow('part', (_error, grown) => {
         file = grown;
       });
-      go();
+      flush();
       file!.write(bytes('text'), ignore);
-      go();
+      flush();
       file!.commit('whole', ignore);
-      disk.crash(() => happens);
+      disk.crash(() => survives);
       const found: string[] = [];
       disk.list((_error, names) => {
         for (const name of names)
-          disk.read(name, (_failure, all) => found.push(`${name}: ${text(all)}`));
+          disk.read(name, (_failure, contents) => found.push(`${name}: ${text(contents)}`));
       });
-      go();
-      go();
-      expect(found).toEqual([happens ? 'whole: text' : 'part: ']);
+      flush();
+      flush();
+      expect(found).toEqual([survives ? 'whole: text' : 'part: ']);
     }
   });
 
   it('completes no operation on files that were opened before the process died', () => {
-    const { disk, go } = heldDisk();
-    const answers: string[] = [];
+    const { disk, go: flush } = manualDisk();
+    const completions: string[] = [];
     let growing: GrowingFile | undefined;
     let reading: ReadableFile | undefined;
     disk.replace('text', bytes('text'), ignore);
-    go();
+    flush();
     disk.grow('part', (_error, file) => {
       growing = file;
     });
     disk.openToRead('text', (_error, file) => {
       reading = file;
     });
-    go();
+    flush();
     disk.kill();
-    growing!.write(bytes('a'), () => answers.push('written'));
-    growing!.commit('whole', () => answers.push('put in place'));
-    growing!.abandon(() => answers.push('abandoned'));
-    reading!.read(0, 4, () => answers.push('read'));
-    reading!.close(() => answers.push('closed'));
-    go();
-    expect(answers).toEqual([]);
+    growing!.write(bytes('a'), () => completions.push('written'));
+    growing!.commit('whole', () => completions.push('put in place'));
+    growing!.abandon(() => completions.push('abandoned'));
+    reading!.read(0, 4, () => completions.push('read'));
+    reading!.close(() => completions.push('closed'));
+    flush();
+    expect(completions).toEqual([]);
   });
 
   it('releases the lock of a dead process, and ignores its late release', () => {
@@ -247,12 +247,12 @@ describe('the sector disk', () => {
       const disk = eagerDisk();
       const releases: Release[] = [];
       const prepare = (): Error | undefined => {
-        let answer: Error | undefined;
+        let result: Error | undefined;
         disk.prepare((error, release) => {
-          answer = error;
+          result = error;
           releases.push(release);
         });
-        return answer;
+        return result;
       };
       prepare();
       disk[end](() => false);
@@ -266,28 +266,34 @@ describe('the sector disk', () => {
     const disk = eagerDisk();
     disk.capacityBytes = 1_000;
     const codes: unknown[] = [];
-    const note = (error: Error | undefined): void => {
+    const recordCode = (error: Error | undefined): void => {
       codes.push((error as { code?: string } | undefined)?.code);
     };
     const log = create(disk, 'log', 600);
-    disk.create('other', 600, note);
-    log.write(0, bytes('in its place'), note);
-    log.write(500, new Uint8Array(600), note);
-    disk.replace('identity', new Uint8Array(500), note);
+    disk.create('other', 600, recordCode);
+    log.write(0, bytes('in its place'), recordCode);
+    log.write(500, new Uint8Array(600), recordCode);
+    disk.replace('identity', new Uint8Array(500), recordCode);
     disk.grow('part', (_error, file) => {
-      for (const length of [300, 200]) file.write(new Uint8Array(length), note);
+      for (const length of [300, 200]) file.write(new Uint8Array(length), recordCode);
     });
-    disk.remove('log', note);
-    disk.create('other', 600, note);
+    disk.remove('log', recordCode);
+    disk.create('other', 600, recordCode);
     const full = 'ENOSPC';
     expect(codes).toEqual([full, undefined, full, full, undefined, full, undefined, undefined]);
   });
 
-  it('takes no memory for space that was never written', () => {
+  it('reads zeros from the unwritten part of a file far larger than memory', () => {
     const disk = eagerDisk();
-    for (let i = 0; i < 1_000; i++) create(disk, `${i}`, 2 ** 40);
     const file = create(disk, 'log', 2 ** 40);
     file.write(0, bytes('a'), ignore);
     file.sync(ignore);
+    const found: (number | string)[] = [];
+    disk.openToRead('log', (_error, readable) => {
+      found.push(readable.length);
+      for (const offset of [0, 2 ** 40 - 2])
+        readable.read(offset, 4, (_failure, read) => found.push(text(read)));
+    });
+    expect(found).toEqual([2 ** 40, 'a...', '..']);
   });
 });

@@ -36,10 +36,10 @@ export class SectorDisk implements Disk {
   readonly #schedule: DiskSchedule;
   readonly #fault: DiskFault;
   #files = new Map<string, SectorFile>();
-  #changes = new Set<PendingChange>();
-  #writes = 0;
+  #pendingChanges = new Set<PendingChange>();
+  #writeCount = 0;
   /** The token of the process that holds the folder lock. */
-  #claim: object | undefined;
+  #lockToken: object | undefined;
   /** Counts crashes and kills. Operations from an earlier incarnation never complete. */
   #incarnation = 0;
 
@@ -60,8 +60,9 @@ export class SectorDisk implements Disk {
    */
   crash(keepSector: KeepSector): void {
     this.#endIncarnation();
-    for (const { file, number, apply } of this.#changes) if (keepSector(file, 0, number)) apply();
-    this.#changes.clear();
+    for (const { file, number, apply } of this.#pendingChanges)
+      if (keepSector(file, 0, number)) apply();
+    this.#pendingChanges.clear();
     for (const [name, file] of this.#files)
       file.crash((sector, write) => keepSector(name, sector, write));
   }
@@ -71,8 +72,8 @@ export class SectorDisk implements Disk {
    */
   kill(): void {
     this.#endIncarnation();
-    this.#changes.clear();
-    for (const file of this.#files.values()) file.forgetUnanswered();
+    this.#pendingChanges.clear();
+    for (const file of this.#files.values()) file.dropPendingWrites();
   }
 
   /** Returns a copy of all files, with every completed write or only the durable ones. */
@@ -95,11 +96,11 @@ export class SectorDisk implements Disk {
 
   prepare(done: Done<Release>): void {
     this.#run('read', '', () => {
-      if (this.#claim !== undefined) return done(new StoreLocked(this.place), unclaimed);
-      const claim = {};
-      this.#claim = claim;
+      if (this.#lockToken !== undefined) return done(new StoreLocked(this.place), noRelease);
+      const token = {};
+      this.#lockToken = token;
       done(undefined, (released) => {
-        if (this.#claim === claim) this.#claim = undefined;
+        if (this.#lockToken === token) this.#lockToken = undefined;
         released();
       });
     });
@@ -110,79 +111,79 @@ export class SectorDisk implements Disk {
   }
 
   read(name: string, done: Done<Uint8Array>): void {
-    this.#find(name, done, noBytes, (file) => file.content());
+    this.#withFile(name, done, noBytes, (file) => file.content());
   }
 
   openToRead(name: string, done: Done<ReadableFile>): void {
-    this.#find(name, done, absent, (file) => this.#readable(name, file));
+    this.#withFile(name, done, noResult, (file) => this.#readableFile(name, file));
   }
 
   open(name: string, done: Done<DiskFile>): void {
-    this.#find(name, done, absent, (file) => this.#handle(name, file));
+    this.#withFile(name, done, noResult, (file) => this.#openHandle(name, file));
   }
 
   create(name: string, size: number, done: Done<DiskFile>): void {
     const file = new SectorFile(size);
-    this.#change('sync', name, done, () => {
+    this.#changeFile('sync', name, done, () => {
       if (this.#files.has(name)) return this.#error(name, 'EEXIST');
-      if (!this.#hasRoomFor(size)) return this.#error(name, 'ENOSPC');
+      if (!this.#hasSpaceFor(size)) return this.#error(name, 'ENOSPC');
       this.#files.set(name, file);
-      return this.#handle(name, file);
+      return this.#openHandle(name, file);
     });
   }
 
   grow(name: string, done: Done<GrowingFile>): void {
     const file = new SectorFile(0);
-    this.#change('write', name, done, () => {
+    this.#changeFile('write', name, done, () => {
       if (this.#files.has(name)) return this.#error(name, 'EEXIST');
       this.#files.set(name, file);
-      return this.#growing(name, file);
+      return this.#growingFile(name, file);
     });
   }
 
   replace(name: string, bytes: Uint8Array, done: Done): void {
     const file = new SectorFile(bytes.length, bytes.slice());
-    this.#change('sync', name, done, () => {
-      if (!this.#hasRoomFor(bytes.length)) return this.#error(name, 'ENOSPC');
+    this.#changeFile('sync', name, done, () => {
+      if (!this.#hasSpaceFor(bytes.length)) return this.#error(name, 'ENOSPC');
       this.#files.set(name, file);
       return undefined;
     });
   }
 
   remove(name: string, done: Done): void {
-    this.#change('sync', name, done, () =>
+    this.#changeFile('sync', name, done, () =>
       this.#files.delete(name) ? undefined : this.#error(name, 'ENOENT'),
     );
   }
 
   #endIncarnation(): void {
     this.#incarnation++;
-    this.#claim = undefined;
+    this.#lockToken = undefined;
   }
 
-  #handle(name: string, file: SectorFile): DiskFile {
+  #openHandle(name: string, file: SectorFile): DiskFile {
     const incarnation = this.#incarnation;
     const isValid = () => incarnation === this.#incarnation;
     return {
       name,
       write: (offset, bytes, done) => {
         if (!isValid()) return;
-        const number = ++this.#writes;
-        const write = { number, offset, bytes: bytes.slice(), isAnswered: false };
+        const number = ++this.#writeCount;
+        const write = { number, offset, bytes: bytes.slice(), isCompleted: false };
         file.volatile.push(write);
         this.#run('write', name, () => {
           const growth = offset + write.bytes.length - file.length;
           const error =
             this.#fault('write', name) ??
-            (this.#hasRoomFor(growth) ? undefined : this.#error(name, 'ENOSPC'));
-          if (error === undefined) write.isAnswered = true;
+            (this.#hasSpaceFor(growth) ? undefined : this.#error(name, 'ENOSPC'));
+          if (error === undefined) write.isCompleted = true;
           else file.volatile = file.volatile.filter((other) => other !== write);
           done(error);
         });
       },
       sync: (done) => {
         if (!isValid()) return;
-        const covered = file.answered;
+        const covered = file.completedWrites;
         this.#attempt('sync', name, done, undefined, () => {
           file.makeDurable(covered);
           done(undefined);
@@ -194,14 +195,14 @@ export class SectorDisk implements Disk {
     };
   }
 
-  #growing(name: string, file: SectorFile): GrowingFile {
+  #growingFile(name: string, file: SectorFile): GrowingFile {
     const incarnation = this.#incarnation;
-    const handle = this.#handle(name, file);
+    const handle = this.#openHandle(name, file);
     let end = 0;
-    const place = (as: string): void => {
-      file.makeDurable(file.answered);
+    const rename = (finalName: string): void => {
+      file.makeDurable(file.completedWrites);
       this.#files.delete(name);
-      this.#files.set(as, file);
+      this.#files.set(finalName, file);
     };
     return {
       write: (bytes, done) => {
@@ -209,13 +210,13 @@ export class SectorDisk implements Disk {
         end += bytes.length;
         handle.write(offset, bytes, done);
       },
-      commit: (as, done) => {
+      commit: (finalName, done) => {
         if (incarnation !== this.#incarnation) return;
-        const answer: Done = (error) => {
+        const onCommitted: Done = (error) => {
           if (error !== undefined) this.#files.delete(name);
           done(error);
         };
-        this.#change('sync', name, answer, () => place(as));
+        this.#changeFile('sync', name, onCommitted, () => rename(finalName));
       },
       abandon: (done) => {
         if (incarnation !== this.#incarnation) return;
@@ -227,7 +228,7 @@ export class SectorDisk implements Disk {
     };
   }
 
-  #readable(name: string, file: SectorFile): ReadableFile {
+  #readableFile(name: string, file: SectorFile): ReadableFile {
     const incarnation = this.#incarnation;
     return {
       length: file.length,
@@ -243,7 +244,7 @@ export class SectorDisk implements Disk {
     };
   }
 
-  #hasRoomFor(growth: number): boolean {
+  #hasSpaceFor(growth: number): boolean {
     if (growth <= 0 || this.capacityBytes === Number.POSITIVE_INFINITY) return true;
     let bytes = growth;
     for (const file of this.#files.values()) bytes += file.length;
@@ -261,31 +262,37 @@ export class SectorDisk implements Disk {
   }
 
   /** Schedules an operation that `fault` can make fail. */
-  #attempt<T>(kind: DiskOperation, name: string, done: Done<T>, nothing: T, run: () => void): void {
+  #attempt<T>(
+    kind: DiskOperation,
+    name: string,
+    done: Done<T>,
+    fallback: T,
+    run: () => void,
+  ): void {
     this.#run(kind, name, () => {
       const error = this.#fault(kind, name);
       if (error === undefined) run();
-      else done(error, nothing);
+      else done(error, fallback);
     });
   }
 
   /** Looks up a file and calls `done` with `toResult(file)`, or with ENOENT. */
-  #find<T>(name: string, done: Done<T>, nothing: T, found: (file: SectorFile) => T): void {
-    this.#attempt('read', name, done, nothing, () => {
+  #withFile<T>(name: string, done: Done<T>, fallback: T, toResult: (file: SectorFile) => T): void {
+    this.#attempt('read', name, done, fallback, () => {
       const file = this.#files.get(name);
-      if (file === undefined) done(this.#error(name, 'ENOENT'), nothing);
-      else done(undefined, found(file));
+      if (file === undefined) done(this.#error(name, 'ENOENT'), fallback);
+      else done(undefined, toResult(file));
     });
   }
 
   /** Schedules an atomic operation on a whole file, and calls `done` with its result. */
-  #change<T>(kind: DiskOperation, name: string, done: Done<T>, apply: () => T | Error): void {
-    const change = { file: name, number: ++this.#writes, apply };
-    this.#changes.add(change);
+  #changeFile<T>(kind: DiskOperation, name: string, done: Done<T>, apply: () => T | Error): void {
+    const change = { file: name, number: ++this.#writeCount, apply };
+    this.#pendingChanges.add(change);
     this.#run(kind, name, () => {
-      this.#changes.delete(change);
+      this.#pendingChanges.delete(change);
       const outcome = this.#fault(kind, name) ?? apply();
-      if (outcome instanceof Error) done(outcome, absent);
+      if (outcome instanceof Error) done(outcome, noResult);
       else done(undefined, outcome);
     });
   }
@@ -296,5 +303,5 @@ export class SectorDisk implements Disk {
 }
 
 /** Placeholder for the result argument of a callback that receives an error. */
-const absent = undefined as never;
-const unclaimed: Release = (done) => done();
+const noResult = undefined as never;
+const noRelease: Release = (done) => done();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { segmentName } from '../../actors/store/wal/walFormat.js';
-import { cutFile, rottenBit, strayedSector, withoutFile } from './diskHarm.js';
+import { flipBit, misdirectSector, withoutFile, withTruncatedFile } from './diskHarm.js';
 import type { DiskImage } from './diskRules.js';
 
 /** Returns a segment of four sectors, of which the first `used` are filled. */
@@ -27,7 +27,7 @@ describe('flipBit', () => {
   it('sets one zero bit in any file, and never in an unwritten byte', () => {
     const files = new Set<string>();
     for (const drawn of draws) {
-      const { file, offset, bytes } = rottenBit(folder, drawn)!;
+      const { file, offset, bytes } = flipBit(folder, drawn)!;
       const before = folder.get(file)![offset]!;
       expect(before).not.toBe(0);
       expect(bytes).toHaveLength(1);
@@ -39,15 +39,15 @@ describe('flipBit', () => {
   });
 
   it('does nothing if the folder is empty or all zeros', () => {
-    expect(rottenBit(new Map(), 5)).toBeUndefined();
-    expect(rottenBit(new Map([['a', new Uint8Array(9)]]), 5)).toBeUndefined();
+    expect(flipBit(new Map(), 5)).toBeUndefined();
+    expect(flipBit(new Map([['a', new Uint8Array(9)]]), 5)).toBeUndefined();
   });
 });
 
 describe('misdirectSector', () => {
   it('copies one used sector over another', () => {
     for (const drawn of draws) {
-      const { file, offset, bytes } = strayedSector(folder, drawn)!;
+      const { file, offset, bytes } = misdirectSector(folder, drawn)!;
       expect(bytes).toHaveLength(512);
       expect(bytes[0]).toBeGreaterThan(16);
       expect(folder.get(file)![offset]).toBeGreaterThan(16);
@@ -55,7 +55,7 @@ describe('misdirectSector', () => {
   });
 
   it('does nothing with fewer than two used sectors', () => {
-    expect(strayedSector(new Map([[first, segment(1, 1)]]), 3)).toBeUndefined();
+    expect(misdirectSector(new Map([[first, segment(1, 1)]]), 3)).toBeUndefined();
   });
 });
 
@@ -65,7 +65,7 @@ describe('removing or truncating a file', () => {
     const left = names(draws.map((drawn) => withoutFile(folder, drawn)));
     expect(left).toEqual(new Set([without('identity'), without(first)]));
     for (const drawn of draws) {
-      const cut = [...cutFile(folder, drawn)!].filter(
+      const cut = [...withTruncatedFile(folder, drawn)!].filter(
         ([name, bytes]) => bytes.length < folder.get(name)!.length,
       );
       expect(cut).toHaveLength(1);
@@ -74,6 +74,9 @@ describe('removing or truncating a file', () => {
   });
 
   it('does nothing in an empty folder', () => {
-    expect([withoutFile(new Map(), 1), cutFile(new Map(), 1)]).toEqual([undefined, undefined]);
+    expect([withoutFile(new Map(), 1), withTruncatedFile(new Map(), 1)]).toEqual([
+      undefined,
+      undefined,
+    ]);
   });
 });

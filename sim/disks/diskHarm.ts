@@ -8,7 +8,7 @@ import { segmentNumber } from '../../actors/store/wal/walFormat.js';
 import type { DiskImage } from './diskRules.js';
 
 /** Bytes that overwrite part of a file. */
-export interface DiskHarm {
+export interface Overwrite {
   readonly file: string;
   readonly offset: number;
   readonly bytes: Uint8Array;
@@ -17,14 +17,14 @@ export interface DiskHarm {
 /**
  * Flips one bit from 0 to 1, so that the damage never looks like the zeroed sector of a torn write.
  */
-export function rottenBit(image: DiskImage, drawn: number): DiskHarm | undefined {
+export function flipBit(image: DiskImage, drawn: number): Overwrite | undefined {
   const names = [...image.keys()].sort();
   const file = names[drawn % names.length];
   const bytes = image.get(file ?? '');
   if (file === undefined || bytes === undefined || bytes.length === 0) return undefined;
-  const from = (drawn >>> 4) % bytes.length;
+  const start = (drawn >>> 4) % bytes.length;
   for (let n = 0; n < bytes.length; n++) {
-    const offset = (from + n) % bytes.length;
+    const offset = (start + n) % bytes.length;
     const byte = bytes[offset]!;
     if (byte === 0 || byte === 0xff) continue;
     let bit = (drawn >>> 2) % 8;
@@ -35,41 +35,41 @@ export function rottenBit(image: DiskImage, drawn: number): DiskHarm | undefined
 }
 
 /** Simulates a misdirected write: copies one used sector of the log over another. */
-export function strayedSector(image: DiskImage, drawn: number): DiskHarm | undefined {
+export function misdirectSector(image: DiskImage, drawn: number): Overwrite | undefined {
   const sectors = segmentsIn(image).flatMap(({ file, bytes }) => sectorsOf(file, bytes));
   if (sectors.length < 2) return undefined;
-  const at = drawn % sectors.length;
-  const step = 1 + ((drawn >>> 8) % (sectors.length - 1));
-  const { bytes } = sectors[at]!;
-  const { file, offset } = sectors[(at + step) % sectors.length]!;
+  const sourceIndex = drawn % sectors.length;
+  const distance = 1 + ((drawn >>> 8) % (sectors.length - 1));
+  const { bytes } = sectors[sourceIndex]!;
+  const { file, offset } = sectors[(sourceIndex + distance) % sectors.length]!;
   return { file, offset, bytes };
 }
 
 /** Returns the image without one of its files. */
 export function withoutFile(image: DiskImage, drawn: number): DiskImage | undefined {
-  const file = dispensable(image, drawn);
+  const file = pickDetectableFile(image, drawn);
   if (file === undefined) return undefined;
   return new Map([...image].filter(([name]) => name !== file));
 }
 
 /** Returns the image with one of its files truncated. */
-export function cutFile(image: DiskImage, drawn: number): DiskImage | undefined {
-  const file = dispensable(image, drawn);
+export function withTruncatedFile(image: DiskImage, drawn: number): DiskImage | undefined {
+  const file = pickDetectableFile(image, drawn);
   if (file === undefined) return undefined;
   const bytes = image.get(file)!;
-  const cut = bytes.slice(0, (drawn >>> 8) % Math.max(1, bytes.length));
-  return new Map([...image, [file, cut]]);
+  const truncated = bytes.slice(0, (drawn >>> 8) % Math.max(1, bytes.length));
+  return new Map([...image, [file, truncated]]);
 }
 
 /**
  * Picks a file whose loss is detectable: neither the last segment in use nor a spare one after it.
  */
-function dispensable(image: DiskImage, drawn: number): string | undefined {
-  const used = segmentsIn(image).filter(({ bytes }) => bytes.subarray(sectorBytes).some(isSet));
+function pickDetectableFile(image: DiskImage, drawn: number): string | undefined {
+  const used = segmentsIn(image).filter(({ bytes }) => bytes.subarray(sectorBytes).some(isNonZero));
   const last = used.at(-1)?.number ?? 0;
   const names = [...image.keys()].sort();
-  const others = names.filter((name) => (segmentNumber(name) ?? -1) < last);
-  return others[drawn % others.length];
+  const candidates = names.filter((name) => (segmentNumber(name) ?? -1) < last);
+  return candidates[drawn % candidates.length];
 }
 
 function segmentsIn(image: DiskImage) {
@@ -81,15 +81,15 @@ function segmentsIn(image: DiskImage) {
 }
 
 /** Returns the sectors that are not all zeros. */
-function sectorsOf(file: string, bytes: Uint8Array): DiskHarm[] {
-  const sectors: DiskHarm[] = [];
+function sectorsOf(file: string, bytes: Uint8Array): Overwrite[] {
+  const sectors: Overwrite[] = [];
   for (let offset = 0; offset < bytes.length; offset += sectorBytes) {
     const sector = bytes.slice(offset, offset + sectorBytes);
-    if (sector.some(isSet)) sectors.push({ file, offset, bytes: sector });
+    if (sector.some(isNonZero)) sectors.push({ file, offset, bytes: sector });
   }
   return sectors;
 }
 
-function isSet(byte: number): boolean {
+function isNonZero(byte: number): boolean {
   return byte !== 0;
 }

@@ -24,17 +24,17 @@ function folder(disk: SectorDisk): Record<string, string> {
 
 describe('a disk image', () => {
   it('contains completed writes, synced or not, but no pending ones', () => {
-    const held: (() => void)[] = [];
-    const disk = new SectorDisk((_kind, _file, run) => held.push(run));
-    const go = () => held.splice(0).forEach((run) => run());
+    const pending: (() => void)[] = [];
+    const disk = new SectorDisk((_kind, _file, run) => pending.push(run));
+    const flush = () => pending.splice(0).forEach((run) => run());
     let log: DiskFile | undefined;
     disk.create('log', 8, (_error, file) => {
       log = file;
     });
     expect(folder(disk)).toEqual({});
-    go();
+    flush();
     log!.write(0, bytes('here'), ignore);
-    go();
+    flush();
     log!.write(4, bytes('late'), ignore);
     expect(folder(disk)).toEqual({ log: 'here....' });
   });
@@ -75,7 +75,9 @@ describe('a disk image', () => {
     disk.putBack(new Map());
     log.write(0, bytes('lost'), () => expect.unreachable());
     expect(folder(disk)).toEqual({});
-    disk.prepare((error) => expect(error).toBeUndefined());
+    const errors: unknown[] = [];
+    disk.prepare((error) => errors.push(error));
+    expect(errors).toEqual([undefined]);
   });
 
   it('can be restored on another disk', () => {

@@ -1,24 +1,29 @@
 /** The active faults of one host's disk: slow, stalled, failing or full. */
 
 import type { Heal } from '../faults/heal.js';
-import { lasting, type Mattered, tell, telling } from '../faults/lasting.js';
+import {
+  addFaultCallback,
+  lasting,
+  type OnFaultEffect,
+  reportMattered,
+} from '../faults/lasting.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { SectorDisk } from './disk.js';
 import type { DiskOperation } from './diskRules.js';
 
-export class DiskTroubles {
+export class ActiveDiskFaults {
   readonly #clock: VirtualClock;
   /** Returns the duration of the next fsync without faults, in ms. */
   readonly #syncMs: () => number;
   readonly #failures = new Set<{
     readonly operation: DiskOperation;
-    readonly mattered: Mattered;
+    readonly mattered: OnFaultEffect;
   }>();
-  readonly #stalls = new Set<Mattered>();
-  readonly #slowness = new Set<{ readonly extraMs: number; readonly mattered: Mattered }>();
-  readonly #fillings = new Set<Mattered>();
+  readonly #stalls = new Set<OnFaultEffect>();
+  readonly #slowdowns = new Set<{ readonly extraMs: number; readonly mattered: OnFaultEffect }>();
+  readonly #fullDiskFaults = new Set<OnFaultEffect>();
   /** The callbacks of the fsyncs that wait for a stall to end. */
-  #stalled: (() => void)[] = [];
+  #stalledSyncs: (() => void)[] = [];
 
   constructor(clock: VirtualClock, syncMs: () => number) {
     this.#clock = clock;
@@ -26,51 +31,51 @@ export class DiskTroubles {
   }
 
   /** Whether the disk accepts writes: it is not failing, stalled or full. */
-  get isSound(): boolean {
-    return this.#failures.size === 0 && this.#stalls.size === 0 && this.#fillings.size === 0;
+  get isHealthy(): boolean {
+    return this.#failures.size === 0 && this.#stalls.size === 0 && this.#fullDiskFaults.size === 0;
   }
 
-  get fails(): boolean {
+  get isFailing(): boolean {
     return this.#failures.size > 0;
   }
 
   /** Makes one class of operations fail. Calls `onRepaired` when the last such fault heals. */
-  fail(operation: DiskOperation, mattered: Mattered, repaired: () => void): Heal {
-    return lasting(this.#failures, { operation, mattered }, repaired);
+  fail(operation: DiskOperation, mattered: OnFaultEffect, onRepaired: () => void): Heal {
+    return lasting(this.#failures, { operation, mattered }, onRepaired);
   }
 
-  stall(mattered: Mattered): Heal {
-    return telling(this.#stalls, mattered, () => {
-      for (const answer of this.#stalled.splice(0)) this.sync(answer);
+  stall(mattered: OnFaultEffect): Heal {
+    return addFaultCallback(this.#stalls, mattered, () => {
+      for (const complete of this.#stalledSyncs.splice(0)) this.sync(complete);
     });
   }
 
-  slow(extraMs: number, mattered: Mattered): Heal {
-    return lasting(this.#slowness, { extraMs, mattered }, () => {});
+  slow(extraMs: number, mattered: OnFaultEffect): Heal {
+    return lasting(this.#slowdowns, { extraMs, mattered }, () => {});
   }
 
   /** Makes every operation that needs more space fail with ENOSPC. */
-  fill(disk: SectorDisk, mattered: Mattered): Heal {
+  fill(disk: SectorDisk, mattered: OnFaultEffect): Heal {
     disk.capacityBytes = 0;
-    disk.onFull = () => tell(this.#fillings);
-    return telling(this.#fillings, mattered, () => {
+    disk.onFull = () => reportMattered(this.#fullDiskFaults);
+    return addFaultCallback(this.#fullDiskFaults, mattered, () => {
       disk.capacityBytes = Number.POSITIVE_INFINITY;
     });
   }
 
   /** Calls `complete` after the latency of an fsync, including stalls and slowdowns. */
-  sync(answer: () => void): void {
+  sync(complete: () => void): void {
     if (this.#stalls.size > 0) {
-      tell(this.#stalls);
-      this.#stalled.push(answer);
+      reportMattered(this.#stalls);
+      this.#stalledSyncs.push(complete);
       return;
     }
     let ms = this.#syncMs();
-    for (const { extraMs, mattered } of this.#slowness) {
+    for (const { extraMs, mattered } of this.#slowdowns) {
       ms += extraMs;
       if (extraMs > 0) mattered();
     }
-    this.#clock.schedule(ms, answer);
+    this.#clock.schedule(ms, complete);
   }
 
   /** Returns the injected error for an operation, if any. */
@@ -85,7 +90,7 @@ export class DiskTroubles {
   }
 
   /** Drops the stalled fsyncs of a process that has died. */
-  end(): void {
-    this.#stalled = [];
+  dropStalledSyncs(): void {
+    this.#stalledSyncs = [];
   }
 }

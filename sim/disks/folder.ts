@@ -5,28 +5,28 @@
 import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { SectorDisk } from './disk.js';
-import type { DiskHarm } from './diskHarm.js';
+import type { Overwrite } from './diskHarm.js';
 import type { DiskImage } from './diskRules.js';
 
 /** Describes why a folder does not hold the state that its server persisted. */
-export interface Harm {
+export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
-  readonly isDamage: boolean;
+  readonly isCorrupt: boolean;
   /** Called when the server detects the damage. */
   readonly mattered: () => void;
 }
 
-export interface Folder {
+export interface FolderContents {
   /** The server for which the folder was bootstrapped; undefined if it is empty. */
-  readonly foundedFor: ServerId | undefined;
-  readonly harm: Harm | undefined;
+  readonly bootstrappedFor: ServerId | undefined;
+  readonly damage: FolderDamage | undefined;
   readonly files: DiskImage;
 }
 
 /** The contents of a wiped folder. */
-export const emptyFolder: Folder = {
-  foundedFor: undefined,
-  harm: undefined,
+export const emptyFolder: FolderContents = {
+  bootstrappedFor: undefined,
+  damage: undefined,
   files: new Map(),
 };
 
@@ -35,8 +35,8 @@ export class DataFolder {
   readonly #owner: ServerId;
   readonly #disk: SectorDisk;
   /** The server for which the folder was bootstrapped; undefined if it is empty. */
-  #foundedFor: ServerId | undefined;
-  #harm: Harm | undefined;
+  #bootstrappedFor: ServerId | undefined;
+  #damage: FolderDamage | undefined;
 
   constructor(owner: ServerId, disk: SectorDisk) {
     this.#owner = owner;
@@ -44,50 +44,54 @@ export class DataFolder {
   }
 
   /** Records that the folder has been bootstrapped for its owner. */
-  found(): void {
-    this.#foundedFor = this.#owner;
+  markBootstrapped(): void {
+    this.#bootstrappedFor = this.#owner;
   }
 
   /** Returns a copy of the current contents. */
-  copy(): Folder {
-    return { foundedFor: this.#foundedFor, harm: this.#harm, files: this.#disk.image() };
+  copy(): FolderContents {
+    return {
+      bootstrappedFor: this.#bootstrappedFor,
+      damage: this.#damage,
+      files: this.#disk.image(),
+    };
   }
 
   /** Replaces the contents. No process may be running on the folder. */
-  replace({ foundedFor, harm, files }: Folder): void {
+  replace({ bootstrappedFor, damage, files }: FolderContents): void {
     this.#disk.putBack(files);
-    this.#foundedFor = foundedFor;
-    this.#harm = harm;
+    this.#bootstrappedFor = bootstrappedFor;
+    this.#damage = damage;
   }
 
   /** Corrupts part of a file. */
-  overwrite({ file, offset, bytes }: DiskHarm, harm: Harm): void {
+  overwrite({ file, offset, bytes }: Overwrite, damage: FolderDamage): void {
     this.#disk.overwrite(file, offset, bytes);
-    this.#harm = harm;
+    this.#damage = damage;
   }
 
   /** Whether the state that the owner persisted is lost, stale or corrupt. */
-  get isRuined(): boolean {
-    return this.#harm !== undefined || this.#foundedFor !== this.#owner;
+  get hasLostState(): boolean {
+    return this.#damage !== undefined || this.#bootstrappedFor !== this.#owner;
   }
 
   /** The error with which the server must refuse to start; undefined if the folder is its own. */
-  get refusalDue(): RaftErrorCode | undefined {
-    if (this.#foundedFor === undefined) return 'RAFT_NOT_FOUNDED';
-    return this.#foundedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';
+  get expectedRefusal(): RaftErrorCode | undefined {
+    if (this.#bootstrappedFor === undefined) return 'RAFT_NOT_FOUNDED';
+    return this.#bootstrappedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';
   }
 
   /**
    * Whether `code` correctly reports corruption of this folder. A new folder that has lost its
    * identity file looks like an interrupted bootstrap, so `RAFT_NOT_FOUNDED` counts too.
    */
-  isUnreadable(code: string | undefined): boolean {
-    const saysSo = code === 'RAFT_STORE_DAMAGED' || code === 'RAFT_NOT_FOUNDED';
-    return this.#harm?.isDamage === true && saysSo;
+  reportsCorruption(code: string | undefined): boolean {
+    const isCorruptionCode = code === 'RAFT_STORE_DAMAGED' || code === 'RAFT_NOT_FOUNDED';
+    return this.#damage?.isCorrupt === true && isCorruptionCode;
   }
 
   /** Records that the server has detected the damage. */
-  noticed(): void {
-    this.#harm?.mattered();
+  markDetected(): void {
+    this.#damage?.mattered();
   }
 }

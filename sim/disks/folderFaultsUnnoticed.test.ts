@@ -20,20 +20,20 @@ function methodOf<T extends object, Name extends keyof T>(prototype: T, name: Na
 }
 
 /** For the rest of the test, makes servers accept any store as their own. */
-function believeAnyStore(): void {
+function acceptAnyStore(): void {
   const start = methodOf(ServerActor.prototype, 'start');
   const stores = Object.getPrototypeOf(walStore({ disk: {} as Disk })) as LogStore;
   const open = methodOf(stores, 'open');
-  let asking: ServerId | undefined;
-  const starting = vi.spyOn(ServerActor.prototype, 'start');
-  starting.mockImplementation(function (this: ServerActor, done) {
-    asking = this.id;
+  let startingId: ServerId | undefined;
+  const startSpy = vi.spyOn(ServerActor.prototype, 'start');
+  startSpy.mockImplementation(function (this: ServerActor, done) {
+    startingId = this.id;
     start.call(this, done);
-    asking = undefined;
+    startingId = undefined;
   });
-  const opening = vi.spyOn(stores, 'open');
-  opening.mockImplementation(function (this: LogStore, done) {
-    const serverId = asking;
+  const openSpy = vi.spyOn(stores, 'open');
+  openSpy.mockImplementation(function (this: LogStore, done) {
+    const serverId = startingId;
     open.call(this, (error, recovered) => {
       const { identity } = recovered ?? {};
       if (identity === undefined || serverId === undefined) return done(error, recovered);
@@ -41,16 +41,16 @@ function believeAnyStore(): void {
     });
   });
   onTestFinished(() => {
-    starting.mockRestore();
-    opening.mockRestore();
+    startSpy.mockRestore();
+    openSpy.mockRestore();
   });
 }
 
 describe('a server that ignores the identity of its store', () => {
   it('violates the Recovery invariant on the folder of another server', () => {
-    believeAnyStore();
-    const sentence = 'Recovery: expected RAFT_WRONG_CLUSTER, but: the server started';
-    expect(violation({ kind: 'swap', server: 0 })).toContain(sentence);
+    acceptAnyStore();
+    const expected = 'Recovery: expected RAFT_WRONG_CLUSTER, but: the server started';
+    expect(violation({ kind: 'swap', server: 0 })).toContain(expected);
   });
 });
 

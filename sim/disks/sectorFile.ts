@@ -8,7 +8,7 @@ interface VolatileWrite {
   readonly number: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
-  isAnswered: boolean;
+  isCompleted: boolean;
 }
 
 export class SectorFile {
@@ -25,28 +25,28 @@ export class SectorFile {
   /** The file size, including completed but unsynced writes. */
   get length(): number {
     let length = this.size;
-    for (const { offset, bytes, isAnswered } of this.volatile)
-      if (isAnswered) length = Math.max(length, offset + bytes.length);
+    for (const { offset, bytes, isCompleted } of this.volatile)
+      if (isCompleted) length = Math.max(length, offset + bytes.length);
     return length;
   }
 
   /** The writes that have completed but are not durable. */
-  get answered(): readonly VolatileWrite[] {
-    return this.volatile.filter((write) => write.isAnswered);
+  get completedWrites(): readonly VolatileWrite[] {
+    return this.volatile.filter((write) => write.isCompleted);
   }
 
   /** Drops the writes that have not completed. */
-  forgetUnanswered(): void {
-    this.volatile = [...this.answered];
+  dropPendingWrites(): void {
+    this.volatile = [...this.completedWrites];
   }
 
   /** Returns the durable bytes, overlaid with the completed writes unless `part` is `durable`. */
   content(part: 'written' | 'durable' = 'written'): Uint8Array {
-    const isWhole = part === 'written';
-    const content = new Uint8Array(isWhole ? this.length : this.size);
+    const includesUnsynced = part === 'written';
+    const content = new Uint8Array(includesUnsynced ? this.length : this.size);
     content.set(this.#image.subarray(0, this.size));
-    if (!isWhole) return content;
-    for (const { offset, bytes } of this.answered) content.set(bytes, offset);
+    if (!includesUnsynced) return content;
+    for (const { offset, bytes } of this.completedWrites) content.set(bytes, offset);
     return content;
   }
 
@@ -79,7 +79,7 @@ export class SectorFile {
   /** A surviving sector is written whole, so it includes all earlier writes to that sector. */
   crash(keep: (sector: number, write: number) => boolean): void {
     const lastKept = new Map<number, number>();
-    const parts = this.volatile.flatMap((write) => sectorsOf(write));
+    const parts = this.volatile.flatMap((write) => splitIntoSectors(write));
     for (const { sector, write } of parts) if (keep(sector, write)) lastKept.set(sector, write);
     for (const { sector, write, offset, bytes } of parts)
       if (write <= (lastKept.get(sector) ?? 0)) this.put(offset, bytes);
@@ -88,14 +88,19 @@ export class SectorFile {
 }
 
 /** Splits a write at sector boundaries. */
-function sectorsOf({ number, offset, bytes }: VolatileWrite) {
+function splitIntoSectors({ number, offset, bytes }: VolatileWrite) {
   const parts = [];
-  let at = 0;
-  while (at < bytes.length) {
-    const sector = Math.floor((offset + at) / sectorBytes);
+  let position = 0;
+  while (position < bytes.length) {
+    const sector = Math.floor((offset + position) / sectorBytes);
     const next = Math.min(bytes.length, (sector + 1) * sectorBytes - offset);
-    parts.push({ sector, write: number, offset: offset + at, bytes: bytes.subarray(at, next) });
-    at = next;
+    parts.push({
+      sector,
+      write: number,
+      offset: offset + position,
+      bytes: bytes.subarray(position, next),
+    });
+    position = next;
   }
   return parts;
 }

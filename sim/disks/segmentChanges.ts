@@ -6,31 +6,31 @@ import type { Disk, DiskFile } from '../../actors/store/disk.js';
 import { segmentHeaderBytes, segmentNumber } from '../../actors/store/wal/walFormat.js';
 
 /** The fault trigger for a segment change; undefined for the creation of a spare segment. */
-export type SegmentDeed = 'turner' | 'remover' | undefined;
+export type SegmentTrigger = 'turner' | 'remover' | undefined;
 
 /** Patches `disk` to call `onChange` for every segment change. */
-export function tellSegmentChanges(disk: Disk, tell: (deed: SegmentDeed) => void): void {
+export function watchSegmentChanges(disk: Disk, onChange: (trigger: SegmentTrigger) => void): void {
   const create = disk.create.bind(disk);
   const remove = disk.remove.bind(disk);
   disk.create = (name, size, done) =>
     create(name, size, (error, file) => {
       const isSegment = error === undefined && segmentNumber(name) !== undefined;
-      if (isSegment) tell(undefined);
-      done(error, isSegment ? telling(file, () => tell('turner')) : file);
+      if (isSegment) onChange(undefined);
+      done(error, isSegment ? watchFirstBatch(file, () => onChange('turner')) : file);
     });
   disk.remove = (name, done) =>
     remove(name, (error) => {
-      if (error === undefined && segmentNumber(name) !== undefined) tell('remover');
+      if (error === undefined && segmentNumber(name) !== undefined) onChange('remover');
       done(error);
     });
 }
 
 /** Calls `onFirstBatch` for a write directly after the segment header. */
-function telling(file: DiskFile, turned: () => void): DiskFile {
+function watchFirstBatch(file: DiskFile, onFirstBatch: () => void): DiskFile {
   return {
     ...file,
     write: (offset, bytes, done) => {
-      if (offset === segmentHeaderBytes) turned();
+      if (offset === segmentHeaderBytes) onFirstBatch();
       file.write(offset, bytes, done);
     },
   };

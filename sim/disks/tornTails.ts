@@ -8,24 +8,30 @@ import type { SectorDisk } from './disk.js';
 /**
  * Patches `disk` to call `onTruncated` with the number of bytes that recovery changes in a file.
  */
-export function tellTornTails(disk: SectorDisk, cut: (bytes: number) => void): void {
+export function watchTornTails(disk: SectorDisk, onTruncated: (bytes: number) => void): void {
   const open = disk.open.bind(disk);
   disk.open = (name, done) =>
     open(name, (error, file) => {
-      const was = error === undefined ? disk.image().get(name)! : undefined;
-      done(error, was === undefined ? file : telling(file, was, cut));
+      const original = error === undefined ? disk.image().get(name)! : undefined;
+      done(error, original === undefined ? file : watchFirstWrite(file, original, onTruncated));
     });
 }
 
 /** Only the first write to a reopened file belongs to recovery. */
-function telling(file: DiskFile, was: Uint8Array, cut: (bytes: number) => void): DiskFile {
-  let isSettled = false;
+function watchFirstWrite(
+  file: DiskFile,
+  original: Uint8Array,
+  onTruncated: (bytes: number) => void,
+): DiskFile {
+  let hasBeenWritten = false;
   return {
     ...file,
     write: (offset, bytes, done) => {
-      const differing = isSettled ? 0 : bytes.filter((byte, n) => byte !== was[offset + n]).length;
-      isSettled = true;
-      if (differing > 0) cut(differing);
+      const differing = hasBeenWritten
+        ? 0
+        : bytes.filter((byte, n) => byte !== original[offset + n]).length;
+      hasBeenWritten = true;
+      if (differing > 0) onTruncated(differing);
       file.write(offset, bytes, done);
     },
   };

@@ -6,7 +6,7 @@ import type { Law } from '../law.js';
 import { benign } from '../schedule.js';
 import { simulate } from '../simulation.js';
 import { SectorDisk } from './disk.js';
-import { tellSegmentChanges } from './segmentChanges.js';
+import { watchSegmentChanges } from './segmentChanges.js';
 import { recoverCopy } from './watchLog.js';
 
 const ignore = () => {};
@@ -15,17 +15,17 @@ const name = 'wal-0000000007.log';
 describe('a log segment', () => {
   it('is reported when it is created, before its first batch, and when it is deleted', () => {
     const disk = new SectorDisk((_kind, _file, run) => run());
-    const told: string[] = [];
-    tellSegmentChanges(disk, (deed) => told.push(deed ?? 'created'));
+    const reported: string[] = [];
+    watchSegmentChanges(disk, (trigger) => reported.push(trigger ?? 'created'));
     disk.create('other', 2_048, (_error, file) => file.write(512, new Uint8Array(1), ignore));
     disk.create(name, 2_048, (_error, file) => {
       file.write(0, new Uint8Array(512), ignore);
-      expect(told).toEqual(['created']);
-      file.write(512, new Uint8Array(1), () => expect(told).toEqual(['created', 'turner']));
+      expect(reported).toEqual(['created']);
+      file.write(512, new Uint8Array(1), () => expect(reported).toEqual(['created', 'turner']));
     });
     disk.remove('other', ignore);
     disk.remove(name, ignore);
-    expect(told).toEqual(['created', 'turner', 'remover']);
+    expect(reported).toEqual(['created', 'turner', 'remover']);
   });
 });
 
@@ -40,7 +40,7 @@ describe('the copy of a folder that is recovered at each segment change', () => 
 
   it('contains the durable entries', () => {
     const lastIndices: number[] = [];
-    const looking: Law = {
+    const recordingLaw: Law = {
       name: 'Looking',
       sentence: 'Looks at copies.',
       watch: () => ({
@@ -51,9 +51,9 @@ describe('the copy of a folder that is recovered at each segment change', () => 
         },
       }),
     };
-    expect(simulate({ schedule, stateMachine, laws: [...allLaws, looking] }).violations).toEqual(
-      [],
-    );
+    expect(
+      simulate({ schedule, stateMachine, laws: [...allLaws, recordingLaw] }).violations,
+    ).toEqual([]);
     expect(Math.max(...lastIndices)).toBeGreaterThan(10);
   });
 

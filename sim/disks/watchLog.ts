@@ -6,11 +6,11 @@
 import type { Recovered } from '../../actors/store/logStore.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
-import type { World } from '../world.js';
+import type { HostEnvironment } from '../world.js';
 import { SectorDisk } from './disk.js';
 import type { DataFolder } from './folder.js';
-import { tellSegmentChanges } from './segmentChanges.js';
-import { tellTornTails } from './tornTails.js';
+import { watchSegmentChanges } from './segmentChanges.js';
+import { watchTornTails } from './tornTails.js';
 
 interface LogOwner {
   readonly number: number;
@@ -24,14 +24,14 @@ interface LogOwner {
 /** Reports torn tails and segment changes to the invariants and the fault scheduler. */
 export function watchLog(
   owner: LogOwner,
-  { observer, did }: Pick<World<never, never>, 'observer' | 'did'>,
+  { observer, onTrigger }: Pick<HostEnvironment<never, never>, 'observer' | 'onTrigger'>,
 ): void {
   const { disk, number } = owner;
-  tellTornTails(disk, (bytes) => observer.tornTailCut(owner, bytes));
-  tellSegmentChanges(disk, (deed) => {
+  watchTornTails(disk, (bytes) => observer.tornTailCut(owner, bytes));
+  watchSegmentChanges(disk, (trigger) => {
     if (owner.actor === undefined) return;
-    if (deed !== undefined) did(number, deed);
-    if (!owner.folder.isRuined) observer.folderCopied(owner, () => recoverCopy(disk));
+    if (trigger !== undefined) onTrigger(number, trigger);
+    if (!owner.folder.hasLostState) observer.folderCopied(owner, () => recoverCopy(disk));
   });
 }
 
@@ -43,10 +43,10 @@ export function watchLog(
 export function recoverCopy(disk: SectorDisk): Recovered {
   const copy = new SectorDisk((_kind, _file, run) => run(), `a copy of ${disk.place}`);
   copy.putBack(disk.image('durable'));
-  let found: Recovered | undefined;
+  let result: Recovered | undefined;
   walStore({ disk: copy }).open((error, recovered) => {
     if (error !== undefined) throw error;
-    found = recovered;
+    result = recovered;
   });
-  return found!;
+  return result!;
 }

@@ -1,27 +1,27 @@
 /**
- * Actions: what can happen next in a world, by raft.tla's names. An action is one number, so that a
- * path can be kept for every world: what happens, and to which server or message.
+ * The actions of the model, named as in raft.tla. An action is encoded as one number (its name, and
+ * the index of a server or message), so that a path can be stored for every state.
  */
 
-/** Every name, and what its action means. The position in this list is its code. */
+/** What each action applies to. The position in this list is the action's code. */
 const meanings = {
-  /** A server hears nothing for too long: it stands for pre-election, or again. */
+  /** A server's election timer fires, and it starts a pre-vote. */
   Timeout: 'of a server',
-  /** A server crashes and starts again from what is durable. */
+  /** A server crashes and restarts from its durable state. */
   Restart: 'of a server',
-  /** A client asks a leader for one more entry. */
+  /** A client proposes one entry to a leader. */
   ClientRequest: 'of a server',
-  /** A leader lets every follower hear from it (raft.tla AppendEntries). */
+  /** A leader sends heartbeats (raft.tla AppendEntries). */
   HeartbeatTimer: 'of a server',
-  /** A leader finds that no quorum has answered, and leaves office (thesis §6.2). */
+  /** A leader that has not heard from a quorum steps down (thesis §6.2). */
   CheckQuorum: 'of a server',
-  /** The oldest write under way is durable. */
+  /** The oldest pending write becomes durable. */
   Persisted: 'of a server',
-  /** A message arrives. */
+  /** A message is delivered. */
   Receive: 'of a message',
-  /** A message arrives, and will arrive once more. */
+  /** A message is delivered, and stays in flight. */
   DuplicateMessage: 'of a message',
-  /** A message is lost. One that never arrives is as good as lost: this only makes room. */
+  /** A message is dropped. Never delivering it is equivalent; this only frees space for others. */
   DropMessage: 'of a message',
 } as const;
 
@@ -29,10 +29,10 @@ export type ActionName = keyof typeof meanings;
 
 const names = Object.keys(meanings) as ActionName[];
 
-/** More places than there are servers, or messages under way. */
+/** Upper bound on the index of a server or message. */
 const places = 65_536;
 
-/** What happens at a place: that of a server among servers, or of a message under way. */
+/** Encodes an action on the server or in-flight message at `index`. */
 export function actionAt(name: ActionName, place: number): number {
   return names.indexOf(name) * places + place;
 }
@@ -45,7 +45,7 @@ export function placeOf(action: number): number {
   return action % places;
 }
 
-/** Whether its place is that of a message. */
+/** Whether the action applies to a message rather than to a server. */
 export function isOfMessage(name: ActionName): boolean {
   return meanings[name] === 'of a message';
 }

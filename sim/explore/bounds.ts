@@ -1,27 +1,27 @@
-/** How far an exploration goes, and what a world may do how often. */
+/** The bounds that keep the state space finite. */
 
 export interface Bounds {
-  /** No server goes further than so many terms beyond the highest of the first world (2). */
+  /** How far terms may exceed the highest term of the initial state. Default 2. */
   readonly newTerms: number;
-  /** No log grows further than so many entries beyond the longest of the first world (3). */
+  /** How far logs may exceed the longest log of the initial state, in entries. Default 3. */
   readonly newEntries: number;
-  /** So many messages are under way at once (8). */
+  /** Maximum number of messages in flight. Default 8. */
   readonly messages: number;
-  /** So many entries are asked for by clients (0); leaders add one with each office besides. */
+  /** Maximum number of client requests. Default 0. Each new leader also appends a no-op entry. */
   readonly requests: number;
-  /** So many times a server crashes, all together (0), */
+  /** Maximum number of crashes, over all servers. Default 0. */
   readonly crashes: number;
-  /** a message arrives twice (0), */
+  /** Maximum number of duplicated messages. Default 0. */
   readonly duplicates: number;
-  /** is lost to make room (0), */
+  /** Maximum number of dropped messages. Default 0. */
   readonly drops: number;
-  /** and a leader leaves office because nobody answers (0). */
+  /** Maximum number of leaders that step down for lack of a quorum. Default 0. */
   readonly stepDowns: number;
-  /** So many actions follow one another (1,000). */
+  /** Maximum length of a path, in actions. Default 1,000. */
   readonly depth: number;
-  /** So many worlds are seen (1,000,000). */
+  /** Maximum number of distinct states. Default 1,000,000. */
   readonly states: number;
-  /** So long it may take, if there is a clock: ms (60,000). */
+  /** Time limit, in ms; applies only if there is a clock. Default 60,000. */
   readonly milliseconds: number;
 }
 
@@ -39,10 +39,10 @@ export const defaultBounds: Bounds = {
   milliseconds: 60_000,
 };
 
-/** A bound beyond which worlds are left out. */
+/** The bounds that prune individual states instead of ending the search. */
 export type CutName = 'newTerms' | 'newEntries' | 'messages';
 
-/** Whatever may happen may happen as often as it likes. */
+/** No limits, for replaying a prefix. */
 export const noBounds = Object.fromEntries(
   Object.keys(defaultBounds).map((name) => [name, Number.POSITIVE_INFINITY]),
 ) as Readonly<Record<keyof Bounds, number>>;

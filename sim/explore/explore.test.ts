@@ -10,7 +10,7 @@ import { Fingerprints, permutationsOf } from './fingerprint.js';
 import { noHistory } from './history.js';
 import { type World, Worlds } from './worlds.js';
 
-/** Small enough to be seen whole in a moment. */
+/** Bounds that are small enough to be exhausted quickly. */
 const small = { newTerms: 1, newEntries: 0, messages: 6 };
 
 const election = [
@@ -21,7 +21,7 @@ const election = [
   'Receive S2 -> S1 RequestVoteResponse',
 ];
 
-/** The facts of a world in text, under whichever renaming that comes first in the alphabet. */
+/** Returns a canonical text for a state: its facts under the permutation that sorts first. */
 function kindOf(worlds: Worlds, { servers, letters, history }: World): string {
   const { steps, histories, ids } = worlds;
   const facts = [
@@ -41,7 +41,7 @@ function kindOf(worlds: Worlds, { servers, letters, history }: World): string {
   return texts.sort()[0]!;
 }
 
-/** Breadth first the plain way: worlds as text, nobody renamed; then how many kinds there are. */
+/** A naive breadth-first search. Counts the states, and their classes under symmetry. */
 function countPlainly(servers: number, bounds: Partial<typeof defaultBounds>) {
   const ids = ['S1', 'S2', 'S3'].slice(0, servers);
   const steps = new ServerSteps(shipped, defaultSettings, 'instant');
@@ -66,7 +66,7 @@ function countPlainly(servers: number, bounds: Partial<typeof defaultBounds>) {
 }
 
 describe('an exploration', () => {
-  it('sees every world within its bounds, and each kind of world once', () => {
+  it('visits every state within its bounds, and each symmetry class once', () => {
     const plain = countPlainly(3, { ...small, messages: 4 });
     const bounds = { ...small, messages: 4 };
     const without = explore({ bounds, symmetry: false });
@@ -77,7 +77,7 @@ describe('an exploration', () => {
     expect(within.states).toBeLessThan(without.states / 4);
   });
 
-  it('sees leaders elected and entries committed, and no law broken', () => {
+  it('reaches elections and commits without a violation', () => {
     const { end, violation, sometimes } = explore({
       servers: 2,
       bounds: { newTerms: 1, messages: 12 },
@@ -88,7 +88,7 @@ describe('an exploration', () => {
     expect(sometimes['an entry was committed']).toBeGreaterThan(0);
   });
 
-  it('says by which bound it ended, and which of them left worlds out', () => {
+  it('reports the bound that ended it, and the bounds that pruned states', () => {
     const { end, cuts } = explore({ bounds: small });
     expect(end).toBe('exhausted');
     expect(Object.keys(cuts).sort()).toEqual(['messages', 'newEntries', 'newTerms']);
@@ -100,11 +100,11 @@ describe('an exploration', () => {
     expect(slow.statesPerSecond).toBeGreaterThan(0);
   });
 
-  it('is the same each time', () => {
+  it('is deterministic', () => {
     expect(explore({ bounds: small })).toEqual(explore({ bounds: small }));
   });
 
-  it('shows how a law is broken by as few actions as it can be, in lines that lead there', () => {
+  it('returns a shortest counterexample, which can be replayed as a prefix', () => {
     const laws = [
       {
         name: 'No Leader',
@@ -131,40 +131,41 @@ describe('an exploration', () => {
 });
 
 describe('a prefix', () => {
-  it('leads to where the exploration begins, and its spending does not count', () => {
+  it('leads to the initial state, and does not count against the bounds', () => {
     const prefix = [...election, 'Restart S3', 'DropMessages'];
     const first = explore({ prefix, bounds: { depth: 0 } });
     expect(first).toMatchObject({ end: 'depth', states: 1, depth: 0 });
     const { states } = explore({ prefix, bounds: { depth: 1, newTerms: 5, crashes: 1 } });
-    // Two may time out; the leader may call, and each may crash; only S1 can be told apart by now,
-    // and S2, which knows the term.
+    // The followers may time out (2), the leader may send heartbeats (1), and a crash leads to 2
+    // new states.
     expect(states).toBe(1 + 2 + 1 + 2);
   });
 
-  it('may be a trace as it is printed, with comments', () => {
+  it('can be a printed trace, with numbers and comments', () => {
     const lines = ['# Figure 2', '', ...election.map((line, i) => ` ${i + 1} ${line} # so`)];
     const bounds = { depth: 2 };
     expect(explore({ prefix: lines, bounds })).toEqual(explore({ prefix: election, bounds }));
   });
 
-  it('is refused at the line that cannot happen', () => {
+  it('is rejected at the first action that is not enabled', () => {
     expect(() => explore({ prefix: ['Timeout S1', 'Receive S2 -> S1'] })).toThrow(
-      'line 2 of the prefix, "Receive S2 -> S1": nothing like it can happen; what can: Timeout S1;',
+      'line 2 of the prefix, "Receive S2 -> S1": no such action is enabled; enabled: ' +
+        'Timeout S1;',
     );
   });
 });
 
 describe('a slow disk', () => {
-  it('lets nothing be said that is not saved', () => {
+  it('holds back messages until the write that they depend on is durable', () => {
     const prefix = ['Timeout S1', 'Receive S1 -> S2 PreVoteRequest', 'Receive S2 -> S1'];
     expect(() =>
       explore({ disk: 'slow', prefix: [...prefix, 'Receive S1 -> S2 RequestVoteRequest'] }),
-    ).toThrow('nothing like it can happen');
+    ).toThrow('no such action is enabled');
     const saved = [...prefix, 'Persisted S1', 'Receive S1 -> S2 RequestVoteRequest'];
     expect(explore({ disk: 'slow', prefix: saved, bounds: { depth: 0 } }).states).toBe(1);
   });
 
-  it('loses what it has not saved with a crash', () => {
+  it('loses pending writes in a crash', () => {
     const prefix = ['Timeout S1', 'Receive S1 -> S2 PreVoteRequest', 'Receive S2 -> S1'];
     const again = [...prefix, 'Restart S1', 'DropMessages', ...prefix];
     const retried = [...again, 'Persisted S1', 'Receive S1 -> S2 RequestVoteRequest term 2'];

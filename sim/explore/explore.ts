@@ -1,11 +1,23 @@
 /**
- * The exhaustive explorer: every world that a small cluster can come to, from where a scenario has
- * brought it, within bounds.
+ * Bounded explicit-state model checking of the production server statechart, in the style of TLC.
  *
- * A schedule of `simulate` is one run among very many. Here nothing is drawn: from one world on,
- * whatever can happen next does, in every order, and each world is looked at by the laws of Figure
- * 3. The servers are the statecharts that ship. What such a search proves is as much as its bounds
- * let in; so it says whether it saw all there is within them, and which of them cut something off.
+ * A simulation samples one interleaving. This search starts from a new cluster or a given state,
+ * takes every enabled action in every order, and checks the safety properties of Figure 3 in each
+ * state. It is breadth-first, so a counterexample is a shortest one.
+ *
+ * Parts:
+ * - `exploredServer.ts`: a server and its disk as an immutable value, without time.
+ * - `stateSpace.ts`: cluster states, their enabled actions (`action.ts`) and their successors.
+ * - `stepCache.ts`: interns servers and messages, and runs each distinct server step only once.
+ * - `fact.ts`, `fingerprint.ts`: a 64-bit fingerprint that is equal for states that differ only by
+ *   a permutation of the servers (symmetry reduction).
+ * - `search.ts`: the search itself. `figureThree.ts` has the invariants, and `history.ts` the
+ *   history variables that they need.
+ * - `prefix.ts`: prints traces, and replays one to reach the initial state.
+ *
+ * Limits: the result holds only within the bounds (`bounds.ts`), so it reports why the search ended
+ * and which bounds pruned states. Visited states are stored as fingerprints only, and a collision
+ * would hide a state. Snapshots, reads, leases and liveness are not explored.
  */
 import { firstEntry } from '../../actors/founding.js';
 import { server as shipped } from '../../machines/server.js';
@@ -24,62 +36,67 @@ import { traceOf } from './trace.js';
 import { Worlds } from './worlds.js';
 
 export interface ExploreOptions {
-  /** How many servers there are, 1 to 5 (3). */
+  /** Cluster size, 1 to 5. Default 3. */
   readonly servers?: number | undefined;
-  /** Where to begin, in place of a new cluster: what a simulation's `view()` says. */
+  /**
+   * Starts from these servers, as returned by a simulation's `view()`, instead of a new cluster.
+   */
   readonly from?: readonly ServerView[] | undefined;
-  /** What happens first, in actions as a trace has them. */
+  /** Actions to take before the search starts, in the format of a trace. */
   readonly prefix?: readonly string[] | undefined;
   readonly bounds?: Partial<Bounds> | undefined;
-  /** Whether writes take their time (`instant`). */
+  /** Whether a write becomes durable in a separate action. Default `instant`. */
   readonly disk?: DiskSpeed | undefined;
-  /** Whether worlds are one that differ only in which server is which (true). */
+  /** Whether states that differ only by a permutation of the servers count as one. Default true. */
   readonly symmetry?: boolean | undefined;
-  /** The laws of Figure 3. */
+  /** The invariants to check. Default: those of Figure 3. */
   readonly laws?: readonly WorldLaw[] | undefined;
   readonly settings?: Partial<Settings> | undefined;
-  /** Another machine in place of the server's: a mutant. */
+  /** Replaces the server statechart, for mutation testing. */
   readonly machine?: typeof shipped | undefined;
-  /** A clock, ms: without it there is no bound on time, and no rate. */
+  /** A clock, in ms. Without one there is no time limit, and no rate is measured. */
   readonly nowMs?: (() => number) | undefined;
-  /** Told each time that all worlds of a depth were found. */
+  /** Called after each depth is complete. */
   readonly onDepth?: ((progress: Progress) => void) | undefined;
 }
 
-/** A law that does not hold, and how it comes to that. */
+/** A violated invariant and its counterexample. */
 export interface Violation {
   readonly law: string;
   readonly detail: string;
-  /** The actions from the first world on, a line each; those of the prefix come before them. */
+  /** The actions from the initial state, one per line, without the prefix. */
   readonly trace: readonly string[];
 }
 
 export interface Exploration {
-  /** Why it ended. */
+  /** Why the search ended. */
   readonly end: End;
-  /** Worlds that were left out, by the bound beyond which they are; empty if there are none. */
+  /** The number of successors that each bound pruned. Bounds that pruned none are omitted. */
   readonly cuts: Readonly<Partial<Record<CutName, number>>>;
   readonly violation: Violation | undefined;
-  /** Different worlds, and the actions that were taken to find them. */
+  /** The number of distinct states, and of the actions taken to find them. */
   readonly states: number;
   readonly steps: number;
-  /** So many actions lead to the furthest world. */
+  /** The greatest depth reached, in actions. */
   readonly depth: number;
   readonly milliseconds: number;
-  /** Different worlds a second; 0 without a clock. */
+  /** Distinct states per second; 0 without a clock. */
   readonly statesPerSecond: number;
-  /** Different states of one server, and different messages, that worlds are made of. */
+  /** The number of distinct server states and messages. */
   readonly serverStates: number;
   readonly messages: number;
-  /** Memory for all worlds that were seen, and for those of the two largest depths, in bytes. */
+  /** Memory of the visited set, and peak memory of the frontier, in bytes. */
   readonly tableBytes: number;
   readonly frontierBytes: number;
-  /** What happened on the way: a search in which nothing did shows nothing. */
+  /** Coverage counters. A search in which nothing interesting happened proves little. */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 
-/** Explores. Throws a PrefixError for a prefix that cannot happen, and a RangeError for more than
- * five servers, or one that is down; each says what is wrong. */
+/**
+ * Explores all states within the bounds.
+ * @throws PrefixError if an action of the prefix is not enabled
+ * @throws RangeError if there are more than five servers, or one in `from` is down
+ */
 export function explore(options: ExploreOptions): Exploration {
   const { laws = figureThree, nowMs = () => 0, onDepth = () => {} } = options;
   const bounds = { ...defaultBounds, ...options.bounds };
@@ -110,7 +127,7 @@ export function explore(options: ExploreOptions): Exploration {
   };
 }
 
-/** The world after the prefix. What that spends is not counted. */
+/** Returns the state after the prefix, whose actions do not count against the bounds. */
 function firstWorld(options: ExploreOptions, bounds: Bounds) {
   const { machine = shipped, disk = 'instant', prefix = [], from } = options;
   const settings = { ...defaultSettings, ...options.settings };
@@ -137,6 +154,6 @@ function newServers(steps: ServerSteps, ids: readonly string[]): Reached[] {
 function runningServers(steps: ServerSteps, views: readonly ServerView[]): Reached[] {
   return views.map(({ id, snapshot }) => {
     if (snapshot !== undefined) return steps.resume(timeless(snapshot));
-    throw new RangeError(`${id} is down: take a moment of the run at which every server is up`);
+    throw new RangeError(`${id} is down: choose a moment of the run at which every server is up`);
   });
 }

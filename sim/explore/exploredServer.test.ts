@@ -1,4 +1,4 @@
-/** Tests of explored servers: they are what a server actor makes of the same statechart. */
+/** Tests that an explored server behaves like the same statechart in a server actor. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DurabilityGate } from '../../actors/durability/durabilityGate.js';
@@ -22,7 +22,7 @@ function started(disk: 'instant' | 'slow') {
   return { steps, server: steps.restart('S1', durable) };
 }
 
-/** The same statechart behind the gate that ships; what left, since it was last asked. */
+/** Runs the statechart behind the production durability gate, and collects the sent messages. */
 function startGate() {
   const { log, ...rest } = durable;
   const entries = log.slice(1, log.length);
@@ -50,7 +50,7 @@ function termsOf(log: Log): number[] {
 }
 
 describe('an explored server', () => {
-  it('says what a server behind its gate says, when that does, whatever happens', () => {
+  it('sends the same messages at the same steps as a server behind the durability gate', () => {
     const held = new Set<string>();
     const check = (history: readonly Happening[]) => {
       const { steps, ...first } = started('slow');
@@ -79,7 +79,7 @@ describe('an explored server', () => {
     expect([...held]).toEqual(expect.arrayContaining(promises));
   });
 
-  it('has on its disk what it knows, once no write is under way', () => {
+  it('has its state on disk once no write is pending', () => {
     const check = (history: readonly Happening[]) => {
       const { steps, ...first } = started('slow');
       let { server } = first;
@@ -91,7 +91,7 @@ describe('an explored server', () => {
       const { context } = server.snapshot;
       const { currentTerm, votedFor, log } = server.durable;
       expect([currentTerm, votedFor]).toEqual([context.currentTerm, context.votedFor]);
-      // What a snapshot covers may still stand in the log on disk.
+      // The log on disk may still contain entries that a snapshot covers.
       const isSame = termsOf(log).slice(context.log.base.index - log.base.index);
       expect(isSame).toEqual(termsOf(context.log));
       expect(server.waiting).toEqual([]);
@@ -99,7 +99,7 @@ describe('an explored server', () => {
     fc.assert(fc.property(happenings, check), { seed: 2, numRuns: 60 });
   });
 
-  it('leaves the state that it comes from as it was', () => {
+  it('does not mutate the previous state', () => {
     const { steps, server } = started('slow');
     const before = { ...server };
     const entries = appendEntries({ term: 3, prevIndex: 2, prevTerm: 1, terms: [3] });
@@ -110,7 +110,7 @@ describe('an explored server', () => {
     expect(after.writes).toHaveLength(2);
   });
 
-  it('with an instant disk has saved everything with each step', () => {
+  it('with an instant disk persists everything in each step', () => {
     const { steps, server } = started('instant');
     const { server: after, sends } = steps.take(server, requestVote({ from: 'S2', term: 5 }));
     expect(after.writes).toEqual([]);
@@ -118,7 +118,7 @@ describe('an explored server', () => {
     expect(sends.map(({ message }) => message.type)).toEqual(['RequestVoteResponse']);
   });
 
-  it('is held back by no leader that it has heard', () => {
+  it('grants a vote despite a recent leader contact', () => {
     const { steps, server } = started('instant');
     const heartbeat = appendEntries({ from: 'S3', term: 2, prevIndex: 3, prevTerm: 2 });
     const { server: heard } = steps.take(server, heartbeat);
@@ -126,7 +126,7 @@ describe('an explored server', () => {
     expect(steps.take(heard, asked).sends[0]!.message).toMatchObject({ voteGranted: true });
   });
 
-  it('starts again as a follower of what was saved', () => {
+  it('restarts as a follower with its durable state', () => {
     const { steps, server } = started('slow');
     const elected: ExploredServer = steps.take(server, {
       ...requestVote({ from: 'S2', term: 5 }),

@@ -1,15 +1,12 @@
 /**
- * A server as the explorer sees it: the real statechart, and a disk that remembers which writes are
- * durable, which are under way, and which messages wait for them.
+ * One server in the model: the production statechart, its durable state, its pending writes, and
+ * the messages that wait for them. It models `actors/serverActor.ts` and the durability gate as an
+ * immutable value.
  *
- * It is what `actors/serverActor.ts` and its durability gate are to a running server, as a value:
- * an event leads from one state to the next, and the old one stays as it was.
- *
- * Time is taken out. Whoever asks for a vote does so an election timeout after whatever was heard
- * before (`lateMs`); everything else happens at one instant. So nobody is held back by a leader
- * that was heard lately. Where a real server would be, it ignores or refuses, which is to the
- * candidate a message lost: no behaviour is missed. Some are added that no clock allows, and must
- * be safe as well, since no law but those of leases rests on time (leases are not explored).
+ * Time is abstracted away. Vote requests arrive at `lateMs`, after every election timeout, and all
+ * other events at time 0, so a recent leader contact never blocks a vote. This misses no behaviour,
+ * since a blocked vote looks like a lost message to the candidate. It adds behaviours that no clock
+ * allows. These must be safe too, because only leases depend on time, and leases are not explored.
  */
 import { noSnapshot, type ServerEvent, type Snapshot } from '../../machines/context.js';
 import type { Effect, Persist, Send } from '../../machines/effects.js';
@@ -19,10 +16,10 @@ import type { ServerSnapshot, server } from '../../machines/server.js';
 import type { Settings } from '../../machines/settings.js';
 import { createStepper, type Stepper } from '../../machines/stepper.js';
 
-/** An instant later than any election timeout after everything that happened before, ms. */
+/** A time after every election timeout that started at time 0, in ms. */
 export const lateMs = 1_000_000_000;
 
-/** What survives a crash: Figure 2's persistent state. */
+/** The persistent state of Figure 2, which survives a crash. */
 export interface DurableState {
   readonly currentTerm: number;
   readonly votedFor: ServerId | undefined;
@@ -33,27 +30,27 @@ export interface DurableState {
 export interface ExploredServer {
   readonly snapshot: ServerSnapshot;
   readonly durable: DurableState;
-  /** Number of the latest write that is durable. */
+  /** The number of the latest durable write. */
   readonly durableNumber: number;
-  /** Writes under way, in order. */
+  /** The pending writes, in order. */
   readonly writes: readonly Persist[];
-  /** What waits for one of them. */
+  /** The messages that wait for a pending write. */
   readonly waiting: readonly Send[];
 }
 
-/** Where a server has come to, and what it has sent on the way. */
+/** A server after a step, and the messages that it sent. */
 export interface Reached {
   readonly server: ExploredServer;
   readonly sends: readonly Send[];
 }
 
 /**
- * How a disk works: `instant` makes each write durable with the step that asked for it, as in
- * raft.tla; with `slow` that is a step of its own, and a crash loses what is under way.
+ * With `instant`, a write is durable in the step that issues it, as in raft.tla. With `slow`, that
+ * takes a separate action, and a crash loses the pending writes.
  */
 export type DiskSpeed = 'instant' | 'slow';
 
-/** Steps explored servers, all with one machine. */
+/** Computes the steps of explored servers, with one shared statechart. */
 export class ServerSteps {
   readonly #machine: typeof server;
   readonly #settings: Settings;
@@ -66,7 +63,7 @@ export class ServerSteps {
     this.#disk = disk;
   }
 
-  /** Restart (raft.tla): what is durable survives, the rest begins anew. */
+  /** Restart (raft.tla): keeps the durable state, and resets everything else. */
   restart(id: ServerId, durable: DurableState): ExploredServer {
     const { currentTerm, votedFor, log, snapshot } = durable;
     const { stepper } = createStepper(
@@ -86,7 +83,7 @@ export class ServerSteps {
     return { snapshot: stepper.snapshot, durable, durableNumber: 0, writes: [], waiting: [] };
   }
 
-  /** A server in the middle of its work, whose writes are all durable. */
+  /** Takes over a running server, and treats all its writes as durable. */
   resume(from: ServerSnapshot): Reached {
     const { value, context } = from;
     const { id, currentTerm, votedFor, log, snapshot, writeNumber } = context;
@@ -97,7 +94,7 @@ export class ServerSteps {
     ).stepper;
     const own = this.#machine.resolveState({ value, context } as never) as ServerSnapshot;
     const done = { durable, durableNumber: writeNumber, writes: [], waiting: [] };
-    // It may not have been told yet that its latest write is done; to be told twice does no harm.
+    // The server may not have been notified of its latest write yet. A duplicate is harmless.
     const { lastIndex } = log;
     return this.take(
       { ...done, snapshot: own },
@@ -105,7 +102,7 @@ export class ServerSteps {
     );
   }
 
-  /** Takes an event. What an invariant throws reaches the caller. */
+  /** Processes an event. A failed assertion of the statechart propagates to the caller. */
   take(before: ExploredServer, event: ServerEvent): Reached {
     const reached = this.#step(before, event);
     if (this.#disk === 'slow') return reached;
@@ -119,7 +116,9 @@ export class ServerSteps {
     return { server: after, sends };
   }
 
-  /** The oldest write under way is durable: the server hears so, then goes what waited for it. */
+  /**
+   * Makes the oldest pending write durable, notifies the server, and sends the waiting messages.
+   */
   persisted(before: ExploredServer): Reached {
     const [write, ...writes] = before.writes;
     const { number, lastIndex } = write!;
@@ -142,13 +141,15 @@ export class ServerSteps {
   }
 }
 
-/** What the disk of a new server holds: how the cluster was founded. */
+/** Returns the durable state of a newly bootstrapped server. */
 export function founded(first: Entry): DurableState {
   const log = Log.empty().append([first]);
   return { currentTerm: first.term, votedFor: undefined, log, snapshot: noSnapshot };
 }
 
-/** Timers go off when the explorer says so; what snapshots need is lost on its way. */
+/**
+ * Performs the writes and sends. Timers are driven by the search, and other effects are dropped.
+ */
 function performed(server: ExploredServer, effects: readonly Effect[]): Reached {
   const writes = [...server.writes];
   const waiting = [...server.waiting];

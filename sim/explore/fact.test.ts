@@ -1,4 +1,4 @@
-/** Tests of facts: what they leave out makes no difference. */
+/** Tests that what the facts omit does not affect a server's behaviour. */
 import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../../actors/founding.js';
 import { changeTo, settled } from '../../machines/change.js';
@@ -18,7 +18,7 @@ const ids = ['S1', 'S2', 'S3'];
 const walks = 50;
 const stepsOfWalk = 120;
 
-/** Every server state that random walks met, those together that no fact tells apart. */
+/** Collects the server states of random walks, grouped by equal facts. */
 function statesMet(disk: 'instant' | 'slow') {
   const steps = new ServerSteps(shipped, defaultSettings, disk);
   const fingerprints = new Fingerprints(ids, true);
@@ -52,7 +52,7 @@ function textOf(facts: readonly Fact[]): string {
   return JSON.stringify(facts.map((fact) => JSON.stringify(fact)).sort());
 }
 
-/** What comes of a step, in text; also where it breaks a law. */
+/** Returns the result of a step as text, or the error that it throws. */
 function outcomeOf(step: () => Reached): string {
   try {
     const { server, sends } = step();
@@ -63,7 +63,7 @@ function outcomeOf(step: () => Reached): string {
   }
 }
 
-/** Everything that can happen to a server, as what would come of it. */
+/** Returns the results of a sample of the events that a server can receive. */
 function outcomes(steps: ServerSteps, server: ExploredServer, letters: readonly Letter[]) {
   const { id, currentTerm } = server.snapshot.context;
   const news = letters.filter(({ to, message }) => ids[to] === id && message.term >= currentTerm);
@@ -79,9 +79,9 @@ function outcomes(steps: ServerSteps, server: ExploredServer, letters: readonly 
   ];
 }
 
-describe('servers that no fact tells apart', () => {
+describe('servers with equal facts', () => {
   for (const disk of ['instant', 'slow'] as const) {
-    it(`do the same, whatever happens to them (${disk} disk)`, () => {
+    it(`behave the same for every event (${disk} disk)`, () => {
       const { steps, met, letters } = statesMet(disk);
       let compared = 0;
       for (const same of met.values()) {
@@ -96,7 +96,7 @@ describe('servers that no fact tells apart', () => {
   }
 });
 
-describe('servers whose logs have other members at one place', () => {
+describe('servers with different configurations at the same log index', () => {
   const steps = new ServerSteps(shipped, defaultSettings, 'instant');
   const first = founded(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
   const factsWith = (next: Configuration) => {
@@ -105,7 +105,7 @@ describe('servers whose logs have other members at one place', () => {
     return textOf(factsOfServer(steps.restart('S1', { ...first, log: first.log.append([entry]) })));
   };
 
-  it('are told apart: by who votes, who leaves, who is wanted, and who was removed', () => {
+  it('have different facts for voters, outgoing, wanted and removed members', () => {
     const { configuration } = steps.restart('S1', first).snapshot.context;
     const known = configuration.members.map((member) => ({ ...member, address: member.id }));
     const smaller = changeTo(configuration, ['S1', 'S2'], known);

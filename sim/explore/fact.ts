@@ -1,10 +1,10 @@
 /**
- * Facts: a world, told as sentences about servers. Whatever two worlds do not differ in by any
- * fact, they do not differ in for the search; and to rename servers is to rename them in each fact.
+ * Describes a state as a set of facts about servers. The search treats states with equal facts as
+ * equal, and permutes servers by renaming them in each fact.
  *
- * Left out is what changes nothing that is looked for: times, rounds of reads, the numbers of
- * writes (only how far each is behind the disk counts), and the contents of entries (their index
- * and term name them, which is Log Matching).
+ * Facts omit what cannot affect the invariants: times, read rounds, absolute write numbers (only
+ * the distance from the durable write counts), and entry contents (by Log Matching, index and term
+ * identify an entry).
  */
 import type { ServerContext } from '../../machines/context.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
@@ -14,14 +14,14 @@ import type { ServerSnapshot } from '../../machines/server.js';
 import type { ExploredServer } from './exploredServer.js';
 import type { History } from './history.js';
 
-/** A sentence, and whom it is about: nobody, a server, or two of them in order. */
+/** A statement about zero, one or two servers. */
 export interface Fact {
   readonly says: string;
   readonly of?: ServerId | undefined;
   readonly and?: ServerId | undefined;
 }
 
-/** All that is so of a server. */
+/** Returns all facts about a server. */
 export function factsOfServer(server: ExploredServer): Fact[] {
   const { snapshot, durable, writes, waiting, durableNumber } = server;
   const { context } = snapshot;
@@ -57,12 +57,12 @@ export function factsOfServer(server: ExploredServer): Fact[] {
   return facts;
 }
 
-/** A message on its way is one fact, about its sender and its receiver. */
+/** Returns the fact for a message in flight, about its sender and receiver. */
 export function factOfMessage(to: ServerId, message: Message): Fact {
   return { says: said(message), of: message.from, and: to };
 }
 
-/** What has happened. */
+/** Returns the facts about the history variables. */
 export function factsOfHistory({ elections, commits, spent }: History): Fact[] {
   const { requests, crashes, duplicates, drops, stepDowns } = spent;
   return [
@@ -74,7 +74,7 @@ export function factsOfHistory({ elections, commits, spent }: History): Fact[] {
   ];
 }
 
-/** What a message says, in a line without its sender and receiver. */
+/** Describes a message in one line, without its sender and receiver. */
 export function said(message: Message): string {
   const { type, term } = message;
   switch (message.type) {
@@ -100,10 +100,7 @@ export function said(message: Message): string {
   }
 }
 
-/**
- * Who belongs to the cluster, once that is not as it was founded: the log tells only that there is
- * an entry.
- */
+/** Returns the facts about a changed membership, which the terms of the log do not reveal. */
 function factsOfMembers({ id: of, configuration }: ServerContext): Fact[] {
   const { index, members, outgoing, wanted, retired } = configuration;
   if (index <= 1) return [];
@@ -132,7 +129,7 @@ function stateOf({ value }: ServerSnapshot): string {
   return typeof value === 'string' ? value : Object.entries(value).flat().join(' ');
 }
 
-/** The terms of a log, from its base on. */
+/** Formats the terms of a log, starting with its base. */
 function termsOf(log: Log): string {
   let terms = `${log.base.index}@${log.base.term}`;
   for (let index = log.firstIndex; index <= log.lastIndex; index++)

@@ -10,7 +10,7 @@ function server(id: string, terms: readonly number[], currentTerm = 9): ServerCo
   return { id, log, currentTerm } as ServerContext;
 }
 
-/** The laws that do not hold, with what is wrong. */
+/** Returns the violated invariants with their details. */
 function broken(world: Partial<WorldView> & { said?: Partial<History> }): string[] {
   const { servers = [], leaders = [], said } = world;
   const view = { servers, leaders, history: { ...noHistory, ...said } };
@@ -21,7 +21,7 @@ function broken(world: Partial<WorldView> & { said?: Partial<History> }): string
 }
 
 describe('Figure 3', () => {
-  it('lets one server be elected in a term, and no other', () => {
+  it('allows at most one leader in a term', () => {
     const won = (term: number, id: string) => ({ term, server: id });
     expect(broken({ said: { elections: [won(2, 'S1'), won(3, 'S2')] } })).toEqual([]);
     expect(broken({ said: { elections: [won(2, 'S1'), won(2, 'S2')] } })).toEqual([
@@ -29,7 +29,7 @@ describe('Figure 3', () => {
     ]);
   });
 
-  it('lets logs differ only behind the last place at which they agree', () => {
+  it('allows logs to differ only after the last index at which they agree', () => {
     const longer = server('S1', [1, 2, 2]);
     expect(broken({ servers: [longer, server('S2', [1, 3])] })).toEqual([]);
     expect(broken({ servers: [longer, server('S2', [1, 2])] })).toEqual([]);
@@ -38,7 +38,7 @@ describe('Figure 3', () => {
     ]);
   });
 
-  it('wants what is committed in a term in the logs of the leaders of later terms', () => {
+  it('requires committed entries in the logs of the leaders of later terms', () => {
     const commits = [{ index: 2, term: 2, inTerm: 3 }];
     expect(broken({ leaders: [server('S1', [1, 2], 4)], said: { commits } })).toEqual([]);
     expect(broken({ leaders: [server('S1', [1], 3)], said: { commits } })).toEqual([]);
@@ -47,7 +47,7 @@ describe('Figure 3', () => {
     ]);
   });
 
-  it('lets one entry be committed at an index, and no other', () => {
+  it('allows only one committed entry at an index', () => {
     const commit = (index: number, term: number) => ({ index, term, inTerm: term });
     expect(broken({ said: { commits: [commit(2, 2), commit(3, 2)] } })).toEqual([]);
     expect(broken({ said: { commits: [commit(2, 2), commit(2, 3)] } })).toEqual([

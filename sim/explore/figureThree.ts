@@ -1,11 +1,11 @@
 /**
- * Figure 3 of the paper, as laws of a world: each answers what is wrong, or undefined where it
- * holds. Leader Append-Only is about steps and not about worlds; breaking it breaks one of these.
+ * The safety properties of Figure 3 of the paper, as state invariants. Leader Append-Only is a
+ * property of steps, so it is not checked directly; violating it leads to violating one of these.
  */
 import type { ServerContext } from '../../machines/context.js';
 import type { History } from './history.js';
 
-/** What a law may look at: every server, who leads, and what has happened. */
+/** The parts of a cluster state that an invariant can inspect. */
 export interface WorldView {
   readonly servers: readonly ServerContext[];
   readonly leaders: readonly ServerContext[];
@@ -15,7 +15,7 @@ export interface WorldView {
 export interface WorldLaw {
   readonly name: string;
   readonly sentence: string;
-  /** What is wrong; undefined where the law holds. */
+  /** Returns a description of the violation, or undefined if the invariant holds. */
   broken(world: WorldView): string | undefined;
 }
 
@@ -73,7 +73,7 @@ export const figureThree: readonly WorldLaw[] = [
   },
 ];
 
-/** Where two logs differ though they agree further on. */
+/** Returns an index at which two logs differ although they agree at a later one. */
 function firstMismatch({ log: a }: ServerContext, { log: b }: ServerContext): number | undefined {
   if (a === b) return undefined;
   let agree = Math.min(a.lastIndex, b.lastIndex);

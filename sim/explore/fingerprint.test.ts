@@ -20,7 +20,7 @@ function renamed(said: readonly Fact[], order: readonly string[]): Fact[] {
   return said.map(({ says, of, and }) => ({ says, of: nameOf(of), and: nameOf(and) }));
 }
 
-/** As of a world in which each server is the part that the facts of it make. */
+/** Computes the fingerprint of a state that consists of these facts. */
 function fingerprintOf(said: readonly Fact[]): string {
   const fingerprints = new Fingerprints(ids, true);
   const signatures = ids.map((id) => signatureOf(said.filter(({ of }) => of === id)));
@@ -31,7 +31,7 @@ function fingerprintOf(said: readonly Fact[]): string {
   return found.sort()[0]!;
 }
 
-/** The plain way: every renaming written out, and the first of them by the alphabet. */
+/** The naive canonical form: the permutation whose text sorts first. */
 function canonical(said: readonly Fact[]): string {
   const texts = permutationsOf(ids).map((order) =>
     renamed(said, order)
@@ -43,7 +43,7 @@ function canonical(said: readonly Fact[]): string {
 }
 
 describe('a fingerprint', () => {
-  it('is the same whichever server is which', () => {
+  it('is the same under every permutation of the servers', () => {
     fc.assert(
       fc.property(facts, fc.constantFrom(...permutationsOf(ids)), (said, order) => {
         expect(fingerprintOf(renamed(said, order))).toBe(fingerprintOf(said));
@@ -52,7 +52,7 @@ describe('a fingerprint', () => {
     );
   });
 
-  it('differs where no renaming makes two worlds one', () => {
+  it('differs for states that are not permutations of each other', () => {
     const seen = new Map<string, string>();
     fc.assert(
       fc.property(facts, (said) => {
@@ -65,7 +65,7 @@ describe('a fingerprint', () => {
     );
   });
 
-  it('tells who follows whom', () => {
+  it('distinguishes a chain of followers from a shared leader', () => {
     const chain = [
       { says: 'follows', of: 'S1', and: 'S2' },
       { says: 'follows', of: 'S2', and: 'S3' },
@@ -77,14 +77,14 @@ describe('a fingerprint', () => {
     expect(fingerprintOf(chain)).not.toBe(fingerprintOf(fork));
   });
 
-  it('tries no more renamings than signatures leave open', () => {
+  it('tries only the permutations that the signatures allow', () => {
     const fingerprints = new Fingerprints(ids, true);
     expect(fingerprints.renamingsFor([7, -1, 3])).toHaveLength(1);
     expect(fingerprints.renamingsFor([7, 7, 3])).toHaveLength(2);
     expect(fingerprints.renamingsFor([7, 7, 7])).toHaveLength(6);
   });
 
-  it('is refused to more servers than can be renamed in good time', () => {
+  it('rejects more than five servers', () => {
     const six = ['S1', 'S2', 'S3', 'S4', 'S5', 'S6'];
     expect(() => new Fingerprints(six, true)).toThrow('6 servers: at most 5 can be explored');
   });

@@ -1,27 +1,27 @@
 /**
- * Fingerprints: 64 bits for a world, the same for worlds that differ only in which server is which.
+ * 64-bit fingerprints of cluster states, equal for states that differ only by a permutation of the
+ * servers.
  *
- * Each fact has a number, and a world has the sum of its facts' numbers. To rename the servers is
- * to rename them in each fact, so a world has one sum for every way to rename them, and the
- * smallest is its fingerprint. Not all of them are tried: the servers are put in the order of their
- * signatures, which no renaming changes, and only those of one signature change places.
+ * A state's hash is the sum of the hashes of its facts. There is one sum for each permutation, and
+ * the fingerprint is the smallest. To try fewer permutations, servers are sorted by a signature
+ * that does not depend on their names, and only servers with equal signatures are permuted.
  *
- * Each part of a world (a server, a message) keeps its own sums; those of a world are additions. 64
- * bits are two halves of 32, computed apart.
+ * Each server and message caches its own sums, so a fingerprint takes only additions. The two
+ * 32-bit halves are computed independently.
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Fact } from './fact.js';
 
-/** Five servers can be renamed in 120 ways; for more, the sums of parts take too much room. */
+/** Five servers have 120 permutations. With more, the cached sums would take too much memory. */
 export const serversExploredMax = 5;
 
 export class Fingerprints {
-  /** So many numbers are the sums of a part: two for each way to rename the servers. */
+  /** The length of an array of sums: two halves for each permutation. */
   readonly width: number;
-  /** Which number each server has under each renaming, from 1 on; 0 stands for nobody. */
+  /** For each permutation, the number of each server, starting at 1; 0 means no server. */
   readonly #renamings: readonly ReadonlyMap<ServerId | undefined, number>[];
   readonly #ids: readonly ServerId[];
-  /** By the order of signatures, the renamings that keep to it. */
+  /** Caches the permutations that sort each ranking of signatures. */
   readonly #known = new Map<number, readonly number[]>();
 
   constructor(ids: readonly ServerId[], symmetry: boolean) {
@@ -37,7 +37,7 @@ export class Fingerprints {
     this.width = 2 * this.#renamings.length;
   }
 
-  /** The sums of a part of the world: two numbers for each renaming. */
+  /** Returns the summed hashes of `facts`: two halves for each permutation. */
   sumsOf(facts: readonly Fact[]): Int32Array {
     const sums = new Int32Array(this.width);
     for (const { says, of, and } of facts) {
@@ -52,7 +52,7 @@ export class Fingerprints {
     return sums;
   }
 
-  /** The renamings that put servers of these signatures, in the order of their ids, in order. */
+  /** Returns the permutations that sort the servers by signature. `signatures` is in id order. */
   renamingsFor(signatures: readonly number[]): readonly number[] {
     let order = 0;
     const ranks = signatures.map((one) => {
@@ -78,7 +78,7 @@ export class Fingerprints {
   }
 }
 
-/** What facts say of a server, whatever it and the others are called. */
+/** Hashes the facts about a server in a way that does not depend on any server's name. */
 export function signatureOf(facts: readonly Fact[]): number {
   let sum = 0;
   for (const { says, of, and } of facts) {
@@ -88,7 +88,7 @@ export function signatureOf(facts: readonly Fact[]): number {
   return sum;
 }
 
-/** Every order of `ids`. */
+/** Returns all permutations of `ids`. */
 export function permutationsOf<T>(ids: readonly T[]): T[][] {
   if (ids.length <= 1) return [[...ids]];
   return ids.flatMap((first, i) =>
@@ -102,7 +102,7 @@ function textHash(text: string, seed: number): number {
   return mixed(hash);
 }
 
-/** Spreads every bit over all. */
+/** The MurmurHash3 finalizer. */
 function mixed(hash: number): number {
   let x = hash;
   x = Math.imul(x ^ (x >>> 16), 0x85ebca6b);

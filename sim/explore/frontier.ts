@@ -1,6 +1,5 @@
 /**
- * The frontier: the worlds of one depth, in the order in which they were found, as a row of
- * numbers. A world takes some fifty bytes; its parts are kept elsewhere, once each.
+ * The states of one depth in the order of discovery, packed into an array at about 50 bytes each.
  */
 import type { World } from './worlds.js';
 
@@ -39,7 +38,7 @@ export class Frontier {
     this.#size++;
   }
 
-  /** Every world with its state's number, in order. */
+  /** Yields each state with its id, in order. */
   *worlds(): Generator<{ readonly state: number; readonly world: World }> {
     const row = this.#row;
     for (let at = 0; at < this.#end; ) {

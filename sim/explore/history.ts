@@ -1,25 +1,25 @@
 /**
- * What has happened on the way to a world, as far as the laws ask for it, and how much of what the
- * bounds allow was spent. raft.tla calls these history variables: no server knows them.
+ * History variables, as in raft.tla: the past elections and commits that the invariants need, and
+ * the counts of bounded actions. No server can read them.
  */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 
-/** An election that was won. */
+/** A won election. */
 export interface Election {
   readonly term: number;
   readonly server: ServerId;
 }
 
-/** An entry that some server took for committed. */
+/** An entry that some server considered committed. */
 export interface Commit {
   readonly index: number;
   readonly term: number;
-  /** The lowest term of a server that did. */
+  /** The lowest term in which a server considered it committed. */
   readonly inTerm: number;
 }
 
-/** How often the world did what it may do only so often. */
+/** How often each bounded action has been taken. */
 export interface Spent {
   readonly requests: number;
   readonly crashes: number;
@@ -29,9 +29,9 @@ export interface Spent {
 }
 
 export interface History {
-  /** By term, then server. */
+  /** Sorted by term, then server. */
   readonly elections: readonly Election[];
-  /** By index, then term. */
+  /** Sorted by index, then term. */
   readonly commits: readonly Commit[];
   readonly spent: Spent;
 }
@@ -42,27 +42,27 @@ export const noHistory: History = {
   spent: { requests: 0, crashes: 0, duplicates: 0, drops: 0, stepDowns: 0 },
 };
 
-/** What a step adds to history: an election, and entries that a server takes for committed. */
+/** The election and the commits that one step adds to the history. */
 export interface Deeds {
   readonly election: Election | undefined;
   readonly commits: readonly Commit[];
 }
 
-/** Undefined where the step adds nothing. */
+/** Returns what a step adds to the history, or undefined if nothing. */
 export function deedsOf(before: ServerSnapshot, after: ServerSnapshot): Deeds | undefined {
   const { id, currentTerm, commitIndex, log } = after.context;
   const isElected = roleOf(after) === 'leader' && roleOf(before) !== 'leader';
   const election = isElected ? { term: currentTerm, server: id } : undefined;
   const commits: Commit[] = [];
   for (let index = before.context.commitIndex + 1; index <= commitIndex; index++) {
-    // A snapshot brings what somebody else has taken for committed before.
+    // Entries that arrive in a snapshot were already recorded for another server.
     const term = log.termAt(index);
     if (term !== undefined) commits.push({ index, term, inTerm: currentTerm });
   }
   return isElected || commits.length > 0 ? { election, commits } : undefined;
 }
 
-/** What servers amid their work know of history: who leads, and what is committed. */
+/** Reconstructs a history from running servers: their leaders and committed entries. */
 export function historyKnownTo(snapshots: readonly ServerSnapshot[]): History {
   return snapshots.reduce((history, snapshot) => {
     const { id: server, currentTerm: term, commitIndex, log, leadership } = snapshot.context;
@@ -74,7 +74,7 @@ export function historyKnownTo(snapshots: readonly ServerSnapshot[]): History {
   }, noHistory);
 }
 
-/** History with more in it. */
+/** Returns the history with the delta added. */
 export function withDeeds(history: History, { election, commits }: Deeds): History {
   let { elections, commits: known } = history;
   if (election !== undefined) {
@@ -86,7 +86,7 @@ export function withDeeds(history: History, { election, commits }: Deeds): Histo
   return { ...history, elections, commits: known };
 }
 
-/** History in which something happened once more. */
+/** Returns the history with one action counter incremented. */
 export function withSpent(history: History, what: keyof Spent): History {
   const { spent } = history;
   return { ...history, spent: { ...spent, [what]: spent[what] + 1 } };

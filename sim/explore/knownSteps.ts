@@ -1,7 +1,6 @@
 /**
- * Every step that a server was seen to take. What a server does depends on nothing but its own
- * state and what happens to it: the statechart is asked once, and the answer serves all the worlds
- * in which the same happens.
+ * Memoizes server steps. A step depends only on the server's state and the event, so the statechart
+ * runs once for each pair, however many cluster states contain it.
  */
 import type { ServerEvent } from '../../machines/context.js';
 import type { Send } from '../../machines/effects.js';
@@ -15,19 +14,21 @@ import type { Fingerprints } from './fingerprint.js';
 import { type Deeds, deedsOf } from './history.js';
 import { Parts } from './parts.js';
 
-/** A message on its way, and the number of the server that it goes to. */
+/** A message in flight, and the index of its receiver. */
 export interface Letter {
   readonly to: number;
   readonly message: Message;
 }
 
-/** A law that the statechart itself found broken. */
+/** A failed assertion of the statechart. */
 export interface BrokenInvariant {
   readonly law: string;
   readonly detail: string;
 }
 
-/** What a server has become, which letters it has sent, and what goes down in history. */
+/**
+ * A step: the ids of the server before and after and of the sent messages, and the history delta.
+ */
 export interface KnownStep {
   readonly before: number;
   readonly after: number;
@@ -35,7 +36,7 @@ export interface KnownStep {
   readonly deeds: Deeds | undefined;
 }
 
-/** More than there are letters. */
+/** Upper bound on the number of distinct messages. */
 const lettersMax = 2 ** 24;
 
 const kinds = ['Timeout', 'Restart', 'ClientRequest', 'HeartbeatTimer', 'CheckQuorum', 'Persisted'];
@@ -54,12 +55,12 @@ export class KnownSteps {
     this.letters = new Parts(fingerprints, ({ to, message }) => [factOfMessage(ids[to]!, message)]);
   }
 
-  /** All that were taken, but those that broke a law. */
+  /** Yields all cached steps that violated no assertion. */
   *all(): Generator<KnownStep> {
     for (const step of this.#known.values()) if ('after' in step) yield step;
   }
 
-  /** What happens when `before` is given a letter, or else when that befalls it. */
+  /** Returns the step of server `before` on receiving a message, or else on the action `name`. */
   take(before: number, name: ActionName, letter?: number): KnownStep | BrokenInvariant {
     const event = letter === undefined ? lettersMax + kinds.indexOf(name) : letter;
     const key = before * 2 * lettersMax + event;
@@ -71,7 +72,7 @@ export class KnownSteps {
     return step;
   }
 
-  /** The numbers of what is sent. It arrives at the instant of everything, or late. */
+  /** Interns sent messages and returns their ids. Vote requests arrive at `lateMs`, others at 0. */
   lettersOf(sends: readonly Send[]): number[] {
     return sends.map(({ to, message }) => {
       const isLate = message.type === 'PreVoteRequest' || message.type === 'RequestVoteRequest';

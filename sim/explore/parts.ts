@@ -1,14 +1,13 @@
 /**
- * Parts of worlds, numbered: two that no fact tells apart are one. Millions of worlds are made of a
- * few thousand servers and messages, so a world is a few numbers, and what is known of a part (how
- * it steps, what it adds to a fingerprint) is found out once.
+ * Interns the components of cluster states: values with equal facts get the same id. Millions of
+ * states share a few thousand servers and messages, so a state is stored as a few ids.
  */
 import type { Fact } from './fact.js';
 import { type Fingerprints, signatureOf } from './fingerprint.js';
 
 export class Parts<T> {
   readonly values: T[] = [];
-  /** Of each part, what facts say of it whatever servers are called. */
+  /** For each value, a hash of its facts that does not depend on server names. */
   readonly signatures: number[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #sums: Int32Array[] = [];
@@ -20,7 +19,7 @@ export class Parts<T> {
     this.#factsOf = factsOf;
   }
 
-  /** The number of this part, or of one that is no different. */
+  /** Returns the id of this value, or of an earlier one with the same facts. */
   numberOf(value: T): number {
     const facts = this.#factsOf(value);
     const key = facts
@@ -36,7 +35,7 @@ export class Parts<T> {
     return number;
   }
 
-  /** What this part adds to a world: two halves for each renaming. */
+  /** Returns the value's contribution to a fingerprint: two halves for each permutation. */
   sumsOf(number: number): Int32Array {
     return this.#sums[number]!;
   }

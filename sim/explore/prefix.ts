@@ -1,14 +1,14 @@
 /**
- * Prefixes: how a scenario begins, in the lines of a trace. A line of a trace names one action in
- * full; a line of a prefix may say less, and means the first action on offer whose line begins so.
+ * Prints actions as trace lines, and replays such lines as a prefix of the search.
  *
- * Besides actions there is `DropMessages`: all that is under way is lost, and the scenario is
- * quiet. What follows a `#` is a comment, and a number before an action is no part of it.
+ * A prefix line may be abbreviated: it then selects the first enabled action whose line starts with
+ * it. The extra action `DropMessages` drops all messages in flight. A `#` starts a comment, and a
+ * leading number is ignored.
  */
 import { lineOf } from './trace.js';
 import type { World, Worlds } from './worlds.js';
 
-/** A line of a prefix that cannot happen; its message names the line, and what could. */
+/** A prefix line that matches no enabled action. The message lists the enabled ones. */
 export class PrefixError extends Error {
   constructor(message: string) {
     super(message);
@@ -16,7 +16,7 @@ export class PrefixError extends Error {
   }
 }
 
-/** The world to which these lines lead. Throws a {@link PrefixError} where they do not. */
+/** Returns the state after these lines. Throws a {@link PrefixError} if one cannot be taken. */
 export function followPrefix(worlds: Worlds, first: World, lines: readonly string[]): World {
   let world = first;
   for (const [i, written] of lines.entries()) {
@@ -35,9 +35,9 @@ function next(worlds: Worlds, world: World, line: string, place: string): World 
     ? lines.indexOf(line)
     : lines.findIndex((l) => l.startsWith(line));
   if (at < 0) {
-    // Whatever can arrive can arrive twice, or get lost.
+    // Every `Receive` also has a duplicate and a drop variant, so those are not listed.
     const can = lines.filter((other) => !/^(Duplicate|Drop)Message/u.test(other)).join('; ');
-    throw new PrefixError(`${place}: nothing like it can happen; what can: ${can}`);
+    throw new PrefixError(`${place}: no such action is enabled; enabled: ${can}`);
   }
   const successor = worlds.successor(world, offered[at]!);
   if ('world' in successor) return successor.world;

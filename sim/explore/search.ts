@@ -1,6 +1,6 @@
 /**
- * The search itself: breadth first, so that a law is broken by as few actions as it can be. Worlds
- * are numbered as they are found; each is looked at once, whichever server is which.
+ * Breadth-first search of the state space, which finds a shortest counterexample. States get ids in
+ * the order of discovery, and each symmetry class is checked once.
  */
 import type { Bounds, CutName } from './bounds.js';
 import type { WorldLaw } from './figureThree.js';
@@ -8,10 +8,10 @@ import { Frontier } from './frontier.js';
 import { noState, StateTable } from './stateTable.js';
 import type { World, Worlds } from './worlds.js';
 
-/** Why an exploration ended: all was seen, a law broke, or a bound of that name was reached. */
+/** Why a search ended: it exhausted the states, found a violation, or reached the named bound. */
 export type End = 'exhausted' | 'broken' | 'depth' | 'states' | 'milliseconds';
 
-/** A broken law, and the actions that lead to it from the first world. */
+/** A violated invariant, and the actions that lead to it from the initial state. */
 export interface Broken {
   readonly law: string;
   readonly detail: string;
@@ -22,18 +22,18 @@ export interface SearchOptions {
   readonly worlds: Worlds;
   readonly bounds: Bounds;
   readonly laws: readonly WorldLaw[];
-  /** Now, ms on any clock. */
+  /** A clock, in ms. */
   readonly nowMs: () => number;
   readonly onDepth: (progress: Progress) => void;
 }
 
-/** How far a search is. */
+/** The progress of a search. */
 export interface Progress {
   readonly depth: number;
   readonly states: number;
 }
 
-/** So many worlds are looked at between two glances at the clock. */
+/** The time limit is checked after every this many states. */
 const worldsPerGlance = 256;
 
 export class Search {
@@ -51,22 +51,22 @@ export class Search {
     this.#untilMs = options.nowMs() + options.bounds.milliseconds;
   }
 
-  /** Different worlds that were seen. */
+  /** The number of distinct states visited. */
   get states(): number {
     return this.#states.size;
   }
 
-  /** Actions that were taken. */
+  /** The number of actions taken. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** So many actions lead to the furthest world. */
+  /** The greatest depth reached, in actions. */
   get depth(): number {
     return this.#depth;
   }
 
-  /** How many worlds were left out, by the bound beyond which they are. */
+  /** The number of successors that each bound pruned. */
   get cuts(): Readonly<Record<CutName, number>> {
     return this.#cuts;
   }
@@ -75,12 +75,12 @@ export class Search {
     return this.#broken;
   }
 
-  /** Memory for the worlds that were seen, in bytes. */
+  /** Memory of the visited set, in bytes. */
   get tableBytes(): number {
     return this.#states.bytes;
   }
 
-  /** Memory for the worlds of two depths, where these were largest, in bytes. */
+  /** Peak memory of two consecutive frontiers, in bytes. */
   get frontierBytes(): number {
     return this.#frontierBytes;
   }
@@ -121,7 +121,7 @@ export class Search {
     return undefined;
   }
 
-  /** Takes every action that `world` offers. */
+  /** Takes every enabled action of `state`, and adds the new successors to `next`. */
   #follow(world: World, state: number, next: Frontier): void {
     const { worlds } = this.#options;
     for (const action of worlds.actionsOf(world)) {

@@ -1,10 +1,9 @@
 /**
- * What happened somewhere in an exploration: a search in which nobody was elected and nothing
- * committed shows nothing, whatever laws have held.
+ * Coverage of a search. Invariants hold trivially if no leader is elected and nothing is committed.
  */
 import type { Worlds } from './worlds.js';
 
-/** How many different steps of a server, or histories, there were of each kind. */
+/** Counts the distinct server steps, or histories, of each interesting kind. */
 export function sometimesOf({ steps, histories }: Worlds): Record<string, number> {
   const counts = {
     'a leader was elected': 0,

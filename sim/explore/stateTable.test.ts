@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { noState, StateTable } from './stateTable.js';
 
-describe('the states that were seen', () => {
-  it('are each new once, whatever their fingerprints have in common', () => {
+describe('the table of visited states', () => {
+  it('adds each fingerprint once, even if halves collide', () => {
     const half = fc.integer({ min: -2, max: 2 });
     fc.assert(
       fc.property(fc.array(fc.tuple(half, half)), (fingerprints) => {
@@ -20,7 +20,7 @@ describe('the states that were seen', () => {
     );
   });
 
-  it('are kept while the table grows', () => {
+  it('keeps its states when it grows', () => {
     const table = new StateTable();
     const count = 20_000;
     const added = Array.from({ length: count }, (_, i) => table.add(i, -i, i - 1, 7));
@@ -30,7 +30,7 @@ describe('the states that were seen', () => {
     expect(table.bytes).toBeLessThan(32 * 2 * count);
   });
 
-  it('lead back to the first one, by the actions that led to them', () => {
+  it('returns the path from the initial state', () => {
     const table = new StateTable();
     const first = table.add(1, 1, noState, 0);
     const second = table.add(2, 2, first, 20);

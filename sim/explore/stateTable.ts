@@ -1,16 +1,15 @@
 /**
- * The worlds that were seen: for each its fingerprint, the world that it was reached from, and by
- * which action. That takes sixteen bytes a world, a hash table of open addressing eight to sixteen
- * more, and what just has grown up to twice as much.
+ * The visited set: the fingerprint, parent and incoming action of each state. These take 16 bytes a
+ * state and the open-addressing index 8 to 16 more, up to twice that just after growing.
  */
 
-/** No world: what the first one was reached from. */
+/** The parent of the initial state, and the result of adding a duplicate. */
 export const noState = -1;
 
 export class StateTable {
-  /** Fingerprint, parent and action of each state, four numbers a state. */
+  /** Four words for each state: the two halves of its fingerprint, its parent and its action. */
   #states: Int32Array = new Int32Array(4 * 1_024);
-  /** The number of a state and one, or 0; at least as many again are free. */
+  /** The hash index: a state id plus one, or 0 if free. At most half full. */
   #slots: Int32Array = new Int32Array(4 * 1_024);
   #size = 0;
 
@@ -18,12 +17,14 @@ export class StateTable {
     return this.#size;
   }
 
-  /** Memory for it, in bytes. */
+  /** Memory used, in bytes. */
   get bytes(): number {
     return this.#states.byteLength + this.#slots.byteLength;
   }
 
-  /** The number of a state that was not seen before, from 0 on; `noState` if it was. */
+  /**
+   * Adds a state and returns its id, starting at 0. Returns `noState` if it was already visited.
+   */
   add(high: number, low: number, parent: number, action: number): number {
     const mask = this.#slots.length - 1;
     let slot = (high ^ (low >>> 7)) & mask;
@@ -44,7 +45,7 @@ export class StateTable {
     return this.#states[4 * state + 2]!;
   }
 
-  /** The actions that lead to a state, from the first state on. */
+  /** Returns the actions that lead from the initial state to this one. */
   pathTo(state: number): number[] {
     const actions: number[] = [];
     for (let at = state; this.parentOf(at) !== noState; at = this.parentOf(at)) {

@@ -1,11 +1,8 @@
-/**
- * A snapshot of a running server, as one in which all that ever happened did so at one instant: the
- * explorer's worlds know no time.
- */
+/** Removes the times from the snapshot of a running server, since the model has no time. */
 import type { Leadership } from '../../machines/leadership.js';
 import type { ServerSnapshot } from '../../machines/server.js';
 
-/** The same state, with every time that it remembers set to 0. */
+/** Returns the snapshot with every recorded time set to 0. */
 export function timeless(snapshot: ServerSnapshot): ServerSnapshot {
   const { leaderContactMs, leadership } = snapshot.context;
   const context = {

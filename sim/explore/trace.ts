@@ -1,9 +1,9 @@
-/** Traces: what happened on the way to a world, a line for each action. */
+/** Prints actions as trace lines. */
 import { isOfMessage, nameOf, placeOf } from './action.js';
 import { said } from './fact.js';
 import type { World, Worlds } from './worlds.js';
 
-/** An action in a line: its name, whom it is about, and what a message says. */
+/** Formats an action: its name, its servers, and the contents of its message. */
 export function lineOf(worlds: Worlds, { letters }: World, action: number): string {
   const name = nameOf(action);
   const place = placeOf(action);
@@ -12,7 +12,7 @@ export function lineOf(worlds: Worlds, { letters }: World, action: number): stri
   return `${name} ${message.from} -> ${worlds.ids[to]} ${said(message)}`;
 }
 
-/** What happened along a path of actions that begins with `first`. */
+/** Formats a path of actions that starts at `initial`. */
 export function traceOf(worlds: Worlds, first: World, path: readonly number[]): string[] {
   let world = first;
   return path.map((action) => {

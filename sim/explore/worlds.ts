@@ -1,9 +1,9 @@
 /**
- * Worlds: a whole cluster at one moment, which actions it offers, and where each leads.
+ * The state space: cluster states, their enabled actions, and their successors.
  *
- * The network is a set: a message that is under way is not sent once more, and a message may arrive
- * at any time, in any order, or never. So nothing need be said of delay, reordering and loss. Stale
- * ones stay, too: that servers ignore them is what a search is to find out.
+ * The network is a set of messages, each of which may arrive at any time or never. That covers
+ * delay, reordering and loss. Stale messages stay in the set, so that the search checks that
+ * servers ignore them.
  */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf } from '../../machines/server.js';
@@ -17,28 +17,28 @@ import { type Deeds, type History, noHistory, withDeeds, withSpent } from './his
 import { type BrokenInvariant, KnownSteps } from './knownSteps.js';
 import { Parts } from './parts.js';
 
-/** A world: the numbers of its parts. */
+/** A cluster state, as the ids of its interned components. */
 export interface World {
-  /** In the order of the servers' ids. */
+  /** In the order of the server ids. */
   readonly servers: readonly number[];
-  /** Under way, each once, in the order in which they were sent. */
+  /** The messages in flight, without duplicates, in the order sent. */
   readonly letters: readonly number[];
   readonly history: number;
 }
 
-/** 64 bits that stand for a world. */
+/** The 64-bit fingerprint of a state. */
 export interface Fingerprint {
   readonly high: number;
   readonly low: number;
 }
 
-/** Where an action leads: to a world, beyond a bound, or into a broken law. */
+/** The result of an action: a state, the bound that pruned it, or a failed assertion. */
 export type Successor =
   | { readonly world: World }
   | { readonly cut: CutName }
   | { readonly broken: BrokenInvariant };
 
-/** What may happen only so often, by the action. */
+/** The counter of each bounded action. */
 const spends: Readonly<Partial<Record<ActionName, keyof History['spent']>>> = {
   ClientRequest: 'requests',
   Restart: 'crashes',
@@ -63,7 +63,7 @@ export class Worlds {
     this.histories = new Parts(fingerprints, factsOfHistory);
   }
 
-  /** The world of these servers, with nothing under way but what they send. */
+  /** Returns the state of these servers, with only the messages that they just sent in flight. */
   worldOf(reached: readonly Reached[], history: History): World {
     const servers = reached.map(({ server }) => this.steps.servers.numberOf(server));
     const letters = new Set(reached.flatMap(({ sends }) => this.steps.lettersOf(sends)));
@@ -74,7 +74,7 @@ export class Worlds {
     };
   }
 
-  /** From this world on, bounds hold; what was spent before does not count. There were none yet. */
+  /** Sets the bounds relative to `state`, and returns that state with its action counts reset. */
   bounded(world: World, bounds: Bounds): World {
     const contexts = this.viewOf(world).servers;
     this.#bounds = bounds;
@@ -84,7 +84,7 @@ export class Worlds {
     return { ...world, history: this.histories.numberOf(history) };
   }
 
-  /** Every action that the world offers, within the bounds. */
+  /** Returns the actions that are enabled within the bounds. */
   actionsOf({ servers, letters, history }: World): number[] {
     const { spent } = this.histories.values[history]!;
     const may = (name: ActionName) => {
@@ -111,7 +111,7 @@ export class Worlds {
     return actions;
   }
 
-  /** Where an action leads that the world offers. */
+  /** Takes an enabled action. */
   successor(world: World, action: number): Successor {
     const name = nameOf(action);
     const place = placeOf(action);
@@ -133,7 +133,7 @@ export class Worlds {
     return { world: { servers, letters, history: this.#history(world.history, name, step.deeds) } };
   }
 
-  /** The same for worlds that differ only in which server is which. */
+  /** Returns a fingerprint that is the same for all permutations of the servers. */
   fingerprintOf({ servers, letters, history }: World): Fingerprint {
     const { servers: serverParts, letters: letterParts } = this.steps;
     const signatures = servers.map((server) => serverParts.signatures[server]!);
@@ -154,7 +154,7 @@ export class Worlds {
     return least!;
   }
 
-  /** What laws look at. */
+  /** Returns the view of a state that invariants inspect. */
   viewOf({ servers, history }: World): WorldView {
     const contexts = servers.map((server) => this.steps.servers.values[server]!.snapshot.context);
     return {

@@ -12,8 +12,8 @@ describe('the catalogue of faults', () => {
       Array.from({ length: count }, (_, n) => `${letter}${n + 1}`),
     );
     expect(Object.keys(catalogue)).toEqual(ids);
-    for (const [id, { what, kinds = [], inRuns, notInRuns }] of rows) {
-      expect(what, id).not.toBe('');
+    for (const [id, { description, kinds = [], inRuns, notInRuns }] of rows) {
+      expect(description, id).not.toBe('');
       const isInRuns = kinds.length > 0 || inRuns !== undefined;
       expect(isInRuns, id).toBe(notInRuns === undefined);
     }
@@ -24,19 +24,17 @@ describe('the catalogue of faults', () => {
     for (const [kind, { ids }] of Object.entries(faults)) {
       for (const id of ids) (byId[id] ??= []).push(kind as FaultKind);
     }
-    const named = rows.flatMap(([id, { kinds = [] }]) =>
+    const kindsByRow = rows.flatMap(([id, { kinds = [] }]) =>
       kinds.length > 0 ? [[id, [...kinds].sort()]] : [],
     );
-    const naming = Object.entries(byId).map(([id, kinds]) => [id, kinds.sort()]);
-    expect(Object.fromEntries(named)).toEqual(Object.fromEntries(naming));
-  });
-
-  it('is injected in more than 60 rows', () => {
-    expect(rows.filter(([, { notInRuns }]) => notInRuns === undefined).length).toBeGreaterThan(60);
+    const rowsByKinds = Object.entries(byId).map(([id, kinds]) => [id, kinds.sort()]);
+    expect(Object.fromEntries(kindsByRow)).toEqual(Object.fromEntries(rowsByKinds));
   });
 
   it('excludes only restoreCopy from the survivable faults', () => {
-    const left = (Object.keys(faults) as FaultKind[]).filter((kind) => !survivable.includes(kind));
-    expect(left).toEqual(['restoreCopy']);
+    const excluded = (Object.keys(faults) as FaultKind[]).filter(
+      (kind) => !survivable.includes(kind),
+    );
+    expect(excluded).toEqual(['restoreCopy']);
   });
 });

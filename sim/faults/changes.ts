@@ -20,6 +20,6 @@ export const rejoin: FaultRules<Of<'rejoin'>> = {
   ruins: ({ host }) => [host!],
   begin: ({ host, mattered }) => {
     mattered();
-    return host!.foundAnew(mattered);
+    return host!.rebootstrap(mattered);
   },
 };

@@ -1,23 +1,23 @@
 /** Faults of one host's clock and timers. */
 import type { Fault } from './fault.js';
-import { telling } from './lasting.js';
+import { addFaultCallback } from './lasting.js';
 import type { FaultRules } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
-const looked = 'the server read its wall clock while it was wrong';
+const wallClockWasRead = 'the server read its wall clock while it was wrong';
 
 export const clockJump: FaultRules<Of<'clockJump'>> = {
   ids: ['C1', 'C3', 'K5'],
   expected: 'masked',
-  mattersWhen: looked,
+  mattersWhen: wallClockWasRead,
   begin: ({ host, fault, mattered }) => host!.time.jump(fault.ms, mattered),
 };
 
 export const strobe: FaultRules<Of<'strobe'>> = {
   ids: ['C4', 'C3'],
   expected: 'masked',
-  mattersWhen: looked,
+  mattersWhen: wallClockWasRead,
   begin: ({ host, fault: { ms, everyMs }, mattered }) => host!.time.strobe(ms, everyMs, mattered),
 };
 
@@ -32,5 +32,5 @@ export const impatient: FaultRules<Of<'impatient'>> = {
   ids: ['C5', 'B2'],
   expected: 'masked',
   mattersWhen: 'a timer would have been longer',
-  begin: ({ host, mattered }) => telling(host!.impatience, mattered, () => {}),
+  begin: ({ host, mattered }) => addFaultCallback(host!.shortTimerFaults, mattered, () => {}),
 };

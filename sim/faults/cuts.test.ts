@@ -4,23 +4,23 @@ import { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 
 /** Returns, for each server, the servers that can reach it under this fault, including itself. */
-function hearing(servers: number, fault: Fault, server?: number): number[][] {
+function reachability(servers: number, fault: Fault, server?: number): number[][] {
   const { weather, begin } = faultyWeather(new VirtualClock(), 1, servers);
   begin(fault, server);
-  const all = Array.from({ length: servers }, (_, number) => number);
-  return all.map((to) => all.filter((from) => from === to || weather.reaches(from, to)));
+  const numbers = Array.from({ length: servers }, (_, number) => number);
+  return numbers.map((to) => numbers.filter((from) => from === to || weather.reaches(from, to)));
 }
 
 describe('a bridge', () => {
   it('connects to both halves, which cannot reach each other', () => {
-    expect(hearing(5, { kind: 'bridge', server: 0 }, 0)).toEqual([
+    expect(reachability(5, { kind: 'bridge', server: 0 }, 0)).toEqual([
       [0, 1, 2, 3, 4],
       [0, 1, 2],
       [0, 1, 2],
       [0, 3, 4],
       [0, 3, 4],
     ]);
-    expect(hearing(3, { kind: 'bridge', server: 1 }, 1)).toEqual([
+    expect(reachability(3, { kind: 'bridge', server: 1 }, 1)).toEqual([
       [0, 1],
       [0, 1, 2],
       [1, 2],
@@ -31,14 +31,14 @@ describe('a bridge', () => {
 describe('a ring', () => {
   it('connects each server to a different majority', () => {
     for (const servers of [3, 4, 5, 6, 7]) {
-      const heard = hearing(servers, { kind: 'ring' });
-      for (const some of heard) expect(2 * some.length).toBeGreaterThan(servers);
-      expect(new Set(heard.map(String)).size).toBe(servers);
+      const reachable = reachability(servers, { kind: 'ring' });
+      for (const peers of reachable) expect(2 * peers.length).toBeGreaterThan(servers);
+      expect(new Set(reachable.map(String)).size).toBe(servers);
     }
   });
 
   it('cuts nothing between two servers', () => {
-    expect(hearing(2, { kind: 'ring' })).toEqual([
+    expect(reachability(2, { kind: 'ring' })).toEqual([
       [0, 1],
       [0, 1],
     ]);

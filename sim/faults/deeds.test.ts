@@ -10,7 +10,7 @@ const snapshots = {
 };
 const segments = { ...snapshots, segmentBytes: 2_048, segmentRecordsMax: 5 };
 /** Schedule options that some triggers need in order to occur. */
-const needed: Partial<Record<Deed, object>> = {
+const requiredOptions: Partial<Record<Deed, object>> = {
   receiver: snapshots,
   snapshotter: snapshots,
   turner: segments,
@@ -34,7 +34,7 @@ const eventful = {
 /** Returns the trace of that run with one more fault, armed at 600 ms. */
 function traceOf(when: Deed, fault: Fault): TraceEvent[] {
   const trace: TraceEvent[] = [];
-  const simulation = start({ ...eventful, ...needed[when] }).fork({
+  const simulation = start({ ...eventful, ...requiredOptions[when] }).fork({
     onEvent: (event) => trace.push(event),
   });
   simulation.inject({ at: 600, when, dur: 100, fault });
@@ -43,34 +43,34 @@ function traceOf(when: Deed, fault: Fault): TraceEvent[] {
 }
 
 /** Returns the event that started the fault, and the step that caused it. */
-function beginning(trace: readonly TraceEvent[], kind: Fault['kind']) {
-  const at = trace.findIndex((event) => event.type === 'fault' && event.fault.kind === kind);
-  const cause = trace.slice(0, at).findLast((event) => event.number === trace[at]?.cause);
-  return { fault: trace[at] as FaultEvent | undefined, cause: cause as StepEvent | undefined };
+function faultStart(trace: readonly TraceEvent[], kind: Fault['kind']) {
+  const index = trace.findIndex((event) => event.type === 'fault' && event.fault.kind === kind);
+  const cause = trace.slice(0, index).findLast((event) => event.number === trace[index]?.cause);
+  return { fault: trace[index] as FaultEvent | undefined, cause: cause as StepEvent | undefined };
 }
 
 /** Caches one run for each trigger, in which the triggering server is killed. */
-const killings = new Map<Deed, ReturnType<typeof beginning>>();
-function killed(deed: Deed) {
-  const known = killings.get(deed);
-  if (known !== undefined) return known;
-  const began = beginning(traceOf(deed, { kind: 'kill', server: deed }), 'kill');
-  killings.set(deed, began);
-  return began;
+const killsByTrigger = new Map<Deed, ReturnType<typeof faultStart>>();
+function killedAt(trigger: Deed) {
+  const cached = killsByTrigger.get(trigger);
+  if (cached !== undefined) return cached;
+  const result = faultStart(traceOf(trigger, { kind: 'kill', server: trigger }), 'kill');
+  killsByTrigger.set(trigger, result);
+  return result;
 }
 
 describe('a trigger', () => {
-  for (const deed of Object.keys(deeds) as Deed[]) {
-    it(`starts a fault on the server that fires it: ${deed}`, () => {
-      const { fault, cause } = killed(deed);
-      expect(fault, deed).toBeDefined();
+  for (const trigger of Object.keys(deeds) as Deed[]) {
+    it(`starts a fault on the server that fires it: ${trigger}`, () => {
+      const { fault, cause } = killedAt(trigger);
+      expect(fault, trigger).toBeDefined();
       // A vote counts when the response is sent, which is after the step.
-      if (deed !== 'voter') expect(fault!.server).toBe(cause!.server);
+      if (trigger !== 'voter') expect(fault!.server).toBe(cause!.server);
     });
   }
 
   it('fires in the matching step of the server', () => {
-    const event = (deed: Deed) => killed(deed).cause!;
+    const event = (trigger: Deed) => killedAt(trigger).cause!;
     expect(event('elected')).toMatchObject({ role: 'leader' });
     expect(event('deposed').role).not.toBe('leader');
     expect(event('truncator').event).toBe('AppendEntriesRequest');
@@ -82,11 +82,11 @@ describe('a trigger', () => {
 
   it('can start a fault on another server or on the network', () => {
     const leader = traceOf('quorum', { kind: 'kill', server: 'leader' });
-    const { fault, cause } = beginning(leader, 'kill');
+    const { fault, cause } = faultStart(leader, 'kill');
     expect(cause!.event).toBe('persisted');
     expect(cause!.commitIndex).toBeLessThan(cause!.lastIndex);
     expect(fault!.server).toBeDefined();
-    const { fault: loss } = beginning(traceOf('writer', { kind: 'loss', percent: 5 }), 'loss');
+    const { fault: loss } = faultStart(traceOf('writer', { kind: 'loss', percent: 5 }), 'loss');
     expect(loss!.server).toBeUndefined();
   });
 

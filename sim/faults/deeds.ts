@@ -13,30 +13,31 @@ export { type Deed, deeds, isDeed } from './deed.js';
  * Returns the triggers that a step fires. The network reports votes, the disk reports segment
  * changes, and {@link durabilityTriggersOf} covers the rest.
  */
-export function deedsOf({ before, after, event, effects }: Step): readonly Deed[] {
+export function triggersOf({ before, after, event, effects }: Step): readonly Deed[] {
   if (before === undefined) return ['starter'];
-  const done: Deed[] = [];
-  const [led, leads] = [roleOf(before) === 'leader', roleOf(after) === 'leader'];
-  if (leads && !led) done.push('elected');
-  if (led && !leads) done.push('deposed');
-  if (leads && after.context.commitIndex > before.context.commitIndex) {
-    done.push('committer');
-    if (commitsCommand(before, after)) done.push('answerer');
+  const triggers: Deed[] = [];
+  const [wasLeader, isLeader] = [roleOf(before) === 'leader', roleOf(after) === 'leader'];
+  if (isLeader && !wasLeader) triggers.push('elected');
+  if (wasLeader && !isLeader) triggers.push('deposed');
+  if (isLeader && after.context.commitIndex > before.context.commitIndex) {
+    triggers.push('committer');
+    if (commitsCommand(before, after)) triggers.push('answerer');
   }
   for (const effect of effects) {
-    if (effect.type === 'persist') done.push(...writingOf(effect, before));
+    if (effect.type === 'persist') triggers.push(...writeTriggersOf(effect, before));
     if (effect.type === 'storeChunk' && (effect.offset === 0 || effect.isLast))
-      done.push('receiver');
+      triggers.push('receiver');
   }
-  if (event?.type === 'snapshotTaken' || event?.type === 'snapshotStored') done.push('snapshotter');
-  return done;
+  if (event?.type === 'snapshotTaken' || event?.type === 'snapshotStored')
+    triggers.push('snapshotter');
+  return triggers;
 }
 
 /**
  * Returns `quorum` or `brink` if this step made an uncommitted entry durable on a quorum, or on one
  * server fewer.
  */
-export function spreadOf(
+export function durabilityTriggersOf(
   { actor }: SimulatedServer,
   { event }: Step,
   servers: readonly SimulatedServer[],
@@ -52,9 +53,9 @@ export function spreadOf(
       server.durableIndex >= lastIndex &&
       server.actor?.snapshot?.context.log.termAt(lastIndex) === term,
   );
-  const lackingOf = (half: readonly ServerId[]) =>
-    Math.floor(half.length / 2) + 1 - holders.filter(({ id }) => half.includes(id)).length;
-  const missing = Math.max(...leader.configuration.voters.map(lackingOf));
+  const shortfallOf = (voterSet: readonly ServerId[]) =>
+    Math.floor(voterSet.length / 2) + 1 - holders.filter(({ id }) => voterSet.includes(id)).length;
+  const missing = Math.max(...leader.configuration.voters.map(shortfallOf));
   if (missing === 0) return ['quorum'];
   return missing === 1 ? ['brink'] : [];
 }
@@ -63,7 +64,7 @@ export function isVote(message: Message): boolean {
   return message.type === 'RequestVoteResponse' && message.voteGranted;
 }
 
-function writingOf({ entries }: Persist, { context }: ServerSnapshot): Deed[] {
+function writeTriggersOf({ entries }: Persist, { context }: ServerSnapshot): Deed[] {
   const first = entries[0];
   if (first === undefined) return [];
   return first.index <= context.log.lastIndex ? ['writer', 'truncator'] : ['writer'];

@@ -9,17 +9,17 @@ export const slowDisk: FaultRules<Of<'slowDisk'>> = {
   ids: ['D10', 'P7'],
   expected: 'masked',
   mattersWhen: 'a sync took longer',
-  begin: ({ host, fault, mattered }) => host!.troubles.slow(fault.extraMs, mattered),
+  begin: ({ host, fault, mattered }) => host!.diskFaults.slow(fault.extraMs, mattered),
 };
 
 export const stallDisk: FaultRules<Of<'stallDisk'>> = {
   ids: ['D10'],
   expected: 'masked',
   mattersWhen: 'a sync had to wait',
-  begin: ({ host, mattered }) => host!.troubles.stall(mattered),
+  begin: ({ host, mattered }) => host!.diskFaults.stall(mattered),
 };
 
-function failing<F extends Fault>(operation: DiskOperation, ids: readonly string[]) {
+function failureRules<F extends Fault>(operation: DiskOperation, ids: readonly string[]) {
   const rules: FaultRules<F> = {
     ids,
     expected: 'detected',
@@ -34,13 +34,13 @@ function failing<F extends Fault>(operation: DiskOperation, ids: readonly string
   return rules;
 }
 
-export const failSync = failing<Of<'failSync'>>('sync', ['D4']);
-export const failWrite = failing<Of<'failWrite'>>('write', ['D5']);
-export const failRead = failing<Of<'failRead'>>('read', ['D5']);
+export const failSync = failureRules<Of<'failSync'>>('sync', ['D4']);
+export const failWrite = failureRules<Of<'failWrite'>>('write', ['D5']);
+export const failRead = failureRules<Of<'failRead'>>('read', ['D5']);
 
 export const fullDisk: FaultRules<Of<'fullDisk'>> = {
   ids: ['D6'],
   expected: 'masked',
   mattersWhen: 'a write found no space',
-  begin: ({ host, mattered }) => host!.troubles.fill(host!.disk, mattered),
+  begin: ({ host, mattered }) => host!.diskFaults.fill(host!.disk, mattered),
 };

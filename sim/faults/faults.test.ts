@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { faultyWeather } from '../../properties/support/faultyWeather.js';
-import type { Passage, Weather } from '../network/activeFaults.js';
+import type { OutgoingMessage, Weather } from '../network/activeFaults.js';
 import { VirtualClock } from '../time/virtualClock.js';
-import { type Fault, targetOf } from './fault.js';
+import { type Fault } from './fault.js';
 import { faults } from './faults.js';
 
 /** Returns the unreliable links among three servers, as `from to`. */
-function cut(weather: Weather): string[] {
+function cutLinks(weather: Weather): string[] {
   const links: string[] = [];
   for (const from of [0, 1, 2]) {
     for (const to of [0, 1, 2]) {
@@ -20,28 +20,28 @@ function cut(weather: Weather): string[] {
 function cutBy(fault: Fault, server?: number): string[] {
   const { weather, begin } = faultyWeather(new VirtualClock());
   begin(fault, server);
-  return cut(weather);
+  return cutLinks(weather);
 }
 
 /** Returns 1,000 messages on one link, after the active faults have been applied to them. */
-function touched(weather: Weather): Passage[] {
+function sendMessages(weather: Weather): OutgoingMessage[] {
   return Array.from({ length: 1_000 }, (_, number) => {
     const [from, to, link] = [0, 1, 1];
-    const fate = { isLost: false, extraMs: 0, copies: [], tellOnArrival: [] };
-    const what = { type: 'AppendEntriesRequest', bytes: Uint8Array.of(1, 5, 0, 0) };
-    const passage = { from, to, link, number, ...what, ...fate };
-    weather.touch(passage);
-    return passage;
+    const effects = { isLost: false, extraMs: 0, copies: [], tellOnArrival: [] };
+    const payload = { type: 'AppendEntriesRequest', bytes: Uint8Array.of(1, 5, 0, 0) };
+    const message = { from, to, link, number, ...payload, ...effects };
+    weather.touch(message);
+    return message;
   });
 }
 
 describe('a fault', () => {
   it('has no effect before it starts', () => {
     const { weather } = faultyWeather(new VirtualClock());
-    expect(cut(weather)).toEqual([]);
-    const isTouched = ({ isLost, extraMs, copies }: Passage) =>
+    expect(cutLinks(weather)).toEqual([]);
+    const isAffected = ({ isLost, extraMs, copies }: OutgoingMessage) =>
       isLost || extraMs > 0 || copies.length > 0;
-    expect(touched(weather).filter(isTouched)).toEqual([]);
+    expect(sendMessages(weather).filter(isAffected)).toEqual([]);
   });
 
   it('cuts, as a partition, every link between its side and the others', () => {
@@ -61,24 +61,24 @@ describe('a fault', () => {
     const { weather, begin } = faultyWeather(new VirtualClock());
     const unmute = begin({ kind: 'mute', server: 0 }, 0);
     const undeafen = begin({ kind: 'deafen', server: 0 }, 0);
-    expect(cut(weather)).toEqual(['0 1', '0 2', '1 0', '2 0']);
+    expect(cutLinks(weather)).toEqual(['0 1', '0 2', '1 0', '2 0']);
     unmute();
-    expect(cut(weather)).toEqual(['1 0', '2 0']);
+    expect(cutLinks(weather)).toEqual(['1 0', '2 0']);
     unmute();
     undeafen();
-    expect(cut(weather)).toEqual([]);
+    expect(cutLinks(weather)).toEqual([]);
   });
 
   it('does not heal another of the same kind', () => {
     const { weather, begin } = faultyWeather(new VirtualClock());
     const heals = [10, 30, 20].map((percent) => begin({ kind: 'loss', percent }));
-    const lost = () => touched(weather).filter(({ isLost }) => isLost).length;
-    const worst = lost();
+    const lost = () => sendMessages(weather).filter(({ isLost }) => isLost).length;
+    const lostBefore = lost();
     heals[1]!();
-    const left = lost();
-    expect(worst).toBeGreaterThan(250);
-    expect(left).toBeGreaterThan(150);
-    expect(left).toBeLessThan(worst - 50);
+    const lostAfter = lost();
+    expect(lostBefore).toBeGreaterThan(250);
+    expect(lostAfter).toBeGreaterThan(150);
+    expect(lostAfter).toBeLessThan(lostBefore - 50);
   });
 
   it('counts as having mattered only if it had an effect', () => {
@@ -88,14 +88,8 @@ describe('a fault', () => {
     expect([weather.stops(0, 1), mattered()]).toEqual([true, 1]);
     heal();
     begin({ kind: 'loss', percent: 0 });
-    touched(weather);
+    sendMessages(weather);
     expect(mattered()).toBe(1);
-  });
-
-  it('has a target if it affects one server', () => {
-    expect(targetOf({ kind: 'crash', server: 'leader' })).toBe('leader');
-    expect(targetOf({ kind: 'mute', server: 0 })).toBe(0);
-    expect(targetOf({ kind: 'loss', percent: 5 })).toBeUndefined();
   });
 
   it('has catalogue ids and a description of when it matters', () => {

@@ -1,7 +1,7 @@
 /** Maps each fault kind to its implementation. */
 
 import { type Halves, isQuorum } from '../../machines/quorum.js';
-import type { Members } from '../members.js';
+import type { MembershipTracker } from '../members.js';
 import { change, rejoin } from './changes.js';
 import { clockJump, drift, impatient, strobe } from './clocks.js';
 import { bridge, deafen, flap, isolate, mute, partition, ring } from './cuts.js';
@@ -12,7 +12,7 @@ import { restoreCopy, swap, wipe } from './folders.js';
 import { bitRot, loseFile, misdirected, truncateFile } from './harm.js';
 import type { Heal } from './heal.js';
 import { corruption, duplication, loss, lossOf, replay } from './messages.js';
-import type { FaultRules, Onset } from './onset.js';
+import type { FaultContext, FaultRules } from './onset.js';
 import {
   crash,
   crashAll,
@@ -88,20 +88,24 @@ export const survivable: readonly FaultKind[] = (Object.keys(faults) as FaultKin
  * Whether a fault may be injected. It may not if, together with earlier faults, it would destroy
  * the durable state of a majority of any voter set that may be needed.
  */
-export function maySurvive(
-  { fault, host, hosts }: Pick<Onset, 'fault' | 'host' | 'hosts'>,
-  members: Members,
+export function isSurvivable(
+  { fault, host, hosts }: Pick<FaultContext, 'fault' | 'host' | 'hosts'>,
+  members: MembershipTracker,
 ): boolean {
-  const ruins = (faults[fault.kind] as FaultRules).ruins?.({ fault, host, hosts }) ?? [];
-  if (ruins.length === 0) return true;
-  const sound = hosts.filter((one) => !one.folder.isRuined && !ruins.includes(one));
-  const isLeft = (halves: Halves) => isQuorum(halves, (id) => sound.some((one) => one.id === id));
+  const destroyed = (faults[fault.kind] as FaultRules).ruins?.({ fault, host, hosts }) ?? [];
+  if (destroyed.length === 0) return true;
+  const intact = hosts.filter((other) => !other.folder.hasLostState && !destroyed.includes(other));
+  const hasIntactQuorum = (voterSets: Halves) =>
+    isQuorum(voterSets, (id) => intact.some((other) => other.id === id));
   // A majority of initial members that bootstraps again would form a separate cluster.
-  if (fault.kind === 'rejoin' && !isLeft([members.founders])) return false;
-  return ruins.every(({ folder }) => folder.isRuined) || isLeft(members.halvesOf(hosts));
+  if (fault.kind === 'rejoin' && !hasIntactQuorum([members.founders])) return false;
+  return (
+    destroyed.every(({ folder }) => folder.hasLostState) ||
+    hasIntactQuorum(members.voterSetsOf(hosts))
+  );
 }
 
 /** Starts a fault. Returns the function that heals it. */
-export function begin(onset: Onset): Heal {
-  return (faults[onset.fault.kind] as FaultRules).begin(onset);
+export function begin(context: FaultContext): Heal {
+  return (faults[context.fault.kind] as FaultRules).begin(context);
 }

@@ -2,7 +2,7 @@
 
 import { emptyFolder } from '../disks/folder.js';
 import type { Fault } from './fault.js';
-import type { FaultRules, Onset } from './onset.js';
+import type { FaultContext, FaultRules } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
@@ -17,9 +17,9 @@ export const wipe: FaultRules<Of<'wipe'>> = {
   },
 };
 
-type Swap = Pick<Onset<Of<'swap'>>, 'fault' | 'host' | 'hosts'>;
+type SwapContext = Pick<FaultContext<Of<'swap'>>, 'fault' | 'host' | 'hosts'>;
 
-function other({ fault, host, hosts }: Swap) {
+function swapPartner({ fault, host, hosts }: SwapContext) {
   return hosts[(fault.with ?? host!.number + 1) % hosts.length]!;
 }
 
@@ -27,14 +27,14 @@ export const swap: FaultRules<Of<'swap'>> = {
   ids: ['N20', 'P10', 'D13'],
   expected: 'detected',
   mattersWhen: 'the two servers were different',
-  ruins: (onset) => [onset.host!, other(onset)],
-  begin: (onset) => {
-    const [one, two] = [onset.host!, other(onset)];
-    const folder = one.folder.copy();
-    const heal = one.replaceFolder(two.folder.copy());
-    if (two === one) return heal;
-    onset.mattered();
-    const healOther = two.replaceFolder(folder);
+  ruins: (context) => [context.host!, swapPartner(context)],
+  begin: (context) => {
+    const [first, second] = [context.host!, swapPartner(context)];
+    const folder = first.folder.copy();
+    const heal = first.replaceFolder(second.folder.copy());
+    if (second === first) return heal;
+    context.mattered();
+    const healOther = second.replaceFolder(folder);
     return () => {
       heal();
       healOther();
@@ -51,7 +51,7 @@ export const restoreCopy: FaultRules<Of<'restoreCopy'>> = {
     const copy = host!.folder.copy();
     return () => {
       mattered();
-      host!.replaceFolder({ ...copy, harm: { isDamage: false, mattered } })();
+      host!.replaceFolder({ ...copy, damage: { isCorrupt: false, mattered } })();
     };
   },
 };

@@ -9,12 +9,12 @@ import { Simulation } from '../simulation.js';
 import type { FaultWindow } from './fault.js';
 
 const laws = [...raftLaws, ...clientLaws];
-const late: readonly LoadItem<number>[] = [{ at: 2_500, client: 0, command: 1 }];
+const lateCommands: readonly LoadItem<number>[] = [{ at: 2_500, client: 0, command: 1 }];
 
-const harms = ['bitRot', 'misdirected', 'loseFile', 'truncateFile'] as const;
+const corruptionKinds = ['bitRot', 'misdirected', 'loseFile', 'truncateFile'] as const;
 
 function play(seed: number, windows: readonly FaultWindow[], settings: Schedule['settings'] = {}) {
-  const schedule = { ...benign(3, 3_000), load: [...load, ...late], windows, settings };
+  const schedule = { ...benign(3, 3_000), load: [...load, ...lateCommands], windows, settings };
   const simulation = new Simulation<number, number>({
     schedule: { ...schedule, segmentBytes: 2_048 },
     seed,
@@ -25,7 +25,7 @@ function play(seed: number, windows: readonly FaultWindow[], settings: Schedule[
   return { run: simulation.result(), servers: simulation.view() };
 }
 
-function down(servers: readonly ServerView[]): string[] {
+function downIds(servers: readonly ServerView[]): string[] {
   return servers.flatMap(({ id, isUp }) => (isUp ? [] : [id]));
 }
 
@@ -34,9 +34,9 @@ function outcomeOf({ history }: Run): string {
 }
 
 describe('disk corruption', () => {
-  for (const kind of harms) {
+  for (const kind of corruptionKinds) {
     it(`is detected at startup or harmless, and the other servers continue: ${kind}`, () => {
-      let found = 0;
+      let detectedCount = 0;
       for (let seed = 1; seed <= 8; seed++) {
         const settings = seed % 2 === 0 ? {} : { snapshotAfterEntries: 5, trailingEntriesMax: 2 };
         const window = { at: 1_200, dur: 200, fault: { kind, server: 1 } } as const;
@@ -45,11 +45,11 @@ describe('disk corruption', () => {
         expect(outcomeOf(run)).toBe('done');
         for (const { server, code } of run.detected)
           expect([server, code]).toEqual(['s2', 'RAFT_STORE_DAMAGED']);
-        expect(down(servers)).toEqual(run.detected.map(({ server }) => server));
+        expect(downIds(servers)).toEqual(run.detected.map(({ server }) => server));
         expect(run.faults[kind]).toEqual({ fired: 1, mattered: run.detected.length });
-        found += run.detected.length;
+        detectedCount += run.detected.length;
       }
-      expect(found).toBeGreaterThan(2);
+      expect(detectedCount).toBeGreaterThan(2);
     });
   }
 
@@ -60,7 +60,7 @@ describe('disk corruption', () => {
       const { run, servers } = play(seed, [{ at: 15, dur: 20, fault }]);
       expect(run.violations).toEqual([]);
       for (const { code } of run.detected) codes.add(code);
-      expect(down(servers)).toEqual(run.detected.map(({ server }) => server));
+      expect(downIds(servers)).toEqual(run.detected.map(({ server }) => server));
     }
     expect([...codes]).toEqual(['RAFT_NOT_FOUNDED']);
   });
@@ -69,7 +69,7 @@ describe('disk corruption', () => {
     const windows = [0, 1, 2].map((server) => ({
       at: 1_000 + 100 * server,
       dur: 50,
-      fault: { kind: harms[server]!, server },
+      fault: { kind: corruptionKinds[server]!, server },
     }));
     const { run } = play(1, windows);
     expect(run.faults).toMatchObject({ bitRot: { fired: 1 } });

@@ -1,34 +1,34 @@
 /** Faults that corrupt stored data: bit rot, misdirected writes, and lost or truncated files. */
 import { draw, purposes } from '../chance.js';
 import {
-  cutFile,
-  type DiskHarm,
-  rottenBit,
-  strayedSector,
+  flipBit,
+  misdirectSector,
+  type Overwrite,
   withoutFile,
+  withTruncatedFile,
 } from '../disks/diskHarm.js';
 import type { DiskImage } from '../disks/diskRules.js';
 import type { Fault } from './fault.js';
-import type { FaultRules, Onset } from './onset.js';
+import type { FaultContext, FaultRules } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
-const refused = 'the server detected it, and stopped or refused to start';
+const damageWasDetected = 'the server detected it, and stopped or refused to start';
 
 /** Corrupts the disk of a running server, and restarts the server when the window ends. */
-function overwriting<F extends Fault>(
+function overwriteRules<F extends Fault>(
   id: string,
-  whatIn: (image: DiskImage, drawn: number) => DiskHarm | undefined,
+  pickOverwrite: (image: DiskImage, drawn: number) => Overwrite | undefined,
 ) {
   const rules: FaultRules<F> = {
     ids: [id, 'D13'],
     expected: 'detected',
-    mattersWhen: refused,
+    mattersWhen: damageWasDetected,
     ruins: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
       const drawn = draw(seed, purposes.harm, host!.number, number);
-      const what = whatIn(host!.disk.image(), drawn);
-      if (what !== undefined) host!.folder.overwrite(what, { isDamage: true, mattered });
+      const overwrite = pickOverwrite(host!.disk.image(), drawn);
+      if (overwrite !== undefined) host!.folder.overwrite(overwrite, { isCorrupt: true, mattered });
       return () => host!.kill()();
     },
   };
@@ -36,22 +36,22 @@ function overwriting<F extends Fault>(
 }
 
 /** Kills a server, and restarts it on altered files when the window ends. */
-function altering<F extends Fault>(
+function alterFilesRules<F extends Fault>(
   id: string,
-  altered: (image: DiskImage, drawn: number) => DiskImage | undefined,
+  alter: (image: DiskImage, drawn: number) => DiskImage | undefined,
 ) {
   const rules: FaultRules<F> = {
     ids: [id, 'D13'],
     expected: 'detected',
-    mattersWhen: refused,
+    mattersWhen: damageWasDetected,
     ruins: ({ host }) => [host!],
-    begin: ({ host, seed, number, mattered }: Onset<F>) => {
+    begin: ({ host, seed, number, mattered }: FaultContext<F>) => {
       const heal = host!.kill();
       const folder = host!.folder.copy();
-      const files = altered(folder.files, draw(seed, purposes.harm, host!.number, number));
+      const files = alter(folder.files, draw(seed, purposes.harm, host!.number, number));
       if (files === undefined) return heal;
-      const harm = { isDamage: true, mattered };
-      const start = host!.replaceFolder({ ...folder, files, harm });
+      const damage = { isCorrupt: true, mattered };
+      const start = host!.replaceFolder({ ...folder, files, damage });
       return () => {
         heal();
         start();
@@ -61,7 +61,7 @@ function altering<F extends Fault>(
   return rules;
 }
 
-export const bitRot = overwriting<Of<'bitRot'>>('D7', rottenBit);
-export const misdirected = overwriting<Of<'misdirected'>>('D8', strayedSector);
-export const loseFile = altering<Of<'loseFile'>>('D9', withoutFile);
-export const truncateFile = altering<Of<'truncateFile'>>('D9', cutFile);
+export const bitRot = overwriteRules<Of<'bitRot'>>('D7', flipBit);
+export const misdirected = overwriteRules<Of<'misdirected'>>('D8', misdirectSector);
+export const loseFile = alterFilesRules<Of<'loseFile'>>('D9', withoutFile);
+export const truncateFile = alterFilesRules<Of<'truncateFile'>>('D9', withTruncatedFile);

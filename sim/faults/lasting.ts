@@ -1,37 +1,41 @@
 /** Helpers for tracking sets of overlapping faults. */
 
 /** Called when a fault has had an effect on the run. */
-export type Mattered = () => void;
+export type OnFaultEffect = () => void;
 
 /** Adds `fault` to `active` until it heals. Calls `onAllHealed` when the set becomes empty. */
-export function lasting<T>(all: Set<T>, one: T, over: () => void): () => void {
-  all.add(one);
+export function lasting<T>(active: Set<T>, fault: T, onAllHealed: () => void): () => void {
+  active.add(fault);
   return () => {
-    if (all.delete(one) && all.size === 0) over();
+    if (active.delete(fault) && active.size === 0) onAllHealed();
   };
 }
 
 /** Like `addActiveFault` for a callback, which is wrapped so that equal callbacks stay distinct. */
-export function telling(all: Set<Mattered>, mattered: Mattered, over: () => void): () => void {
-  return lasting(all, () => mattered(), over);
+export function addFaultCallback(
+  active: Set<OnFaultEffect>,
+  mattered: OnFaultEffect,
+  onAllHealed: () => void,
+): () => void {
+  return lasting(active, () => mattered(), onAllHealed);
 }
 
 /**
  * Adds a one-shot hook that starts a fault. Healing removes the hook, or ends the fault if it ran.
  */
-export function once(due: Set<() => void>, happen: () => () => void): () => void {
+export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => void): () => void {
   let heal = () => {};
-  const begin = () => {
-    due.delete(begin);
-    heal = happen();
+  const hook = () => {
+    hooks.delete(hook);
+    heal = startFault();
   };
-  due.add(begin);
+  hooks.add(hook);
   return () => {
-    due.delete(begin);
+    hooks.delete(hook);
     heal();
   };
 }
 
-export function tell(all: ReadonlySet<Mattered>): void {
-  for (const mattered of all) mattered();
+export function reportMattered(active: ReadonlySet<OnFaultEffect>): void {
+  for (const mattered of active) mattered();
 }

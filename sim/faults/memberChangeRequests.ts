@@ -6,60 +6,60 @@ import type { ServerId } from '../../machines/entry.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Heal } from './heal.js';
-import type { Mattered } from './lasting.js';
+import type { OnFaultEffect } from './lasting.js';
 
 /** Retry interval, in ms. */
-const askAgainMs = 10;
+const retryIntervalMs = 10;
 
 /**
  * Requests the servers in `to` as members until healed. Calls `onAccepted` once a leader accepts.
  */
-export function wishForMembers(
+export function requestMembers(
   servers: readonly SimulatedServer[],
   clock: VirtualClock,
   to: readonly number[],
-  begun: Mattered,
+  onAccepted: OnFaultEffect,
 ): Heal {
   const wanted = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
-  let isOver = false;
+  let isDone = false;
   /** The first request includes removed servers, to exercise its rejection. */
-  let isModest = false;
-  const ask = () => {
-    if (isOver) return;
-    clock.schedule(askAgainMs, ask);
+  let skipsRemoved = false;
+  const attempt = () => {
+    if (isDone) return;
+    clock.schedule(retryIntervalMs, attempt);
     const leader = leaderOf(servers);
     leader?.whenRunning(() => {
       const configuration = leader.actor?.snapshot?.context.configuration;
-      const difference = configuration && differenceTo(wanted, configuration, isModest);
-      if (difference === undefined || isOver) return;
-      leader.actor!.changeMembers(difference, (refusal) => {
-        isModest = refusal !== undefined;
-        if (isModest || isOver) return;
-        isOver = true;
-        begun();
+      const change = configuration && changeTo(wanted, configuration, skipsRemoved);
+      if (change === undefined || isDone) return;
+      leader.actor!.changeMembers(change, (rejection) => {
+        skipsRemoved = rejection !== undefined;
+        if (skipsRemoved || isDone) return;
+        isDone = true;
+        onAccepted();
       });
     });
   };
-  ask();
+  attempt();
   return () => {
-    isOver = true;
+    isDone = true;
   };
 }
 
 /** Returns the change from `configuration` to the wanted members, if any is needed. */
-function differenceTo(
+function changeTo(
   wanted: readonly ServerId[],
-  c: Configuration,
-  isModest: boolean,
+  configuration: Configuration,
+  skipsRemoved: boolean,
 ): MembersChange | undefined {
-  const voters = votersOf(c);
-  const possible = isModest ? wanted.filter((id) => !c.retired.includes(id)) : wanted;
-  const add = possible.filter((id) => !voters.includes(id));
-  const remove = voters.filter((id) => !possible.includes(id));
+  const voters = votersOf(configuration);
+  const target = skipsRemoved ? wanted.filter((id) => !configuration.retired.includes(id)) : wanted;
+  const add = target.filter((id) => !voters.includes(id));
+  const remove = voters.filter((id) => !target.includes(id));
   if (add.length + remove.length > 0) {
     return { add: Object.fromEntries(add.map((id) => [id, id])), remove };
   }
   // Cancel the addition of learners that are not wanted.
-  const learning = c.wanted.filter((id) => !voters.includes(id));
-  return learning.length === 0 ? undefined : { remove: learning };
+  const learners = configuration.wanted.filter((id) => !voters.includes(id));
+  return learners.length === 0 ? undefined : { remove: learners };
 }

@@ -5,7 +5,7 @@ import { appendEntries, vote } from '../../properties/support/script.js';
 import { Network } from '../network/network.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
-import { damaged } from './messages.js';
+import { corruptedCopy } from './messages.js';
 
 const ids = ['s1', 's2', 's3'];
 
@@ -40,15 +40,15 @@ function startNetwork() {
     clock.runUntil(untilMs);
     return arrived;
   };
-  const terms = (to = 1) => arrived.filter((one) => one.to === to).map(({ term }) => term);
+  const terms = (to = 1) => arrived.filter((arrival) => arrival.to === to).map(({ term }) => term);
   return { clock, begin, mattered, send, sendMany, run, terms, arrived, open };
 }
 
-const counted = Array.from({ length: 100 }, (_, n) => n + 1);
+const oneToHundred = Array.from({ length: 100 }, (_, n) => n + 1);
 
 /** Returns the latency of each message. Its term is the time at which it was sent. */
 function latencies(arrived: readonly Arrival[], to = 1): number[] {
-  return arrived.filter((one) => one.to === to).map(({ at, term }) => at - term);
+  return arrived.filter((arrival) => arrival.to === to).map(({ at, term }) => at - term);
 }
 
 describe('loss of one type', () => {
@@ -73,11 +73,11 @@ describe('a replay', () => {
     const before = terms().length;
     open(1);
     run();
-    const again = arrived.slice(before);
+    const replayed = arrived.slice(before);
     expect(before).toBeGreaterThanOrEqual(100);
     expect(mattered()).toBe(terms().length - 100);
-    expect(again.length).toBeGreaterThan(30);
-    expect(Math.max(...again.map(({ at }) => at))).toBeGreaterThan(1_000);
+    expect(replayed.length).toBeGreaterThan(30);
+    expect(Math.max(...replayed.map(({ at }) => at))).toBeGreaterThan(1_000);
   });
 
   it('matters only if the duplicate is delivered', () => {
@@ -98,20 +98,20 @@ describe('corruption', () => {
     run();
     expect(terms().length).toBeLessThan(80);
     expect(mattered()).toBe(100 - terms().length);
-    expect(counted).toEqual(expect.arrayContaining(terms()));
+    expect(oneToHundred).toEqual(expect.arrayContaining(terms()));
   });
 
   it('flips one bit or truncates the message', () => {
     const bytes = Uint8Array.from({ length: 20 }, (_, n) => n);
     for (let drawn = 0; drawn < 1_000; drawn++) {
-      const copy = damaged(bytes, drawn);
+      const copy = corruptedCopy(bytes, drawn);
       if (copy.length < 20) expect(copy).toEqual(bytes.slice(0, copy.length));
-      else expect(copy.reduce((bits, byte, n) => bits + ones(byte ^ n), 0)).toBe(1);
+      else expect(copy.reduce((bits, byte, n) => bits + bitCount(byte ^ n), 0)).toBe(1);
     }
   });
 });
 
-function ones(byte: number): number {
+function bitCount(byte: number): number {
   return byte.toString(2).replaceAll('0', '').length;
 }
 
@@ -167,7 +167,7 @@ describe('a clog', () => {
     expect([terms().length, terms(2).length]).toEqual([0, 10]);
     heal();
     run(500);
-    expect(terms().sort((a, b) => a - b)).toEqual(counted.slice(0, 10));
+    expect(terms().sort((a, b) => a - b)).toEqual(oneToHundred.slice(0, 10));
     expect(new Set(arrived.filter(({ to }) => to === 1).map(({ at }) => at))).toEqual(
       new Set([500]),
     );
@@ -188,7 +188,7 @@ describe('a clog', () => {
 });
 
 describe('any fault of the network', () => {
-  const many: readonly Fault[] = [
+  const networkFaults: readonly Fault[] = [
     { kind: 'lossOf', type: 'RequestVoteResponse', percent: 100 },
     { kind: 'corruption', percent: 100 },
     { kind: 'latency', meanMs: 100 },
@@ -197,7 +197,7 @@ describe('any fault of the network', () => {
     { kind: 'clog', server: 1 },
   ];
 
-  for (const fault of many) {
+  for (const fault of networkFaults) {
     it(`has no effect after it has healed: ${fault.kind}`, () => {
       const { begin, sendMany, run, mattered, arrived } = startNetwork();
       begin(fault, fault.kind === 'clog' ? 1 : 0)();

@@ -6,7 +6,7 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 import type { Heal } from './heal.js';
 
-export interface Onset<F extends Fault = Fault> {
+export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
   /** Duration, in virtual ms; infinite if the caller heals the fault. */
   readonly dur: number;
@@ -19,13 +19,13 @@ export interface Onset<F extends Fault = Fault> {
   readonly clock: VirtualClock;
   readonly weather: Weather;
   /** Requests a membership change until healed. Calls `onAccepted` once a leader accepts it. */
-  readonly wishForMembers: (to: readonly number[], begun: () => void) => Heal;
+  readonly wishForMembers: (to: readonly number[], onAccepted: () => void) => Heal;
   /** Must be called when the fault affects a server's behaviour. */
   readonly mattered: () => void;
 }
 
 /** The expected result of a fault. */
-export type Expected =
+export type ExpectedResult =
   /** No invariant is violated, and a majority keeps working. */
   | 'masked'
   /** The server detects the fault, and stops or refuses to start. */
@@ -37,13 +37,13 @@ export type Expected =
 export interface FaultRules<F extends Fault = Fault> {
   /** The ids of its rows in the fault catalogue. */
   readonly ids: readonly string[];
-  readonly expected: Expected;
+  readonly expected: ExpectedResult;
   /** Describes when the fault counts as having had an effect. */
   readonly mattersWhen: string;
   /**
    * Returns the hosts whose durable state the fault would destroy. Such a fault is injected only if
    * a majority stays intact.
    */
-  ruins?(strike: Pick<Onset<F>, 'fault' | 'host' | 'hosts'>): readonly Host<any, any>[];
-  begin(onset: Onset<F>): Heal;
+  ruins?(context: Pick<FaultContext<F>, 'fault' | 'host' | 'hosts'>): readonly Host<any, any>[];
+  begin(context: FaultContext<F>): Heal;
 }

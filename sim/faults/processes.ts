@@ -5,19 +5,19 @@ import type { FaultRules } from './onset.js';
 
 type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
-const wasUp = 'the process was running';
+const processWasRunning = 'the process was running';
 
 export const crash: FaultRules<Of<'crash'>> = {
   ids: ['P1', 'P2', 'D1', 'D2', 'D3', 'D12'],
   expected: 'masked',
-  mattersWhen: wasUp,
+  mattersWhen: processWasRunning,
   begin: ({ host, mattered }) => host!.crash(mattered),
 };
 
 export const kill: FaultRules<Of<'kill'>> = {
   ids: ['P1', 'P2'],
   expected: 'masked',
-  mattersWhen: wasUp,
+  mattersWhen: processWasRunning,
   begin: ({ host, mattered }) => host!.kill(mattered),
 };
 
@@ -25,29 +25,29 @@ export const pause: FaultRules<Of<'pause'>> = {
   ids: ['P6', 'P8', 'C5', 'K7'],
   expected: 'masked',
   mattersWhen: 'a timer or a message had to wait',
-  begin: ({ host, mattered }) => host!.pace.pause(mattered),
+  begin: ({ host, mattered }) => host!.scheduler.pause(mattered),
 };
 
 export const crashLoop: FaultRules<Of<'crashLoop'>> = {
   ids: ['P3', 'P1', 'S2'],
   expected: 'masked',
-  mattersWhen: wasUp,
+  mattersWhen: processWasRunning,
   begin: ({ host, clock, fault: { everyMs }, mattered }) => {
     let heal = host!.crash(mattered);
-    let isOver = false;
-    const again = () => {
-      if (isOver) return;
+    let isHealed = false;
+    const restartAndCrash = () => {
+      if (isHealed) return;
       heal();
       clock.schedule(everyMs, () => {
-        if (isOver) return;
+        if (isHealed) return;
         heal = host!.crash(mattered);
-        clock.schedule(0, again);
+        clock.schedule(0, restartAndCrash);
       });
     };
-    clock.schedule(0, again);
+    clock.schedule(0, restartAndCrash);
     return () => {
-      if (isOver) return;
-      isOver = true;
+      if (isHealed) return;
+      isHealed = true;
       heal();
     };
   },
@@ -56,22 +56,22 @@ export const crashLoop: FaultRules<Of<'crashLoop'>> = {
 export const crashAll: FaultRules<Of<'crashAll'>> = {
   ids: ['P4'],
   expected: 'masked',
-  mattersWhen: wasUp,
+  mattersWhen: processWasRunning,
   begin: ({ hosts, clock, fault: { everyMs }, mattered }) => {
     const heals: Heal[] = [];
-    let isOver = false;
-    hosts.forEach((host, turn) => {
-      const strike = () => {
-        if (isOver) return;
+    let isHealed = false;
+    hosts.forEach((host, position) => {
+      const crashHost = () => {
+        if (isHealed) return;
         const heal = host.crash(mattered);
         heals.push(heal);
         if (everyMs > 0) clock.schedule(everyMs, heal);
       };
-      if (everyMs === 0) strike();
-      else clock.schedule(turn * everyMs, strike);
+      if (everyMs === 0) crashHost();
+      else clock.schedule(position * everyMs, crashHost);
     });
     return () => {
-      isOver = true;
+      isHealed = true;
       for (const heal of heals) heal();
     };
   },
@@ -81,7 +81,7 @@ export const sluggish: FaultRules<Of<'sluggish'>> = {
   ids: ['P7'],
   expected: 'masked',
   mattersWhen: 'an input or timer was delayed',
-  begin: ({ host, fault: { extraMs }, mattered }) => host!.pace.slow(extraMs, mattered),
+  begin: ({ host, fault: { extraMs }, mattered }) => host!.scheduler.slow(extraMs, mattered),
 };
 
 export const stall: FaultRules<Of<'stall'>> = {

@@ -1,33 +1,33 @@
-/** What faults look like in a file: one form for each kind. */
+/** The JSON schema of faults, with one variant for each kind. */
 import type { MessageType } from '../../machines/messages.js';
 import { deeds } from '../faults/deeds.js';
 import type { Fault, FaultKind } from '../faults/fault.js';
 import type { Schema } from './schema.js';
 
-/** What a fault may wait for. */
+/** The schema of a trigger. */
 export const deedSchema: Schema = {
-  description: 'What a server does, and a fault may wait for.',
+  description: 'A trigger: a server action that a fault can wait for.',
   enum: Object.keys(deeds),
 };
 
 const roles = ['leader', 'follower', 'candidate', 'upToDate', 'onlyUpToDate'] as const;
-/** A server by its number. */
+/** A server number. */
 const number: Schema = { type: 'integer', minimum: 0, maximum: 6 };
 
-/** Whom a fault befalls. */
+/** The target of a fault. */
 const server: Schema = {
   description:
-    'A server by its number from 0 on; or by what it is when the fault begins; or by what it ' +
-    'does next: the fault then begins as soon as some server does that.',
+    'A server number from 0; a role, resolved when the fault starts; or a trigger, which ' +
+    'starts the fault on the next server that fires it.',
   anyOf: [number, { enum: [...roles, ...Object.keys(deeds)] }],
 };
 
 const percent: Schema = { type: 'number', minimum: 0, maximum: 100 };
-/** Waits: up to ten minutes. */
+/** A delay of up to ten minutes. */
 const ms: Schema = { type: 'number', minimum: 0, maximum: 600_000 };
-/** The same of what is done again and again, or drawn below: time has to go on. */
+/** A period or the bound of a random delay. It must be positive, so that time advances. */
 const someMs: Schema = { ...ms, minimum: 1 };
-/** What is done to a wall clock, ms: ten years at most, as it begins with the year 2020. */
+/** A shift of the wall clock, in ms: at most ten years either way from the start in 2020. */
 const jumpMs: Schema = { type: 'integer', minimum: -315_360_000_000, maximum: 315_360_000_000 };
 
 const messageTypes: Readonly<Record<MessageType, true>> = {
@@ -46,7 +46,7 @@ type Fields<F extends Fault> = {
   readonly [N in keyof Omit<F, 'kind'>]-?: Schema;
 };
 
-/** The fields of each kind. */
+/** The fields of each fault kind. */
 const fields: { readonly [K in FaultKind]: Fields<Extract<Fault, { kind: K }>> } = {
   partition: { side: { type: 'array', maxItems: 7, items: number } },
   isolate: { server },
@@ -96,11 +96,11 @@ const fields: { readonly [K in FaultKind]: Fields<Extract<Fault, { kind: K }>> }
   secondProcess: { server },
 };
 
-/** Fields that may be left out. */
+/** The optional fields. */
 const optional = new Set(['with']);
 
 export const faultSchema: Schema = {
-  description: 'What goes wrong; docs/faults.md has the table.',
+  description: 'A fault. docs/faults.md lists all kinds.',
   oneOf: Object.entries(fields).map(([kind, own]: [string, Readonly<Record<string, Schema>>]) => ({
     type: 'object',
     required: ['kind', ...Object.keys(own).filter((name) => !optional.has(name))],
@@ -109,7 +109,7 @@ export const faultSchema: Schema = {
   })),
 };
 
-/** What has a name in published schemas, and is written down there once. */
+/** The subschemas that published schemas define once and reference by name. */
 export const definitions: Readonly<Record<string, Schema>> = {
   fault: faultSchema,
   target: server,

@@ -10,7 +10,7 @@ import { flawIn } from './schema.js';
 import { traceSchema, traceText } from './traceFormat.js';
 
 describe('a schedule in a file', () => {
-  it('comes back as it was written, whatever it is', () => {
+  it('round-trips for any schedule', () => {
     const property = fc.property(schedules(), fc.nat(), (schedule, seed) => {
       const read = parseSchedule(scheduleText({ schedule, seed }), 'f');
       const said = JSON.parse(JSON.stringify({ schedule, seed })) as typeof read;
@@ -20,7 +20,7 @@ describe('a schedule in a file', () => {
     fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
-  it('may say as little as a person wants to', () => {
+  it('may omit everything that has a default', () => {
     expect(parseSchedule('{"servers": 3}', 'f')).toEqual({
       schedule: { servers: 3, forMs: 3_000, windows: [], load: [], deviations: [] },
       seed: 0,
@@ -58,7 +58,7 @@ describe('a schedule in a file', () => {
       '{"servers":3,\n"windows":[{"at":1,"when":"dawn","dur":1,"fault":{"kind":"ring"}}]}',
       'f, line 2: windows[0].when is "dawn", and has to be one of voter, elected',
     ],
-    ['{"servers":3,\n"founders":4}', 'f, line 2: founders is 4, and only 3 servers are there'],
+    ['{"servers":3,\n"founders":4}', 'f, line 2: founders is 4, but there are only 3 servers'],
     ['{"servers":3,"version":2}', 'f, line 1: version is 2, and has to be 1'],
     [
       '{"servers":3,"settings":{\n"heartbeatMs":500}}',
@@ -66,14 +66,14 @@ describe('a schedule in a file', () => {
     ],
   ];
   for (const [text, said] of flaws) {
-    it(`is refused in one line: ${said}`, () => {
+    it(`is rejected in one line: ${said}`, () => {
       expect(() => parseSchedule(text, 'f')).toThrow(said);
     });
   }
 });
 
 describe('a trace in a file', () => {
-  it('is as its schema says, line by line', () => {
+  it('matches its schema on every line', () => {
     const { trace } = record({ schedule: busy, seed: 1, stateMachine, guards: true });
     const servers = ['s1', 's2', 's3'];
     const lines = parseJsonLines(traceText({ seed: 1, servers }, trace), traceSchema, 'f');

@@ -1,6 +1,7 @@
 /**
- * Histories in files, of whatever system: one operation a line, as JSON, or a list, in any order.
- * `historySchema.ts` says what a line holds, `docs/formats.md` what that means.
+ * Reads and writes history files, which may come from any system: JSON lines or one JSON array of
+ * operations, in any order. `historySchema.ts` has the schemas, and `docs/formats.md` the
+ * semantics.
  */
 import type { Operation } from '../linearizability/operation.js';
 import type { SumInput } from '../linearizability/sum.js';
@@ -13,9 +14,8 @@ import type { Flaw } from './schema.js';
 type Line = Operation<{ readonly type: string }>;
 
 /**
- * The operations of a file, in the order of the file; `source` names the file in what is said of
- * its flaws. A history without any operation is refused: it would show nothing.
- * @throws BadInput
+ * Returns the operations in file order. `source` names the file in error messages.
+ * @throws BadInput if the file is invalid, or empty and so would pass vacuously
  */
 export function parseHistory(text: string, model: HistoryModel, source: string): Operation[] {
   const isOfLists = model === 'transactions';
@@ -33,7 +33,7 @@ export function parseHistory(text: string, model: HistoryModel, source: string):
   });
 }
 
-/** The history of a run whose commands are numbers that it adds up, for the model `sum`. */
+/** Formats the history of a run of the running sum as a file for the model `sum`. */
 export function sumHistoryText(history: readonly Request[]): string {
   const lines = history.map(({ client, kind, input, output, called, returned, outcome }) => {
     const asked: SumInput =
@@ -43,10 +43,12 @@ export function sumHistoryText(history: readonly Request[]): string {
   return lines.join('');
 }
 
-/** What operations answer; what is not named answers nothing, for which null may be written. */
+/**
+ * The result type of each operation. Unlisted operations have no result, which may be written null.
+ */
 const answers: Readonly<Record<HistoryModel, Readonly<Record<string, string>>>> = {
-  register: { read: 'a text, or a number, or null', cas: 'true or false' },
-  kv: { get: 'a text, or null' },
+  register: { read: 'a string, or a number, or null', cas: 'true or false' },
+  kv: { get: 'a string, or null' },
   sum: { read: 'a number', add: 'a number' },
   transactions: {},
 };
@@ -59,24 +61,24 @@ function timeFlaw({ called, returned, outcome }: Line): Flaw | undefined {
   const path = ['returned'];
   if (returned === undefined) {
     if (outcome !== 'done') return undefined;
-    const right = `a number from ${called} (called) on, as it is done`;
+    const right = `a number from ${called} (called) on, as the operation is done`;
     return { path, flaw: `is missing, and has to be ${right}` };
   }
   if (returned >= called) return undefined;
   return { path, flaw: `is ${returned}, and has to be ${called} (called) or more` };
 }
 
-/** A transaction answers step by step, where it is done. */
+/** Checks that a completed transaction has a result of the right type for each step. */
 function answerFlaw({ input, output, outcome }: Transaction): Flaw | undefined {
   if (outcome !== 'done') return undefined;
   const { steps } = input;
   if (output?.length !== steps.length) {
-    const flaw = `has to have an answer for each of the ${steps.length} steps, as it is done`;
+    const flaw = `has to have a result for each of the ${steps.length} steps, as the transaction is done`;
     return { path: ['output'], flaw };
   }
   const place = steps.findIndex(({ type }, i) => (type === 'read') !== Array.isArray(output[i]));
   if (place < 0) return undefined;
-  const right = steps[place]!.type === 'read' ? 'a list, of a read' : 'null, of an append';
+  const right = steps[place]!.type === 'read' ? 'a list, for a read' : 'null, for an append';
   return { path: ['output', place], flaw: `has to be ${right}` };
 }
 
@@ -86,13 +88,13 @@ function outputFlaw(line: Line, model: HistoryModel): Flaw | undefined {
   const right = answersOf(line, model);
   if (right === undefined) {
     if (output === undefined || output === null) return undefined;
-    return { path, flaw: `is there, and a ${input.type} answers nothing: leave it out` };
+    return { path, flaw: `is present, but a ${input.type} has no result: leave it out` };
   }
   if (output === undefined) {
-    // Not every system says what an addition came to.
+    // Not every system returns the sum after an addition.
     if (outcome !== 'done' || input.type === 'add') return undefined;
     return { path, flaw: `is missing, and has to be ${right}, as the ${input.type} is done` };
   }
   if ((typeof output === 'boolean') === (input.type === 'cas')) return undefined;
-  return { path, flaw: `is ${JSON.stringify(output)}, and has to be ${right} of a ${input.type}` };
+  return { path, flaw: `is ${JSON.stringify(output)}, and has to be ${right} for a ${input.type}` };
 }

@@ -1,13 +1,13 @@
 /**
- * What a line of a history file holds, for each model that it can be checked against. What a schema
- * cannot say well is in its descriptions, and `historyFormat.ts` sees to it.
+ * The schema of a history line for each model. `historyFormat.ts` enforces the rules that appear
+ * here only in descriptions.
  */
 import type { Schema } from './schema.js';
 
 /** The models that a history file can be checked against. */
 export type HistoryModel = 'register' | 'kv' | 'sum' | 'transactions';
 
-const key: Schema = { type: 'string', description: 'The key; each is checked by itself.' };
+const key: Schema = { type: 'string', description: 'The key. Each key is checked separately.' };
 const text: Schema = { type: 'string' };
 const registerKey: Schema = {
   type: 'string',
@@ -30,26 +30,27 @@ const oneOf = (...inputs: readonly Schema[]): Schema => ({ oneOf: inputs });
 
 function lineSchema(title: string, input: Schema, output: Schema): Schema {
   const properties: Readonly<Record<string, Schema>> = {
-    client: { type: 'integer', minimum: 0, description: 'Who asked; for people only.' },
-    input: { ...input, description: 'What was asked.' },
+    client: { type: 'integer', minimum: 0, description: 'The client. Used only in messages.' },
+    input: { ...input, description: 'The operation.' },
     output,
-    called: { type: 'number', description: 'When it was asked, in ms of a clock of all clients.' },
+    called: { type: 'number', description: 'Call time, in ms of a clock shared by all clients.' },
     returned: {
       type: 'number',
-      description: 'When the answer came, by that clock: not before called; required when done.',
+      description: 'Return time, not before called. Required when done.',
     },
     outcome: {
       enum: ['done', 'notDone', 'unknown'],
       description:
-        'done: it took effect between called and returned, and answered output. notDone: it ' +
-        'never does. unknown: it takes effect once at any time from called on, or never.',
+        'done: it took effect between called and returned, with the result output. ' +
+        'notDone: it never takes effect. unknown: it takes effect at most once, at any ' +
+        'time after called.',
     },
   };
   const $schema = 'https://json-schema.org/draft/2020-12/schema';
   return { $schema, title, ...record(properties, ['output', 'returned']) };
 }
 
-/** By model, the schema of each line. */
+/** The schema of a line, by model. */
 export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
   register: lineSchema(
     'An operation on a register, which holds null until it is written',
@@ -64,11 +65,12 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
     {
       type: ['string', 'number', 'boolean', 'null'],
       description:
-        'Required when done: of a read the value, of a cas whether it wrote. Of a write none.',
+        'Required when done: the value for a read, and whether it wrote for a cas. None ' +
+        'for a write.',
     },
   ),
   kv: lineSchema(
-    'An operation on a key-value store, which is empty at first',
+    'An operation on a key-value store, which is initially empty',
     oneOf(
       record({ type: { const: 'get' }, key }),
       record({ type: { const: 'put' }, key, value: text }),
@@ -77,29 +79,28 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
     {
       type: ['string', 'null'],
       description:
-        'Required when done, of a get: the value, null if there was none. Of the others none.',
+        'Required for a get that is done: the value, or null if there was none. None ' +
+        'otherwise.',
     },
   ),
   sum: lineSchema(
-    'An operation on a sum, which is 0 at first; the histories that the simulator writes',
+    'An operation on a sum that starts at 0, as in the histories that the simulator writes',
     oneOf(
       record({ type: { const: 'add' }, value: { type: 'number' } }),
       record({ type: { const: 'read' } }),
     ),
     {
       type: 'number',
-      description:
-        'The sum; of an add the one that it came to, if it answers that. Required of a read that ' +
-        'is done.',
+      description: 'The sum. Required for a read that is done; optional for an add.',
     },
   ),
   transactions: lineSchema(
-    'A transaction on lists, which are empty at first',
+    'A transaction on lists, which are initially empty',
     record({
       steps: {
         type: 'array',
         minItems: 1,
-        description: 'In their order. No value is appended to a key twice.',
+        description: 'The steps in order. No value may be appended to the same key twice.',
         items: {
           oneOf: [
             record({ type: { const: 'append' }, key: listKey, value: listValue }),
@@ -110,7 +111,7 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
     }),
     {
       type: 'array',
-      description: 'Required when done: for each step, of a read the list, of an append null.',
+      description: 'Required when done: for each step, the list for a read and null for an append.',
       items: { anyOf: [{ type: 'null' }, { type: 'array', items: listValue }] },
     },
   ),

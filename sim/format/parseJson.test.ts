@@ -13,8 +13,8 @@ const shape: Schema = {
 };
 const item: Schema = { type: 'object', required: ['at'], properties: { at: { type: 'number' } } };
 
-describe('a file of JSON', () => {
-  it('is read, or refused in one line that names the place', () => {
+describe('a JSON file', () => {
+  it('is parsed, or rejected in one line with the location', () => {
     const value = { name: 'x', sizes: [3] };
     expect(parseJson(JSON.stringify(value), shape, 'f.json')).toEqual(value);
     const bad = '{\n  "name": "x",\n  "sizes": [\n    3,\n    9\n  ]\n}';
@@ -22,21 +22,21 @@ describe('a file of JSON', () => {
       new BadInput('f.json, line 5: sizes[1] is 9, and has to be a whole number up to 7'),
     );
     expect(() => parseJson('{"name"\n x', shape, 'f.json')).toThrow(
-      new BadInput('f.json, line 2: this is no JSON: there is x where a colon has to be'),
+      new BadInput('f.json, line 2: invalid JSON: expected a colon, found x'),
     );
     expect(() => parseJson('[]', shape, 'f.json')).toThrow('f.json, line 1: the file is []');
   });
 
-  it('is refused in one line whatever its names are', () => {
+  it('is rejected in one line even if a property name contains newlines', () => {
     const forged = JSON.stringify({ name: 'x', ['\nf, line 9: all is well'.repeat(100)]: 1 });
     expect(() => parseJson(forged, shape, 'f')).toThrow(
-      /^f, line 1: \?f, line 9: all is well\P{C}+\.\.\. is not known; known are name, sizes$/u,
+      /^f, line 1: \?f, line 9: all is well\P{C}+\.\.\. is unknown; allowed: name, sizes$/u,
     );
   });
 });
 
-describe('a file of lines', () => {
-  it('is read line by line; at its end there may be empty ones', () => {
+describe('a file of JSON lines', () => {
+  it('is parsed line by line, and may end with empty lines', () => {
     for (const end of ['', '\n', '\r\n\n \n']) {
       const values = parseJsonLines(`{"at":1}\r\n{"at":2}${end}`, item, 'h');
       expect(values).toEqual([{ at: 1 }, { at: 2 }]);
@@ -55,20 +55,20 @@ describe('a file of lines', () => {
     ],
   ];
   for (const [text, said] of flaws) {
-    it(`is refused in one line: ${said}`, () => {
+    it(`is rejected in one line: ${said}`, () => {
       expect(() => parseJsonLines(text, item, 'h')).toThrow(new BadInput(said));
     });
   }
 
-  it('has as many lines as it may, and no more', () => {
+  it('is accepted up to the line limit, and rejected beyond it', () => {
     const most = '1\n'.repeat(lineLimits.lines);
     expect(parseJsonLines(most, {}, 'h')).toHaveLength(lineLimits.lines);
     expect(() => parseJsonLines(`${most}1`, {}, 'h')).toThrow(
-      'h, line 1000001: there may be at most 1000000 lines; give fewer',
+      'h, line 1000001: there may be at most 1000000 lines; split the file',
     );
   });
 
-  it('may be asked for more than a schema can say', () => {
+  it('can be checked by an extra validator', () => {
     const even = (value: unknown) =>
       (value as { at: number }).at % 2 === 0 ? undefined : { path: ['at'], flaw: 'is odd' };
     expect(parseJsonLines('{"at":2}', item, 'h', even)).toHaveLength(1);

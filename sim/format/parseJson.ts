@@ -1,13 +1,17 @@
-/** Reads a value out of text that people or programs wrote, or says in one line why it cannot. */
+/**
+ * Parses and validates JSON and JSON lines, with one-line error messages that give the location.
+ */
 import { oneLine } from '../../actors/oneLine.js';
 import { lineOf } from './placeOf.js';
 import { type Flaw, flawIn, pathText, type Schema } from './schema.js';
 import { syntaxFlaw } from './syntaxFlaw.js';
 
-/** Longer accounts of what is wrong are cut, to so many characters. */
+/** Longer error messages are truncated. */
 const messageLengthMax = 900;
 
-/** What is wrong with a file, in one line: the place in it, what is there, and what has to be. */
+/**
+ * An invalid input file. The one-line message has the location, the actual and the expected value.
+ */
 export class BadInput extends Error {
   constructor(message: string) {
     super(oneLine(message, messageLengthMax));
@@ -15,15 +19,15 @@ export class BadInput extends Error {
   }
 }
 
-/** What files of JSON lines may hold: so many lines, and so many characters in each. */
+/** Limits on a file of JSON lines: the number of lines, and the characters in each. */
 export const lineLimits = { lines: 1_000_000, length: 1_048_576 } as const;
 
-const tooMany = `there may be at most ${lineLimits.lines} lines; give fewer`;
+const tooMany = `there may be at most ${lineLimits.lines} lines; split the file`;
 
 type FurtherFlaw = (value: unknown) => Flaw | undefined;
 
 /**
- * The value, if it is as the schema says. `source` names the file in what is said otherwise.
+ * Parses a JSON document and validates it against `schema`. `source` names the file in errors.
  * @throws BadInput
  */
 export function parseJson(text: string, schema: Schema, source: string): unknown {
@@ -33,15 +37,14 @@ export function parseJson(text: string, schema: Schema, source: string): unknown
   throw flawed(source, lineOf(text, flaw.path), 'the file', flaw);
 }
 
-/** Whether a text is one list of values, instead of a value a line. */
+/** Whether the text is one JSON array rather than JSON lines. */
 export function isJsonList(text: string): boolean {
   return /^\s*\[/u.test(text);
 }
 
 /**
- * The values of a file of JSON lines, one of each line, where only at the end there may be empty
- * ones; or of a file that is one list of them. `furtherFlaw` is asked of values that are as the
- * schema says.
+ * Parses JSON lines or one JSON array. `validateExtra` is called for each value that matches the
+ * schema.
  * @throws BadInput
  */
 export function parseJsonValues(
@@ -63,8 +66,8 @@ export function parseJsonValues(
 }
 
 /**
- * The values of a file of JSON lines, one of each line; only at the end there may be empty ones.
- * `furtherFlaw` is asked of values that are as the schema says.
+ * Parses JSON lines. Empty lines are allowed only at the end. `validateExtra` is called for each
+ * value that matches the schema.
  * @throws BadInput
  */
 export function parseJsonLines(

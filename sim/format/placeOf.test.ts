@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { lineOf, placeOf } from './placeOf.js';
 
-describe('the place of a value', () => {
-  it('is where it begins, whatever stands before it', () => {
+describe('the location of a value', () => {
+  it('is where the value begins, despite brackets and quotes in earlier strings', () => {
     const text = '{\n "a": [1, {"b \\" ]": "}"},\n  "x,"],\n "c": {"d": -2.5e3}\n}';
     expect(lineOf(text, ['a', 1, 'b " ]'])).toBe(2);
     expect(lineOf(text, ['a', 2])).toBe(3);

@@ -1,14 +1,14 @@
-/** Finds where in a text of JSON a value stands, so that people find it, too. */
+/** Locates a value in JSON text by its path, for error messages. */
 
-/** What a name or a list leads to, from the place where it begins. */
+/** Property names and array indexes, starting from the root. */
 type Path = readonly (string | number)[];
 
-/** The line, from 1 on, on which the value at this path begins; as far down as there is one. */
+/** Returns the 1-based line of the value at `path`, or of its deepest existing ancestor. */
 export function lineOf(json: string, path: Path): number {
   return json.slice(0, placeOf(json, path)).split('\n').length;
 }
 
-/** The offset at which the value at this path of valid JSON begins; as far down as there is one. */
+/** Returns the offset of the value at `path`, or of its deepest ancestor. `json` must be valid. */
 export function placeOf(json: string, path: Path): number {
   let at = skipSpace(json, 0);
   for (const part of path) {
@@ -19,7 +19,7 @@ export function placeOf(json: string, path: Path): number {
   return at;
 }
 
-/** Where the value of a member of the object at `at` begins. */
+/** Returns the offset of a property's value in the object that starts at `start`. */
 function member(json: string, at: number, name: string | number): number | undefined {
   let next = skipSpace(json, at + 1);
   while (json[next] === '"') {
@@ -31,7 +31,7 @@ function member(json: string, at: number, name: string | number): number | undef
   return undefined;
 }
 
-/** Where an item of the list at `at` begins. */
+/** Returns the offset of an element in the array that starts at `start`. */
 function item(json: string, at: number, number: string | number): number | undefined {
   if (json[at] !== '[' || typeof number !== 'number') return undefined;
   let next = skipSpace(json, at + 1);
@@ -42,7 +42,7 @@ function item(json: string, at: number, number: string | number): number | undef
   return json[next] === ']' ? undefined : next;
 }
 
-/** The offset behind the value that begins at `at`. */
+/** Returns the offset just after the value that begins at `start`. */
 function endOf(json: string, at: number): number {
   let depth = 0;
   let next = at;

@@ -1,4 +1,7 @@
-/** The results of campaigns in files: what `simulate --json` prints, and `merge` reads. */
+/**
+ * The JSON schemas of results: the output of `simulate --json`, which `merge` reads, and of
+ * `replay`.
+ */
 
 import { scheduleSchema } from './scheduleFormat.js';
 import type { Schema } from './schema.js';
@@ -7,32 +10,35 @@ const count: Schema = { type: 'integer', minimum: 0 };
 const counts: Schema = { type: 'object', additionalProperties: count };
 const { $schema, ...schedule } = scheduleSchema;
 
-/** What `simulate` was asked to try. */
+/** The options that define a campaign. */
 const scope: Schema = {
   type: 'object',
-  description: 'What was to be tried: the same for all shards of a campaign, but for shard.',
+  description: 'The options of the campaign. All its shards agree on everything but shard.',
   additionalProperties: false,
   required: ['runs', 'shard'],
   properties: {
-    runs: { ...count, description: 'Of all shards together.' },
+    runs: { ...count, description: 'The total over all shards.' },
     shard: {
       type: 'object',
-      description: 'Which part of the runs this is, from 0 on.',
+      description: 'The part of the runs that this result covers, counted from 0.',
       additionalProperties: false,
       required: ['index', 'of'],
       properties: { index: count, of: { type: 'integer', minimum: 1 } },
     },
-    servers: { type: 'array', description: 'Cluster sizes, if not all.', items: count },
+    servers: { type: 'array', description: 'Cluster sizes, if restricted.', items: count },
     faults: {
       type: 'array',
-      description: 'Kinds of faults, if not all.',
+      description: 'Fault kinds, if restricted.',
       items: { type: 'string' },
     },
-    schedule: { type: 'string', description: 'The digest of the schedule that all runs played.' },
+    schedule: {
+      type: 'string',
+      description: 'The digest of the schedule, if all runs used the same.',
+    },
   },
 };
 
-/** What is said of a law that broke. */
+/** The fields of a violation. */
 const violation: Readonly<Record<string, Schema>> = {
   law: { type: 'string' },
   sentence: { type: 'string' },
@@ -41,12 +47,12 @@ const violation: Readonly<Record<string, Schema>> = {
   server: { type: 'string' },
 };
 
-/** What a campaign and a single run have in common. */
+/** The fields that a campaign and a single run share. */
 const common: Readonly<Record<string, Schema>> = {
-  events: { ...count, description: 'Messages, timers and disk completions handed to servers.' },
+  events: { ...count, description: 'Messages, timers and disk completions delivered to servers.' },
   faults: {
     type: 'object',
-    description: 'How often each kind of fault struck, and how often it made a difference.',
+    description: 'How often each fault kind was injected, and how often it had an effect.',
     additionalProperties: {
       type: 'object',
       additionalProperties: false,
@@ -54,7 +60,7 @@ const common: Readonly<Record<string, Schema>> = {
       properties: { fired: count, mattered: count },
     },
   },
-  sometimes: { ...counts, description: 'Without these the laws were not tried.' },
+  sometimes: { ...counts, description: 'Coverage counters of the invariants.' },
 };
 
 function all(properties: Readonly<Record<string, Schema>>): Schema {
@@ -62,19 +68,19 @@ function all(properties: Readonly<Record<string, Schema>>): Schema {
   return { type: 'object', additionalProperties: false, required, properties };
 }
 
-/** The last line of `replay --json`: what came of the run whose trace is above it. */
+/** The last line of `replay --json`: the result of the traced run. */
 export const runResultSchema: Schema = {
-  description: 'The last line of replay --json: what came of the run.',
+  description: 'The last line of replay --json: the result of the run.',
   ...all({
     type: { const: 'result' },
-    ok: { type: 'boolean', description: 'Whether every law held.' },
+    ok: { type: 'boolean', description: 'Whether all invariants held.' },
     seed: count,
     virtualMs: { type: 'number', minimum: 0 },
-    digest: { type: 'string', description: 'Two runs are the same if their digests are.' },
+    digest: { type: 'string', description: 'Equal for identical runs.' },
     violations: { type: 'array', items: all(violation) },
     detected: {
       type: 'array',
-      description: 'Faults that were noticed as they have to be.',
+      description: 'Faults that a server correctly detected.',
       items: all({
         server: { type: 'string' },
         code: { type: 'string' },
@@ -108,40 +114,40 @@ export const resultSchema: Schema = {
     'transitions',
   ],
   properties: {
-    ok: { type: 'boolean', description: 'Whether every law held in every run.' },
-    seed: { ...count, description: 'The same seed, runs and options make the same campaign.' },
-    runs: { ...count, description: 'How many were played.' },
+    ok: { type: 'boolean', description: 'Whether all invariants held in every run.' },
+    seed: { ...count, description: 'The same seed, runs and options give the same campaign.' },
+    runs: { ...count, description: 'The number of runs completed.' },
     scope,
-    virtualMs: { type: 'number', minimum: 0, description: 'Of all runs together.' },
-    wallMs: { ...count, description: 'How long it took; of shards, together.' },
+    virtualMs: { type: 'number', minimum: 0, description: 'The total over all runs.' },
+    wallMs: { ...count, description: 'Elapsed real time, summed over shards.' },
     events: common.events!,
-    digest: { type: 'string', description: 'Two campaigns are the same if their digests are.' },
+    digest: { type: 'string', description: 'Equal for identical campaigns.' },
     violations: {
       type: 'array',
-      description: 'The first runs that broke a law, each with the least that breaks it so.',
+      description: 'The first runs that violated an invariant, each with a minimized schedule.',
       items: {
         type: 'object',
         additionalProperties: false,
         required: ['run', 'law', 'sentence', 'detail', 'at', 'server', 'seed', 'schedule'],
         properties: {
-          run: { ...count, description: 'Which run of the campaign, from 0 on.' },
+          run: { ...count, description: 'The number of the run in the campaign, from 0.' },
           ...violation,
           seed: count,
           schedule,
         },
       },
     },
-    broken: { ...counts, description: 'How many runs broke each law.' },
+    broken: { ...counts, description: 'How many runs violated each invariant.' },
     faults: common.faults!,
     sometimes: common.sometimes!,
     missed: {
       type: 'array',
-      description: 'What a campaign must have seen, and this one has not.',
+      description: 'Required coverage counters that stayed at 0.',
       items: { type: 'string' },
     },
     transitions: {
       type: 'object',
-      description: 'The lines of the statecharts that were taken.',
+      description: 'Transition coverage of the statecharts.',
       additionalProperties: false,
       required: ['taken', 'total', 'untaken'],
       properties: {

@@ -1,7 +1,4 @@
-/**
- * Schedules in files, as people and the search write them. What a file leaves out has a default, so
- * that a short one says only what matters.
- */
+/** Reads and writes schedule files. Every field but `servers` has a default. */
 import { type TurnLimits, turnLimits } from '../../actors/turnLimits.js';
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import { simulatedClients } from '../clients/sessionClients.js';
@@ -11,16 +8,16 @@ import { BadInput, parseJson } from './parseJson.js';
 import { lineOf } from './placeOf.js';
 import type { Schema } from './schema.js';
 
-/** A schedule, and the seed of what chance has left to it. */
+/** A test case: a schedule and a seed. */
 export interface Case<C = number> {
   readonly schedule: Schedule<C>;
   readonly seed: number;
 }
 
-/** A run goes on for so long after the last thing that its schedule names, unless it says, ms. */
+/** By default a run lasts this long after the last event of its schedule, in ms. */
 const afterwardsMs = 3_000;
 
-/** No instant is later, virtual ms: eleven days. */
+/** The latest allowed time, in virtual ms: about eleven days. */
 const timeMaxMs = 1_000_000_000;
 
 const duration: Schema = {
@@ -29,7 +26,7 @@ const duration: Schema = {
   maximum: timeMaxMs,
   description: 'Virtual ms.',
 };
-const at: Schema = { ...duration, description: 'Virtual ms since the beginning.' };
+const at: Schema = { ...duration, description: 'Virtual ms since the start.' };
 const server: Schema = { type: 'integer', minimum: 0, maximum: 6 };
 
 const settings = Object.fromEntries(
@@ -41,7 +38,7 @@ const settings = Object.fromEntries(
   ]),
 );
 
-/** Bounds of nothing at all would refuse everything. */
+/** The minimum is 1, because a limit of 0 would reject every request. */
 const clientSettings = Object.fromEntries(
   Object.entries(simulatedClients).map(([name, value]): [string, Schema] => [
     name,
@@ -60,32 +57,34 @@ export const scheduleSchema: Schema = {
   additionalProperties: false,
   required: ['servers'],
   properties: {
-    version: { const: 1, description: 'Of this format.' },
+    version: { const: 1, description: 'The version of this format.' },
     servers: { type: 'integer', minimum: 1, maximum: 7 },
     founders: {
       type: 'integer',
       minimum: 1,
       maximum: 7,
-      description: 'So many of them, the first, found the cluster (all); others can be added.',
+      description: 'The number of initial members (default: all). The others can be added later.',
     },
     seed: {
       type: 'integer',
       minimum: 0,
-      description: 'Decides what chance decides.',
+      description: 'The seed of all random decisions.',
       default: 0,
     },
-    forMs: { ...duration, description: 'How long it runs, virtual ms (3,000 after all else).' },
+    forMs: {
+      ...duration,
+      description: 'Duration, in virtual ms (default: 3,000 after the last event).',
+    },
     quietMs: {
       ...duration,
-      description:
-        'After that the servers are left alone for so long, or until they make progress.',
+      description: 'Timeout of the liveness checks that follow the run; 0 disables them.',
       default: 0,
     },
     windows: {
       type: 'array',
       maxItems: 10_000,
       description:
-        'What goes wrong: from at on, or from the first such deed after it, for as long as dur.',
+        'Faults. Each starts at the time at, or at the next trigger when, and lasts for dur.',
       items: {
         type: 'object',
         additionalProperties: false,
@@ -97,8 +96,9 @@ export const scheduleSchema: Schema = {
       type: 'array',
       maxItems: 100_000,
       description:
-        'What clients ask for: a number to be added to a running sum, or, without a command, ' +
-        'what the sum is. Clients from 5 on hold sessions, and reach the leader by any server.',
+        'Client requests: command is a number to add to a running sum; without it, the ' +
+        'sum is read. Clients numbered 5 and above use sessions and may connect to any ' +
+        'server.',
       items: {
         type: 'object',
         additionalProperties: false,
@@ -109,11 +109,11 @@ export const scheduleSchema: Schema = {
           command: { type: 'number', minimum: -1e9, maximum: 1e9 },
           abortAfterMs: {
             ...duration,
-            description: 'A client with a session gives up after so long.',
+            description: 'A session client aborts the request after this time.',
           },
           stop: {
             const: true,
-            description: 'It asks for nothing: a client with a session stops, for good.',
+            description: 'Stops a session client permanently instead of sending a request.',
           },
         },
       },
@@ -121,7 +121,7 @@ export const scheduleSchema: Schema = {
     deviations: {
       type: 'array',
       maxItems: 100_000,
-      description: 'What is done to single messages: to the nth from one server to another.',
+      description: 'Drops or delays single messages: the nth from one server to another.',
       items: {
         type: 'object',
         additionalProperties: false,
@@ -138,33 +138,33 @@ export const scheduleSchema: Schema = {
     slowDisksMs: {
       type: 'array',
       maxItems: 7,
-      description: 'How much longer than others the disks of the first servers take, ms.',
+      description: 'Extra fsync latency of each server, by server number, in ms.',
       items: duration,
     },
     segmentBytes: {
       type: 'integer',
       minimum: 2_048,
       maximum: 16_777_216,
-      description: 'Size of the segments of their logs.',
+      description: 'The size of a log segment.',
       default: 262_144,
     },
     segmentRecordsMax: {
       type: 'integer',
       minimum: 1,
       maximum: 1_000_000,
-      description: 'How many records a segment holds at most (as many as fit).',
+      description: 'The maximum number of records in a segment (default: as many as fit).',
     },
     sessionsMax: {
       type: 'integer',
       minimum: 1,
       maximum: 1_000_000,
-      description: 'How many sessions of clients are kept; who comes then ends the oldest.',
+      description: 'The maximum number of client sessions. A new one evicts the oldest.',
       default: 4_096,
     },
     turns: {
       type: 'object',
       description:
-        'How much a server does in one turn of its event loop, and how long it is until the next.',
+        'Limits on the work of a server per event-loop tick, and the delay between ticks.',
       additionalProperties: false,
       properties: {
         entriesPerTurnMax: turnBound('Committed entries that are applied.', 'entriesPerTurnMax'),
@@ -177,13 +177,13 @@ export const scheduleSchema: Schema = {
     },
     settings: {
       type: 'object',
-      description: 'Settings of the servers that differ from the defaults.',
+      description: 'Overrides of the default server settings.',
       additionalProperties: false,
       properties: settings,
     },
     clients: {
       type: 'object',
-      description: 'Settings of clients with sessions that differ from the defaults here.',
+      description: 'Overrides of the default settings of session clients.',
       additionalProperties: false,
       properties: clientSettings,
     },
@@ -197,7 +197,7 @@ type Written = Partial<Schedule<number>> & {
 };
 
 /**
- * Reads a schedule; `source` names the file in what is said of its flaws.
+ * Parses a schedule file. `source` names the file in error messages.
  * @throws BadInput
  */
 export function parseSchedule(text: string, source: string): Case {
@@ -210,7 +210,7 @@ export function parseSchedule(text: string, source: string): Case {
   }
   const { servers, founders = servers } = written;
   if (founders > servers) {
-    const found = `founders is ${founders}, and only ${servers} servers are there`;
+    const found = `founders is ${founders}, but there are only ${servers} servers`;
     throw new BadInput(`${source}, line ${lineOf(text, ['founders'])}: ${found}`);
   }
   const ends = [...windows.map((one) => one.at + one.dur), ...load.map((one) => one.at)];
@@ -219,7 +219,7 @@ export function parseSchedule(text: string, source: string): Case {
   return { schedule: { ...written, forMs, windows, load, deviations }, seed };
 }
 
-/** A schedule as a file: one fault, one request a line. */
+/** Formats a schedule as a file, with one fault or request per line. */
 export function scheduleText({ schedule, seed }: Case): string {
   const { servers, forMs, windows, load, deviations, ...rest } = schedule;
   const lines = (list: readonly unknown[]) =>
@@ -238,7 +238,7 @@ export function scheduleText({ schedule, seed }: Case): string {
   return `{\n${parts.join(',\n')}\n}\n`;
 }
 
-/** Whether it says anything: not an empty list, or settings that are none. */
+/** Whether a value is worth writing: not undefined, and not an empty list or object. */
 function isSaid(value: unknown): boolean {
   if (value === undefined) return false;
   return typeof value !== 'object' || value === null || Object.keys(value).length > 0;

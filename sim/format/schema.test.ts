@@ -34,7 +34,7 @@ function said(value: unknown): string | undefined {
 const right = { name: 'x', sizes: [1, 7] };
 
 describe('a value', () => {
-  it('has no flaw where it is as its schema says', () => {
+  it('is valid if it matches its schema', () => {
     expect(said(right)).toBeUndefined();
     const whole = { ...right, who: 'voter', what: { kind: 'loss', percent: 3 }, isQuick: true };
     expect(said({ ...whole, labels: { a: 'b' } })).toBeUndefined();
@@ -48,7 +48,7 @@ describe('a value', () => {
     [[], ' is [], and has to be an object'],
     [null, ' is null, and has to be an object'],
     [{ name: 'x' }, 'sizes is missing, and has to be a list of 1 or more'],
-    [{ ...right, name: 4 }, 'name is 4, and has to be a text'],
+    [{ ...right, name: 4 }, 'name is 4, and has to be a string'],
     [{ ...right, sizes: [] }, 'sizes is [], and has to be a list of 1 or more'],
     [{ ...right, sizes: [1, 8] }, 'sizes[1] is 8, and has to be a whole number from 1 up to 7'],
     [{ ...right, sizes: [1.5] }, 'sizes[0] is 1.5, and has to be a whole number from 1 up to 7'],
@@ -59,25 +59,25 @@ describe('a value', () => {
     [{ ...right, what: 3 }, 'what is 3, and has to be an object'],
     [{ ...right, what: {} }, 'what.kind is missing, and has to be one of crash, loss'],
     [{ ...right, what: { kind: 'lost' } }, 'what.kind is "lost", and has to be one of crash, loss'],
-    [{ ...right, what: { kind: 'crash', server: 1 } }, 'what.server is not known; known are kind'],
+    [{ ...right, what: { kind: 'crash', server: 1 } }, 'what.server is unknown; allowed: kind'],
     [
       { ...right, what: { kind: 'loss', percent: 101 } },
       'what.percent is 101, and has to be a number up to 100',
     ],
     [{ ...right, isQuick: 'yes' }, 'isQuick is "yes", and has to be true or false'],
-    [{ ...right, labels: { a: 1 } }, 'labels.a is 1, and has to be a text'],
-    [{ ...right, level: 0 }, 'level is 0, and has to be a whole number from 1, or a text, or null'],
+    [{ ...right, labels: { a: 1 } }, 'labels.a is 1, and has to be a string'],
+    [{ ...right, level: 0 }, 'level is 0, and has to be a whole number from 1, or a string, or null'],
     [{ ...right, pair: [1, 2, 3] }, 'pair is [1,2,3], and has to be a list of 0 to 2'],
-    [{ ...right, name: Number.POSITIVE_INFINITY }, 'name is Infinity, and has to be a text'],
-    [{ ...right, more: 1 }, 'more is not known; known are name, sizes, who, what, isQuick'],
-    [{ ...right, name: ['x'.repeat(50)] }, `name is ["${'x'.repeat(35)}..., and has to be a text`],
+    [{ ...right, name: Number.POSITIVE_INFINITY }, 'name is Infinity, and has to be a string'],
+    [{ ...right, more: 1 }, 'more is unknown; allowed: name, sizes, who, what, isQuick'],
+    [{ ...right, name: ['x'.repeat(50)] }, `name is ["${'x'.repeat(35)}..., and has to be a string`],
   ];
   for (const [value, text] of flaws) {
-    it(`is told its flaw: ${text.trim()}`, () => expect(said(value)).toContain(text));
+    it(`is rejected: ${text.trim()}`, () => expect(said(value)).toContain(text));
   }
 
-  it('may be nested deeper than anybody can show', () => {
+  it('is reported even if it is nested too deeply to print', () => {
     const deep: unknown = JSON.parse('['.repeat(100_000) + ']'.repeat(100_000));
-    expect(said({ ...right, name: deep })).toBe('name is a deep nest, and has to be a text');
+    expect(said({ ...right, name: deep })).toBe('name is a deeply nested value, and has to be a string');
   });
 });

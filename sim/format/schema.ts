@@ -1,24 +1,24 @@
 /**
- * The part of JSON Schema in which the simulator's files are described, and how a value is held
- * against it. The schemas that are published are the ones that files are checked with.
+ * A validator for the subset of JSON Schema that the simulator's files use. Files are validated
+ * with the same schemas that are published.
  */
 
 type Plain = string | number | boolean;
 
 type TypeName = 'object' | 'array' | 'number' | 'integer' | 'string' | 'boolean' | 'null';
 
-/** A JSON Schema (draft 2020-12), as far as it is needed here. */
+/** The supported subset of JSON Schema (draft 2020-12). */
 export interface Schema {
   readonly $schema?: string;
   readonly title?: string;
   readonly description?: string;
-  /** What is meant where it is left out; whoever reads the file sees to it. */
+  /** Documents the default. The validator does not apply it. */
   readonly default?: Plain;
-  /** One of these, if it is a list. */
+  /** A list allows any of its types. */
   readonly type?: TypeName | readonly TypeName[];
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly required?: readonly string[];
-  /** Of what is not named: its schema; false: there is nothing else. */
+  /** The schema of unlisted properties; false forbids them. */
   readonly additionalProperties?: false | Schema;
   readonly items?: Schema;
   readonly minItems?: number;
@@ -27,20 +27,20 @@ export interface Schema {
   readonly maximum?: number;
   readonly enum?: readonly Plain[];
   readonly const?: Plain;
-  /** Objects that are told apart by the first property that is a `const` in all of them. */
+  /** A discriminated union of objects. The tag is the first property that is `const` in all. */
   readonly oneOf?: readonly Schema[];
-  /** Anything else that may have one of several forms. */
+  /** Any other union. */
   readonly anyOf?: readonly Schema[];
 }
 
-/** Where a value is not as it has to be, and how. */
+/** A validation error and its location. */
 export interface Flaw {
   readonly path: readonly (string | number)[];
-  /** What is wrong, and what would be right, in a few words: `is 140, and may be 100 at most`. */
+  /** The actual and the expected value, such as `is 140, and has to be a number up to 100`. */
   readonly flaw: string;
 }
 
-/** The first flaw of a value, in the order in which it is written down. */
+/** Returns the first validation error, or undefined if the value is valid. */
 export function flawIn(schema: Schema, value: unknown): Flaw | undefined {
   if (schema.oneOf !== undefined) return flawInOneOf(schema.oneOf, value);
   const isRight =
@@ -55,13 +55,13 @@ export function flawIn(schema: Schema, value: unknown): Flaw | undefined {
   return undefined;
 }
 
-/** `windows[2].fault.percent` */
+/** Formats a path, such as `windows[2].fault.percent`. */
 export function pathText(path: Flaw['path']): string {
   const parts = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${cut(part)}`));
   return parts.join('').replace(/^\./u, '');
 }
 
-/** Whether a value is right, but for what it contains. */
+/** Validates the value itself, not its children. */
 function isAsItself({ type, ...schema }: Schema, value: unknown): boolean {
   if (schema.const !== undefined) return value === schema.const;
   if (schema.enum !== undefined) return schema.enum.includes(value as Plain);
@@ -113,7 +113,7 @@ function flawInProperties(
     const known = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
     if (known === false) {
       const names = Object.keys(properties).join(', ');
-      return { path: [name], flaw: `is not known; known are ${names}` };
+      return { path: [name], flaw: `is unknown; allowed: ${names}` };
     }
     const flaw = known === undefined ? undefined : flawIn(known, part);
     if (flaw !== undefined) return below(name, flaw);
@@ -139,7 +139,7 @@ function below(part: string | number, { path, flaw }: Flaw): Flaw {
   return { path: [part, ...path], flaw };
 }
 
-/** What would be right, in words. */
+/** Describes the values that a schema allows. */
 function expected(schema: Schema): string {
   const { type = [] } = schema;
   if (schema.const !== undefined) return String(schema.const);
@@ -151,7 +151,7 @@ function expected(schema: Schema): string {
     array: `a list${itemsText(schema)}`,
     number: `a number${rangeText(schema)}`,
     integer: `a whole number${rangeText(schema)}`,
-    string: 'a text',
+    string: 'a string',
     boolean: 'true or false',
     null: 'null',
   };
@@ -169,10 +169,10 @@ function itemsText({ minItems, maxItems }: Schema): string {
   return minItems === undefined ? '' : ` of ${minItems} or more`;
 }
 
-/** So much of a wrong value, or of a name, is shown. */
+/** Maximum length of a value or name in an error message. */
 const shownMax = 40;
 
-/** The beginning of a value, as JSON. */
+/** Returns the start of a value, as JSON. */
 function shown(value: unknown): string {
   if (typeof value === 'number') return String(value);
   return cut(jsonOf(value));
@@ -186,7 +186,7 @@ function jsonOf(value: unknown): string {
   try {
     return JSON.stringify(value) ?? 'nothing';
   } catch {
-    // What was parsed can only be too deep for it: that takes no more than a line of brackets.
-    return 'a deep nest';
+    // Parsed JSON fails to stringify only if it is nested too deeply.
+    return 'a deeply nested value';
   }
 }

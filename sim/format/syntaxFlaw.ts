@@ -1,14 +1,17 @@
-/** Finds where a text ceases to be JSON: what engines say of that differs, and often lacks it. */
+/**
+ * Locates a JSON syntax error. The messages of `JSON.parse` vary by engine and often omit the
+ * position.
+ */
 
-/** Where and how a text is no JSON. */
+/** A JSON syntax error. */
 export interface SyntaxFlaw {
-  /** From 1 on. */
+  /** The line number, starting at 1. */
   readonly line: number;
-  /** What is there, and what may be: `there is ] where a value has to be`. */
+  /** The expected and the actual token, such as `expected a value, found ]`. */
   readonly flaw: string;
 }
 
-/** What may come next. */
+/** The states of the parser, named by the token that may come next. */
 type Next = 'value' | 'valueOrEnd' | 'name' | 'nameOrEnd' | 'colon' | 'commaOrEnd' | 'nothing';
 
 const wanted: Readonly<Record<Next, string>> = {
@@ -22,11 +25,11 @@ const wanted: Readonly<Record<Next, string>> = {
 };
 
 const space = /[ \t\n\r]*/uy;
-/** A mark, a word or number, or the beginning of a text. */
+/** Punctuation, a literal, or the opening quote of a string. */
 const token = /[{}[\],:"]|[^\s{}[\],:"]+/uy;
 const scalar = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/u;
 
-/** The first flaw of a text that `JSON.parse` refuses. */
+/** Returns the first syntax error in a text that `JSON.parse` rejects. */
 export function syntaxFlaw(text: string): SyntaxFlaw {
   const opened: ('[' | '{')[] = [];
   let next: Next = 'value';
@@ -42,7 +45,7 @@ export function syntaxFlaw(text: string): SyntaxFlaw {
   }
 }
 
-/** What may come after this; undefined if this itself may not come. */
+/** Returns the parser state after the token `found`; undefined if that token is not allowed. */
 function nextAfter(found: string, next: Next, opened: ('[' | '{')[]): Next | undefined {
   const inside = opened.at(-1);
   switch (found) {
@@ -74,7 +77,7 @@ function afterValue(opened: readonly string[]): Next {
   return opened.length === 0 ? 'nothing' : 'commaOrEnd';
 }
 
-/** Where the token at `at` ends; undefined if it is none. */
+/** Returns the end of the token at `offset`; undefined if the token is invalid. */
 function endOfToken(text: string, at: number): number | undefined {
   if (text[at] === '"') return endOfText(text, at);
   const end = matched(token, text, at);
@@ -82,7 +85,7 @@ function endOfToken(text: string, at: number): number | undefined {
   return /^[{}[\],:]$/u.test(found) || scalar.test(found) ? end : undefined;
 }
 
-/** Where the text in quotes at `at` ends; undefined if it does not, or is wrongly written. */
+/** Returns the end of the string at `offset`; undefined if it is unterminated or invalid. */
 function endOfText(text: string, at: number): number | undefined {
   for (let end = at + 1; end < text.length && text[end]! >= ' '; end++) {
     if (text[end] === '\\') end++;
@@ -107,14 +110,14 @@ function matched(pattern: RegExp, text: string, at: number): number {
 
 function flawAt(text: string, at: number, right: string): SyntaxFlaw {
   const line = text.slice(0, at).split('\n').length;
-  return { line, flaw: `this is no JSON: ${foundAt(text, at)} where ${right} has to be` };
+  return { line, flaw: `invalid JSON: expected ${right}, found ${foundAt(text, at)}` };
 }
 
 function foundAt(text: string, at: number): string {
-  if (at >= text.length) return 'it ends';
+  if (at >= text.length) return 'the end';
   if (text[at] === '"' && endOfText(text, at) === undefined) {
-    return 'there is a text that has no end on its line, or a wrong mark after \\,';
+    return 'an unterminated string or an invalid escape';
   }
   const near = text.slice(at, at + 20);
-  return `there is ${/^(?:[{}[\],:]|[^\s{}[\],:]+|.)/su.exec(near)![0]}`;
+  return /^(?:[{}[\],:]|[^\s{}[\],:]+|.)/su.exec(near)![0];
 }

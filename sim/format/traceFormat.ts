@@ -1,4 +1,4 @@
-/** Traces in files: a line for each event, and a first one that says of which run. */
+/** The trace file format: a header line, then one line for each event. */
 import type { ServerId } from '../../machines/entry.js';
 import type { TraceEvent } from '../trace.js';
 import { faultSchema } from './faultSchema.js';
@@ -14,13 +14,13 @@ export interface TraceHeader {
 }
 
 const happened: Readonly<Record<string, Schema>> = {
-  number: { type: 'integer', minimum: 1, description: '1 for the first event, and so on.' },
+  number: { type: 'integer', minimum: 1, description: 'Sequence number, starting at 1.' },
   cause: {
     type: 'integer',
     minimum: 0,
-    description: 'The number of the event that it came of; 0: of the beginning.',
+    description: 'The number of the event that caused this one; 0 if there is none.',
   },
-  at: { type: 'number', minimum: 0, description: 'Virtual ms since the beginning.' },
+  at: { type: 'number', minimum: 0, description: 'Virtual ms since the start.' },
 };
 const count: Schema = { type: 'integer', minimum: 0 };
 const server: Schema = { type: 'string', description: 's1, s2, ...' };
@@ -62,7 +62,7 @@ export const traceSchema: Schema = {
       'step',
       {
         server,
-        event: { type: 'string', description: 'What it received; Restart: it has just started.' },
+        event: { type: 'string', description: 'The type of the event; Restart after a start.' },
         from: server,
         role: { enum: ['follower', 'preCandidate', 'candidate', 'leader'] },
         term: count,
@@ -71,7 +71,7 @@ export const traceSchema: Schema = {
         commitIndex: count,
         guards: {
           type: 'array',
-          description: 'What its guards were asked and said, on request.',
+          description: 'The result of each guard, with --guards.',
           items: {
             type: 'object',
             additionalProperties: false,
@@ -95,7 +95,7 @@ export const traceSchema: Schema = {
   ],
 };
 
-/** A trace as a file. */
+/** Formats a trace as JSON lines. */
 export function traceText(
   header: Omit<TraceHeader, 'type' | 'version'>,
   trace: readonly TraceEvent[],

@@ -8,12 +8,12 @@ import { isDone, type Operation } from './operation.js';
 import { type RegisterInput, type RegisterOutput, register } from './register.js';
 import { runningSum } from './runningSum.js';
 
-/** Whether `one` returned before `other` was called: then it has to come first. */
+/** Whether `first` returned before `second` was called, and so must precede it. */
 function isBefore(one: Operation, other: Operation): boolean {
   return isDone(one) && one.returned! < other.called;
 }
 
-/** Whether some order of the operations, tried one after the other, explains every answer. */
+/** Decides linearizability by trying every order. */
 function bruteForce<S, I, O>(history: readonly Operation<I, O>[], model: Model<S, I, O>): boolean {
   const tried = history.filter(({ outcome }) => outcome !== 'notDone');
   function goOn(state: S, left: readonly Operation<I, O>[]): boolean {
@@ -34,7 +34,7 @@ function bruteForce<S, I, O>(history: readonly Operation<I, O>[], model: Model<S
   return [...parts.values()].every((part) => goOn(model.initial, part));
 }
 
-/** Whether an order takes every done operation, and is one that may be. */
+/** Whether `order` is a valid linearization that includes every completed operation. */
 function explains<S, I, O>(
   order: readonly number[],
   history: readonly Operation<I, O>[],
@@ -44,7 +44,7 @@ function explains<S, I, O>(
   return done.every((place) => order.includes(place)) && mayBe(order, history, model);
 }
 
-/** Whether an order takes no operation twice or too early, and explains the answer of each. */
+/** Whether `order` has no duplicates, respects real time, and yields every observed result. */
 function mayBe<S, I, O>(
   order: readonly number[],
   history: readonly Operation<I, O>[],
@@ -68,7 +68,7 @@ function mayBe<S, I, O>(
   return answersFit && inTime && new Set(order).size === order.length;
 }
 
-/** Short histories whose times often are equal, and whose answers often are wrong. */
+/** Generates short histories with many equal times and many wrong results. */
 function histories<I, O>(
   input: fc.Arbitrary<I>,
   output: fc.Arbitrary<O>,
@@ -90,7 +90,7 @@ function histories<I, O>(
   return fc.array(operation, { minLength: 1, maxLength: 6 });
 }
 
-/** Compares with the brute force; answers how many were linearizable. */
+/** Checks the verdicts against brute force, and that both verdicts occur often. */
 function agree<S, I, O>(
   name: string,
   model: Model<S, I, O>,
@@ -127,15 +127,15 @@ const kvInput: fc.Arbitrary<KvInput> = fc.oneof(
 );
 const kvOutput: fc.Arbitrary<KvValue> = fc.constantFrom('a', 'b', 'ab', 'ba', 'aa', null);
 
-describe('a check agrees with trying every order', () => {
-  it('of registers', () => {
+describe('the checker agrees with brute force', () => {
+  it('on registers', () => {
     const output = fc.oneof(registerOutput, fc.constant(undefined));
     const one = registerInput.map((input) => ({ ...input, key: 'x' }));
     agree('one', register, one, output as fc.Arbitrary<RegisterOutput>);
     agree('many', register, registerInput, output as fc.Arbitrary<RegisterOutput>);
   });
 
-  it('of a key-value store', () => {
+  it('on a key-value store', () => {
     agree(
       'one',
       kv,
@@ -145,12 +145,12 @@ describe('a check agrees with trying every order', () => {
     agree('many', kv, kvInput, kvOutput);
   });
 
-  it('of a running sum, which may also go down', () => {
+  it('on a running sum that can also decrease', () => {
     const input = fc.option(fc.integer({ min: -2, max: 3 }), { nil: undefined });
     agree('sum', runningSum, input, fc.integer({ min: -1, max: 4 }));
   });
 
-  it('of an object without parts, whose states are records', () => {
+  it('on an unpartitioned object whose states are records', () => {
     const input = fc.oneof(
       fc.record({ type: fc.constant('set' as const), key, value }),
       fc.record({ type: fc.constant('swap' as const) }),
@@ -166,7 +166,7 @@ describe('a check agrees with trying every order', () => {
     agree('in parts where it can', { ...pair, key: pairKey }, input, output, 500);
   });
 
-  it('of a store that works, or that does not, and of answers that are lost', () => {
+  it('on correct and defective stores with lost responses', () => {
     let violated = 0;
     for (let seed = 0; seed < 300; seed++) {
       const defect = ([undefined, 'staleRead', 'lostAppend', 'duplicatedAppend'] as const)[
@@ -210,7 +210,7 @@ function pairKey(input: PairInput): string | undefined {
 describe('a history of 50 clients and 1,700 operations', () => {
   const size = { clients: 50, operations: 1_700, keys: 10 };
 
-  it.each([0, 5, 20])('is decided with %i of a hundred operations unknown', (unknownPercent) => {
+  it.each([0, 5, 20])('is decided with %i percent of its operations unknown', (unknownPercent) => {
     const history = kvHistory({ seed: 1, ...size, unknownPercent });
     const found = checkLinearizable(history, kv);
     expect(found.verdict).toBe('linearizable');
@@ -227,7 +227,7 @@ describe('a history of 50 clients and 1,700 operations', () => {
     },
   );
 
-  it('costs no more for writes of which nothing is known and nothing is seen', () => {
+  it('stays cheap with unknown writes that no read observes', () => {
     const input = { type: 'put', key: 'x', value: '' } as const;
     const unseen = Array.from({ length: 40 }, (_, i): Operation<KvInput, KvValue> => {
       return { client: i, input: { ...input, value: `${i}!` }, called: i, outcome: 'unknown' };

@@ -1,6 +1,21 @@
 /**
- * Whether what clients saw of an object can be explained by one order of their operations, in which
- * each took effect at one moment between its call and its return (Herlihy and Wing 1990).
+ * Checks a history for linearizability (Herlihy and Wing 1990): is there a sequential order of its
+ * operations, each taking effect between its call and its return, in which a model of the object
+ * gives the observed results?
+ *
+ * The algorithm is the backtracking search of Wing and Gong (1993) with the memoization of Lowe
+ * (2017). If the model names a key for each operation, each key is checked separately.
+ *
+ * Parts:
+ * - `model.ts`: the sequential specification. `register.ts`, `kv.ts`, `runningSum.ts`, `sum.ts` and
+ *   `reducerModel.ts` implement it.
+ * - `search.ts`: the search over one partition, with look-ahead pruning.
+ * - `timeline.ts`: the remaining calls and returns. `visited.ts`: the visited configurations.
+ * - `explanation.ts`: describes a violation in one line.
+ *
+ * An operation with an unknown outcome may take effect at any time after its call, or never.
+ * Configurations are compared exactly, so a hash collision cannot change a verdict. The problem is
+ * NP-complete: a search that reaches `Limits.states` returns `undecided`.
  */
 import { explanationOf } from './explanation.js';
 import type { Model } from './model.js';
@@ -8,26 +23,26 @@ import { isDone, type Operation } from './operation.js';
 import { type Found, Search } from './search.js';
 import type { Verdict, Violated } from './verdict.js';
 
-/** How far a check may go. */
+/** Resource limits of a check. */
 export interface Limits {
-  /** So many configurations are kept, for one part of the object at a time. */
+  /** Maximum number of configurations stored while checking one key. */
   readonly states: number;
 }
 
 /**
- * A million configurations: some hundred megabytes, and some ten seconds, where a history is hard.
- * Most take about as many as they have operations.
+ * A million configurations take a few hundred megabytes and about ten seconds on a hard history.
+ * Most histories need about one configuration per operation.
  */
 export const defaultLimits: Limits = { states: 1_000_000 };
 
-/** Places in the history, and the order that was found among them. */
+/** The linearization of one partition, as indexes into the history. */
 interface PartOrder {
   readonly order: readonly number[];
 }
 
 /**
- * Checks a history, by the parts that the model names. Of several parts that are violated the first
- * is told. Throws a RangeError for an operation that returned before it was called.
+ * Checks a history, partitioned by the model's keys. Reports the first violated partition.
+ * @throws RangeError if an operation returned before it was called
  */
 export function checkLinearizable<S, I, O>(
   history: readonly Operation<I, O>[],
@@ -51,7 +66,9 @@ export function checkLinearizable<S, I, O>(
 function assertForward({ called, returned = called }: Operation, i: number): void {
   if (called <= returned) return;
   const what = `operation ${i} of the history returned at ${returned}`;
-  throw new RangeError(`${what}, but was called at ${called}: give times in ms, of one clock`);
+  throw new RangeError(
+    `${what}, but was called at ${called}: all times must be in ms of the same clock`,
+  );
 }
 
 function partsOf<S, I, O>(
@@ -70,11 +87,11 @@ function partsOf<S, I, O>(
   return parts;
 }
 
-/** Operations that are checked together. */
+/** The operations on one key, which are checked together. */
 class Part<S, I, O> {
   readonly #history: readonly Operation<I, O>[];
   readonly #model: Model<S, I, O>;
-  /** Places in the history: those of done operations first, then those of unknown ones. */
+  /** Indexes into the history: completed operations first, then unknown ones. */
   readonly #places: readonly number[];
   readonly #done: readonly number[];
   readonly #unknown: readonly number[];
@@ -93,7 +110,7 @@ class Part<S, I, O> {
     this.#places = [...this.#done, ...this.#unknown];
   }
 
-  /** Whether it matters to any operation that may come after it whether an unknown one happened. */
+  /** Whether an operation that may follow this unknown one could reveal that it took effect. */
   #isShown(place: number, others: readonly number[]): boolean {
     const { input, called } = this.#history[place]!;
     return others.some((other) => {
@@ -142,8 +159,8 @@ class Part<S, I, O> {
 }
 
 /**
- * One order out of those of the parts: each operation at the earliest moment that its part allows,
- * which is no later than its return.
+ * Merges the linearizations of the partitions. Each operation is placed at the earliest time that
+ * its partition allows, which is never after its return.
  */
 function merged(history: readonly Operation[], parts: readonly PartOrder[]): number[] {
   const moments = parts.flatMap(({ order }) => {

@@ -1,6 +1,6 @@
-/** The operations of a history, as a search for their order has them. */
+/** The operations of a history, as the search sees them. */
 
-/** An operation that took effect. */
+/** An operation that took effect and returned. */
 export interface Done<I, O> {
   readonly input: I;
   readonly output: O | undefined;
@@ -8,7 +8,7 @@ export interface Done<I, O> {
   readonly returned: number;
 }
 
-/** An operation that may have. */
+/** An operation that may or may not have taken effect. */
 export interface Unknown<I> {
   readonly input: I;
   readonly called: number;

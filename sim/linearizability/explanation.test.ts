@@ -17,27 +17,27 @@ function explained(output: KvValue, states: readonly KvValue[], key = 'x'): stri
 }
 
 describe('an explanation', () => {
-  it('names the key, the operation, its answer, and what each state would have answered', () => {
+  it('names the key, the operation, its result, and the expected result in each state', () => {
     expect(explained('a', ['b', null])).toBe(
-      'Key "x": {"type":"get","key":"x"} of client 3 from 1.5 to 2 ms answered "a". ' +
-        'After the longest order found, 4 of 9 operations, it would be "b" or null, ' +
-        'and nothing that may still come before it explains its answer.',
+      'Key "x": {"type":"get","key":"x"} of client 3 from 1.5 to 2 ms returned "a". After ' +
+        'the longest valid order (4 of 9 operations), it would be "b" or null, and no ' +
+        'operation that could still precede it explains its result.',
     );
   });
 
-  it('shows of long answers where they differ', () => {
+  it('shows long results around their first difference', () => {
     const alike = 'abcdefghij'.repeat(20);
     const sentence = explained(`${alike}LEFT`, [`${alike}RIGHT`]);
-    expect(sentence).toContain('answered ...ijabcdefghijLEFT"');
+    expect(sentence).toContain('returned ...ijabcdefghijLEFT"');
     expect(sentence).toContain('it would be ...ijabcdefghijRIGHT"');
   });
 
-  it('stays short, whatever it is about', () => {
+  it('stays short for long keys and values', () => {
     const long = 'x'.repeat(10_000);
     expect(explained(long, [`y${long}`, `z${long}`], long).length).toBeLessThan(700);
   });
 
-  it('shows the state itself where the model does not say what it would answer', () => {
+  it('shows the state itself if the model cannot compute the expected result', () => {
     const get: Operation<KvInput, KvValue> = {
       client: 0,
       input: { type: 'get', key: 'x' },

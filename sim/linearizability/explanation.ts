@@ -1,22 +1,22 @@
-/** Why a history cannot be linearized, in one line for people. */
+/** Explains in one line why a history is not linearizable. */
 import { valueText } from '../clients/valueText.js';
 import type { Model } from './model.js';
 import type { Operation } from './operation.js';
 
-/** The end of the longest order, and the operation that had to come next. */
+/** The operation that cannot follow the longest valid order. */
 export interface Obstacle<S> {
   readonly place: number;
   readonly key: string | undefined;
-  /** How many of `all` operations came before it. */
+  /** The length of that order, out of `total` operations. */
   readonly taken: number;
   readonly all: number;
-  /** In which states it might have come. */
+  /** The states in which the operation was tried. */
   readonly states: readonly S[];
 }
 
-/** So much of a value is shown; of longer ones the part where they differ. */
+/** Maximum length of a displayed value. Longer values are cut around their first difference. */
 const shownMax = 60;
-/** So much of what is alike stands before a difference. */
+/** The number of characters shown before the first difference. */
 const alikeMax = 12;
 
 export function explanationOf<S, I, O>(
@@ -32,9 +32,9 @@ export function explanationOf<S, I, O>(
   const shown = [...new Set(expected.map((value) => excerpt(value, from)))].join(' or ');
   const would = model.answer === undefined ? 'the state is' : 'it would be';
   return (
-    `${where}${asked} answered ${excerpt(text(output), from)}. After the longest order found, ` +
-    `${taken} of ${all} operations, ${would} ${shown}, and nothing that may still come before ` +
-    'it explains its answer.'
+    `${where}${asked} returned ${excerpt(text(output), from)}. After the longest valid ` +
+    `order (${taken} of ${all} operations), ${would} ${shown}, and no operation that ` +
+    'could still precede it explains its result.'
   );
 }
 
@@ -46,14 +46,14 @@ function cut(value: string): string {
   return value.length <= shownMax ? value : `${value.slice(0, shownMax)}...`;
 }
 
-/** How many characters two texts have in common at their beginning. */
+/** Returns the length of the common prefix. */
 function alike(one: string, other: string): number {
   let i = 0;
   while (i < one.length && one[i] === other[i]) i++;
   return i;
 }
 
-/** As much as people read, from shortly before a difference on. */
+/** Returns a short excerpt that starts just before the offset `difference`. */
 function excerpt(value: string, difference: number): string {
   const from = value.length <= shownMax ? 0 : Math.max(0, difference - alikeMax);
   return `${from > 0 ? '...' : ''}${cut(value.slice(from))}`;

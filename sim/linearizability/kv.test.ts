@@ -15,11 +15,11 @@ describe('the model of a key-value store', () => {
     expect(kv.step('c', get, 'b')).toBe(false);
   });
 
-  it('reads empty text at first where it is told to', () => {
+  it('can read missing keys as empty strings', () => {
     expect({ ...kv, initial: '' }.step('', get, '')).toBe('');
   });
 
-  it('never takes an answer for out of reach that some order leads to', () => {
+  it('never prunes a result that some order produces', () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 2 });
     const write = fc.record({ type: fc.constantFrom('put', 'append'), value: text });
     fc.assert(
@@ -38,7 +38,7 @@ describe('the model of a key-value store', () => {
     );
   });
 
-  it('knows answers that are out of reach', () => {
+  it('prunes unreachable results', () => {
     const append = (value: string): KvInput => ({ type: 'append', key: 'x', value });
     expect(kv.mayAnswer!('b', get, 'ab', [get, append('a')])).toBe(false);
     expect(kv.mayAnswer!('a', get, 'abc', [get, append('c')])).toBe(false);

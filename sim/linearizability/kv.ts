@@ -1,18 +1,17 @@
-/** A key-value store that is read, written and appended to, as in the labs: each key by itself. */
+/** The model of a key-value store with get, put and append, as in the MIT 6.824 labs. */
 import type { Model } from './model.js';
 
-/** The text under a key; null where there is none. */
+/** The value of a key; null if it has none. */
 export type KvValue = string | null;
 
-/** What is asked of a store. An append to a key without a value writes it. */
+/** An operation on the store. Appending to a missing key creates it. */
 export type KvInput =
   | { readonly type: 'get'; readonly key: string }
   | { readonly type: 'put' | 'append'; readonly key: string; readonly value: string };
 
 /**
- * The model of such a store. A get answers the value, null where there is none; what the others
- * answer does not matter. For a store whose missing keys read as empty text, use
- * `{ ...kv, initial: '' }`.
+ * The key-value model. A get returns the value or null; other results are ignored. For a store
+ * whose missing keys read as empty strings, use `{ ...kv, initial: '' }`.
  */
 export const kv: Model<KvValue, KvInput, KvValue> = {
   initial: null,
@@ -36,8 +35,8 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
 };
 
 /**
- * Whether a text may be a state, or what some put writes, and then what appends add: each of them
- * as often as it likes, which is less strict than they are, and quick.
+ * Whether `wanted` can be built from `state` or the value of a put, followed by appends. Each
+ * append may be used any number of times, which over-approximates but is fast.
  */
 function isWithinReach(state: string, wanted: string, between: readonly KvInput[]): boolean {
   const starts = wanted.startsWith(state) ? [state.length] : [];
@@ -47,7 +46,7 @@ function isWithinReach(state: string, wanted: string, between: readonly KvInput[
     if (input.type === 'put' && wanted.startsWith(input.value)) starts.push(input.value.length);
   }
   const reached = new Set(starts);
-  // What is added to a set while it is gone through comes up too.
+  // Iterating over a Set also visits the elements that are added meanwhile.
   for (const from of reached) {
     if (from === wanted.length) return true;
     for (const value of values) {

@@ -1,21 +1,21 @@
 /**
- * Histories of a key-value store that many clients use at once, made up to try checkers on: what
- * each operation answers is decided at a moment between its call and its return.
+ * Generates concurrent key-value histories for testing checkers. Each operation takes effect at a
+ * random time between its call and its return.
  */
 import { draw } from '../chance.js';
 import type { KvInput, KvValue } from './kv.js';
 import type { Operation } from './operation.js';
 
-/** What such a store does wrong, once, in the middle of the history. */
+/** A defect that the store shows once, near the middle of the history. */
 export type KvDefect = 'staleRead' | 'lostAppend' | 'duplicatedAppend';
 
 export interface KvHistoryOptions {
   readonly seed: number;
   readonly clients: number;
-  /** How many in all. */
+  /** The total number of operations. */
   readonly operations: number;
   readonly keys: number;
-  /** Of a hundred operations (0): clients never hear of them, and half of them take effect. */
+  /** The percentage of operations that never return; half of them take effect. Default 0. */
   readonly unknownPercent?: number;
   readonly defect?: KvDefect;
 }
@@ -32,13 +32,13 @@ interface Planned {
   readonly isLost: boolean;
 }
 
-/** In this purpose of drawing nothing else takes part. */
+/** A draw purpose that nothing else uses. */
 const purpose = 100;
-/** An operation takes 1 to 100 ms, of which clients wait for all but a few. */
+/** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;
 const pauseMsMax = 5;
 
-/** The history, in the order of calls. The same for the same options. */
+/** Returns a history sorted by call time. Deterministic for the same options. */
 export function kvHistory(options: KvHistoryOptions): KvOperation[] {
   const planned = plan(options).sort((a, b) => a.takesEffect - b.takesEffect);
   const store = new Map<string, { value: KvValue; earlier: KvValue }>();
@@ -94,13 +94,13 @@ function plan({
   });
 }
 
-/** Half of them read, one in twenty writes anew, the others append; every value is another. */
+/** Half of the operations are gets, about one in twenty is a put, and the rest are appends. */
 function kvInput(key: string, drawn: number, value: string): KvInput {
   if (drawn < 5) return { type: 'get', key };
   return { type: drawn === 5 && value.charCodeAt(0) % 2 === 0 ? 'put' : 'append', key, value };
 }
 
-/** The first operation past the middle with which the defect can be seen; -1 for none. */
+/** Returns the first operation after the middle at which the defect is observable, or -1. */
 function defectPlace(planned: readonly Planned[], defect: KvDefect | undefined): number {
   if (defect === undefined) return -1;
   const isFit = defect === 'staleRead' ? isAfterAppend : isAppendThatIsRead;
@@ -112,13 +112,13 @@ function defectPlace(planned: readonly Planned[], defect: KvDefect | undefined):
   });
 }
 
-/** Whether it is a read, and the last change an append that had returned before it was called. */
+/** Whether this is a get whose preceding write is an append that returned before the get began. */
 function isAfterAppend({ called, input }: Planned, before: readonly Planned[]): boolean {
   const last = before.findLast((other) => other.input.type !== 'get');
   return input.type === 'get' && last?.input.type === 'append' && last.returned < called;
 }
 
-/** Whether it is an append, and a read that is called after it comes before the next put. */
+/** Whether this is an append that a later get observes before the next put. */
 function isAppendThatIsRead(
   { returned, input }: Planned,
   _before: readonly Planned[],

@@ -1,7 +1,7 @@
 /**
- * Looks ahead of a search: whether what returns next can still answer as it did. Without it a wrong
- * order of two operations shows only when some later answer comes up, and all that lies between is
- * tried in every order before the search turns back that far.
+ * Prunes the search by checking whether the next operations to return can still produce their
+ * results. Without it, a wrong order shows only at some later result, and the search tries every
+ * order of the operations in between before it backtracks far enough.
  */
 
 import type { Done, Unknown } from './doneOrUnknown.js';
@@ -9,9 +9,9 @@ import type { Model } from './model.js';
 import type { Timeline } from './timeline.js';
 import type { Visited } from './visited.js';
 
-/** Of the operations that answered something, by their return, the first so many are asked. */
+/** The next 8 operations that return a result are all checked. */
 const nearMax = 8;
-/** Behind them the 16th, the 32nd and so on: what goes wrong for good shows there as well. */
+/** After those, only the 16th, 32nd and 64th are checked. A lasting error shows there too. */
 const farMax = 64;
 
 export class LookAhead<S, I, O> {
@@ -21,7 +21,7 @@ export class LookAhead<S, I, O> {
   readonly #timeline: Timeline;
   readonly #visited: Visited;
 
-  /** Timeline and visited configurations are those of the search, as they are when it asks. */
+  /** `timeline` and `visited` are shared with the search, and reflect its current position. */
   constructor(
     model: Model<S, I, O>,
     done: readonly Done<I, O>[],
@@ -37,8 +37,7 @@ export class LookAhead<S, I, O> {
   }
 
   /**
-   * A done operation whose answer no order that goes on from a state explains; -1 if that is not
-   * easy to see of any.
+   * Returns a completed operation whose result is unreachable from `state`, or -1 if none is found.
    */
   hopeless(state: S): number {
     if (this.#model.mayAnswer === undefined) return -1;
@@ -58,7 +57,10 @@ export class LookAhead<S, I, O> {
     return -1;
   }
 
-  /** Adds what is unknown, from one on, and may come before what returns at a place. */
+  /**
+   * Adds the unknown operations from index `from` that may precede `position`. Returns the next
+   * index.
+   */
   #addUnknown(between: I[], from: number, place: number): number {
     for (let i = from; i < this.#unknown.length; i++) {
       const { input, called } = this.#unknown[i]!;

@@ -1,25 +1,26 @@
-/** What a client asked of an object that others use at the same time, and what became of it. */
+/** The operations of a concurrent history. */
 
 /**
- * - `done`: it took effect once, at some moment from `called` to `returned`, and answered `output`.
+ * A client operation. Its outcome is one of:
+ * - `done`: it took effect once, between `called` and `returned`, and returned `output`.
  * - `notDone`: it never takes effect.
- * - `unknown`: it takes effect once at some moment from `called` on, however late, or never;
- *   nothing is known of its answer, and `returned` says only when the client stopped waiting.
+ * - `unknown`: it takes effect at most once, at any time after `called`. Its result is unknown, and
+ *   `returned` only records when the client stopped waiting.
  *
- * An operation without `returned` is unknown, whatever its outcome says.
+ * An operation without `returned` counts as unknown unless it is `notDone`.
  */
 export interface Operation<I = unknown, O = unknown> {
   readonly client: number;
   readonly input: I;
-  /** What it answered; undefined where that is not known, and any answer would do. */
+  /** The result. Undefined matches any result. */
   readonly output?: O;
-  /** In ms, of any one clock that all clients share. */
+  /** Invocation time, in ms of a clock that all clients share. */
   readonly called: number;
   readonly returned?: number;
   readonly outcome: 'done' | 'notDone' | 'unknown';
 }
 
-/** Whether it took effect, and was seen to return. */
+/** Whether the operation took effect and returned. */
 export function isDone({ outcome, returned }: Operation): boolean {
   return outcome === 'done' && returned !== undefined;
 }

@@ -15,7 +15,7 @@ const bank = reducerModel({
 const called = { client: 0, outcome: 'done' } as const;
 
 describe('the model of a reducer', () => {
-  it('explains what the reducer answers, command after command, and what its state is', () => {
+  it('accepts the results and states that the reducer produces', () => {
     const history = [
       { ...called, input: { to: 'ann', amount: 5 }, output: 5, called: 0, returned: 1 },
       { ...called, input: { to: 'ann', amount: 2 }, output: 7, called: 2, returned: 3 },
@@ -24,7 +24,7 @@ describe('the model of a reducer', () => {
     expect(checkLinearizable(history, bank)).toEqual({ verdict: 'linearizable', order: [0, 1, 2] });
   });
 
-  it('tries another order also with a reducer that changes the state in place', () => {
+  it('backtracks correctly with a reducer that mutates its state', () => {
     const list = reducerModel({
       initial: [] as string[],
       apply(state, item: string) {
@@ -40,7 +40,7 @@ describe('the model of a reducer', () => {
       expect(checkLinearizable(history, list)).toMatchObject({ order: [1, 0] });
   });
 
-  it('explains nothing else', () => {
+  it('rejects any other result', () => {
     const history = [
       { ...called, input: { to: 'ann', amount: 5 }, output: 5, called: 0, returned: 1 },
       { ...called, input: { to: 'ann', amount: 2 }, output: 2, called: 2, returned: 3 },

@@ -1,19 +1,16 @@
-/**
- * The model of a state machine that is a reducer: the reducer itself, one command after the other.
- * What clients are answered by a cluster has to be what one such machine could have answered.
- */
+/** Turns the reducer of a replicated state machine into its own sequential specification. */
 import { ownCopy } from '../../actors/applying/ownCopy.js';
 import type { Model } from './model.js';
 
-/** What is given to `fromReducer`; here it must not look at the entry that it is applied for. */
+/** The argument of `fromReducer`, restricted to reducers that ignore the log entry. */
 export interface Reducer<S, C, R> {
   readonly initial: S;
   apply(state: S, command: C): { readonly state: S; readonly result: R };
 }
 
 /**
- * A query, which has no command, answers the state. Answers are compared as JSON. The reducer may
- * change the state that it is given: it is a copy.
+ * Returns the model of a reducer. An undefined input is a query, which returns the state. Results
+ * are compared as JSON. The reducer receives a copy of the state, which it may mutate.
  */
 export function reducerModel<S, C, R>(reducer: Reducer<S, C, R>): Model<S, C | undefined, R | S> {
   const after = (state: S, command: C | undefined) =>

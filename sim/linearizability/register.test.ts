@@ -30,7 +30,7 @@ describe('the model of registers', () => {
     expect(register.step('c', cas)).toBe('c');
   });
 
-  it('lets a write of which nothing is known explain why a cas found something else', () => {
+  it('lets an unknown write explain a failed cas', () => {
     const write: RegisterInput = { type: 'write', value: 'c' };
     const unknown = { client: 1, input: write, called: 0, outcome: 'unknown' } as const;
     const first = done(0, { type: 'write', value: 'a' });
@@ -42,7 +42,7 @@ describe('the model of registers', () => {
     });
   });
 
-  it('keeps registers with different keys apart', () => {
+  it('checks registers with different keys independently', () => {
     const write = done(0, { type: 'write', key: 'x', value: 1 });
     const read = (key: string, output: number | null) => done(1, { type: 'read', key }, output);
     expect(checkLinearizable([write, read('y', null)], register).verdict).toBe('linearizable');

@@ -1,26 +1,26 @@
-/** Registers that are read, written, and compared and set. */
+/** The model of registers with read, write and compare-and-set. */
 import type { Model } from './model.js';
 import type { Operation } from './operation.js';
 
-/** What a register holds; null until it is written. */
+/** The value of a register; null until it is written. */
 export type RegisterValue = string | number | null;
 
-/** What is asked of a register. `key` says of which, where there are several. */
+/** An operation on a register. `key` selects one of several. */
 export type RegisterInput =
   | { readonly type: 'read'; readonly key?: string }
   | { readonly type: 'write'; readonly key?: string; readonly value: RegisterValue }
   | {
-      /** Compare and set: writes `value` if the register holds `expected`, else does nothing. */
+      /** Compare-and-set: writes `value` only if the register holds `expected`. */
       readonly type: 'cas';
       readonly key?: string;
       readonly expected: RegisterValue;
       readonly value: RegisterValue;
     };
 
-/** A read answers the value, a cas whether it wrote, a write nothing. */
+/** A read returns the value, a cas whether it wrote, and a write nothing. */
 export type RegisterOutput = RegisterValue | boolean;
 
-/** The model of registers. */
+/** The register model. */
 export const register: Model<RegisterValue, RegisterInput, RegisterOutput> = {
   initial: null,
   key: ({ key = '' }) => key,
@@ -49,13 +49,13 @@ function answer(state: RegisterValue, input: RegisterInput): RegisterOutput | un
   return input.type === 'cas' ? state === input.expected : undefined;
 }
 
-/** The one state in which an operation answers so; undefined where there are more. */
+/** Returns the only state in which `input` returns `output`; undefined if there are several. */
 function stateNeeded(input: RegisterInput, output: RegisterOutput): RegisterValue | undefined {
   if (input.type === 'read') return output as RegisterValue;
   return input.type === 'cas' && output === true ? input.expected : undefined;
 }
 
-/** A write is shown by who finds its value, and by a cas that did not find what it expected. */
+/** A write can be observed by an operation that sees its value, and by a failed cas. */
 function isShown(
   value: RegisterValue,
   { input, output }: Operation<RegisterInput, RegisterOutput>,

@@ -4,14 +4,14 @@ import type { Operation } from './operation.js';
 import { runningSum } from './runningSum.js';
 
 describe('the model of a running sum', () => {
-  it('adds, and answers the sum; nothing to add is a read', () => {
+  it('adds and returns the sum, and treats an undefined input as a read', () => {
     expect(runningSum.step(3, 2, 5)).toBe(5);
     expect(runningSum.step(3, 2, 4)).toBe(false);
     expect(runningSum.step(3, undefined, 3)).toBe(3);
     expect(runningSum.step(3, -4)).toBe(-1);
   });
 
-  it('takes of many additions of which nothing is known just those that a sum needs', () => {
+  it('linearizes only the unknown additions that a read requires', () => {
     const history: Operation<number | undefined, number>[] = [];
     for (let i = 0; i < 30; i++) {
       history.push({ client: i, input: 2 ** i, called: i, outcome: 'unknown' });

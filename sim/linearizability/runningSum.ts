@@ -1,7 +1,7 @@
-/** A number to which clients add, and which answers what it has become: the simulator's counter. */
+/** The model of a counter that clients add to, which is the simulator's default state machine. */
 import type { Model } from './model.js';
 
-/** The model of it: an input is what to add, or undefined for a read; both answer the sum. */
+/** An input is the amount to add, or undefined for a read. Both return the new sum. */
 export const runningSum: Model<number, number | undefined, number> = {
   initial: 0,
   step(state, add = 0, output) {

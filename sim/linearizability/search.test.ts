@@ -5,7 +5,9 @@ import { kvHistory } from './kvHistory.js';
 import type { Operation } from './operation.js';
 import { type RegisterInput, type RegisterOutput, register } from './register.js';
 
-/** Operations on one register, as `type value called returned`; `?` is unknown. */
+/**
+ * Parses lines of the form `type value called returned`, with `?` for unknown and `-` for notDone.
+ */
 function registerHistory(...lines: string[]): Operation<RegisterInput, RegisterOutput>[] {
   return lines.map((line) => {
     const [type, given, called, returned] = line.split(' ') as [string, string, string, string];
@@ -27,7 +29,7 @@ describe('a history', () => {
     expect(checkLinearizable([], register)).toEqual({ verdict: 'linearizable', order: [] });
   });
 
-  it('is violated by a read of what was overwritten before it was called', () => {
+  it('is violated by a stale read', () => {
     expect(verdictOf('write a 0 1', 'write b 2 3', 'read a 4 5')).toBe('violated');
     expect(verdictOf('write a 0 1', 'write b 2 4', 'read a 4 5')).toBe('linearizable');
   });
@@ -40,7 +42,7 @@ describe('a history', () => {
     expect(verdictOf(...writes, 'read a 1 2', 'read b 3 4', 'read a 5 6')).toBe('violated');
   });
 
-  it('may hold what was unknown, however late, but not before it was called', () => {
+  it('lets an unknown operation take effect at any time after its call', () => {
     expect(verdictOf('write a 0 ?', 'write b 1 2', 'read b 3 4', 'read a 90 91')).toBe(
       'linearizable',
     );
@@ -48,16 +50,16 @@ describe('a history', () => {
     expect(verdictOf('write a 0 ?', 'read a 1 2', 'write b 3 4', 'read a 5 6')).toBe('violated');
   });
 
-  it('may not hold what was not done', () => {
+  it('never lets a notDone operation take effect', () => {
     expect(verdictOf('write a 0 -', 'read a 3 4')).toBe('violated');
   });
 
-  it('orders nothing that shares an instant', () => {
+  it('treats operations that share an instant as concurrent', () => {
     expect(verdictOf('read a 5 5', 'write a 5 5')).toBe('linearizable');
     expect(verdictOf('read a 5 5', 'write a 6 6')).toBe('violated');
   });
 
-  it('leaves what is unknown out of the order unless an answer needs it', () => {
+  it('omits unknown operations from the order unless a result needs them', () => {
     const history = registerHistory('write a 0 ?', 'write b 0 ?', 'read b 1 2', 'read x 3 ?');
     expect(checkLinearizable(history, register)).toEqual({
       verdict: 'linearizable',
@@ -65,19 +67,19 @@ describe('a history', () => {
     });
   });
 
-  it('tells what does not fit, after which order, and what would have', () => {
+  it('reports the stuck operation, the longest order and the expected result', () => {
     const history = registerHistory('write a 0 1', 'write b 2 3', 'read a 4 5', 'read b 6 7');
     const found = checkLinearizable(history, register);
     expect(found).toMatchObject({ verdict: 'violated', key: '', longest: [0, 1], stuckAt: [2] });
-    expect(found).toHaveProperty('explanation', expect.stringContaining('answered "a"'));
+    expect(found).toHaveProperty('explanation', expect.stringContaining('returned "a"'));
     expect(found).toHaveProperty('explanation', expect.stringContaining('it would be "b"'));
   });
 
-  it('is refused where an operation returned before it was called', () => {
+  it('is rejected if an operation returned before it was called', () => {
     expect(() => verdictOf('write a 0 1', 'write b 3 2')).toThrow(/operation 1 .* at 2/u);
   });
 
-  it('is undecided past the limit, unless some part of it is violated all the same', () => {
+  it('is undecided past the limit, unless another key is violated', () => {
     const size = { seed: 1, clients: 20, operations: 200, keys: 2 };
     const history = kvHistory(size);
     expect(checkLinearizable(history, kv, { states: 50 })).toEqual({

@@ -1,14 +1,12 @@
 /**
- * The search for an order of the operations that explains every answer (Wing and Gong 1993, with
- * the memory of Lowe 2017): in each configuration whatever may come next is tried, the earliest
- * call first, and taken back where that leads nowhere.
+ * Backtracking search for a linearization (Wing and Gong 1993, memoized as in Lowe 2017). In each
+ * configuration it tries every operation that may come next, earliest call first.
  *
- * Operations of which nothing is known would multiply the orders, since each may come anywhere or
- * nowhere. So they are tried last, *just in time* for one whose answer needs them, and one is
- * passed over
- * - if it changes nothing in this state;
- * - if it makes an unknown operation before it pointless: the state is as it would be without that;
- * - if the same was reached without it, or without others like it (see `visited.ts`).
+ * Unknown operations would multiply the orders, since each may take effect anywhere or not at all.
+ * They are therefore tried last, only when a result needs them, and one is skipped if:
+ * - it does not change the state;
+ * - it overwrites the effect of the unknown operation just before it; or
+ * - the same configuration was reached with a subset of the unknown operations (`visited.ts`).
  */
 import type { Done, Unknown } from './doneOrUnknown.js';
 import { LookAhead } from './lookAhead.js';
@@ -17,26 +15,26 @@ import { States } from './states.js';
 import { Timeline } from './timeline.js';
 import { Visited } from './visited.js';
 
-/** Where the search could not go on. */
+/** A configuration from which the search cannot continue. */
 export interface DeadEnd<S> {
   readonly state: S;
-  /** What cannot come any more, by its answer; the first of them shows that it ends here. */
+  /** The operations whose results are impossible here. The first one proves the dead end. */
   readonly stuck: readonly number[];
 }
 
-/** What a search comes to. Done operations are numbered from 0, unknown ones behind them. */
+/** The result of a search. Completed operations are numbered from 0, followed by unknown ones. */
 export type Found<S> =
   | { readonly type: 'order'; readonly order: readonly number[] }
-  /** The order that leads to the first of the furthest ends, which differ in their states. */
+  /** No linearization exists. `order` leads to the first of the deepest dead ends. */
   | {
       readonly type: 'none';
       readonly order: readonly number[];
       readonly ends: readonly DeadEnd<S>[];
     }
-  /** It was given up after so many configurations. */
+  /** The search gave up after `states` configurations. */
   | { readonly type: 'full'; readonly states: number };
 
-/** So many ends are told apart; people read one or two. */
+/** Maximum number of dead ends kept for the explanation. */
 const endsMax = 8;
 
 export class Search<S, I, O> {
@@ -46,18 +44,18 @@ export class Search<S, I, O> {
   readonly #visited: Visited;
   readonly #lookAhead: LookAhead<S, I, O>;
   readonly #states: States<S, I, O>;
-  /** What has taken effect, in order, and the state before each. */
+  /** The operations linearized so far, and the state before each. */
   readonly #order: number[] = [];
   readonly #before: number[] = [];
   #state: number;
   #doneCount = 0;
   #furthest = -1;
   #ends: DeadEnd<S>[] = [];
-  /** The order up to the first of the ends, and how much of it is still the order now. */
+  /** The order that leads to the first dead end, and its common prefix with the current order. */
   readonly #longest: number[] = [];
   #inCommon = 0;
 
-  /** Unknown operations in the order of their calls. */
+  /** `unknown` must be sorted by call time. */
   constructor(
     model: Model<S, I, O>,
     done: readonly Done<I, O>[],
@@ -95,8 +93,8 @@ export class Search<S, I, O> {
   }
 
   /**
-   * Takes the next operation that leads to a configuration not visited before; false if none does.
-   * `from` is a place, or from the end of all places on the number of an unknown operation.
+   * Linearizes the next operation that leads to an unvisited configuration; false if there is none.
+   * `from` is a timeline position, or `timeline.end` plus the index of an unknown operation.
    */
   #takeNext(from: number): boolean {
     let place = from;
@@ -155,7 +153,7 @@ export class Search<S, I, O> {
     this.#state = state;
   }
 
-  /** Takes back what was taken last; answers where to go on. */
+  /** Undoes the last operation, and returns the position from which to try alternatives. */
   #takeBack(): number {
     const operation = this.#order.pop()!;
     this.#inCommon = Math.min(this.#inCommon, this.#order.length);
@@ -171,7 +169,7 @@ export class Search<S, I, O> {
     return this.#timeline.next(this.#timeline.placeOfCall(operation));
   }
 
-  /** Keeps where it ends here, if that is as far as any end yet, or further. */
+  /** Records the current dead end, which is at least as deep as all earlier ones. */
   #noteEnd(hopeless: number): void {
     if (this.#doneCount > this.#furthest) {
       this.#furthest = this.#doneCount;
@@ -186,7 +184,9 @@ export class Search<S, I, O> {
     this.#ends.push({ state, stuck });
   }
 
-  /** What may come next, by time, and cannot, by its answer: first what returns first. */
+  /**
+   * Returns the operation that returns first, then the other candidates with impossible results.
+   */
   #stuckNow(): number[] {
     const deadline = this.#timeline.operationAt(this.#timeline.firstReturn());
     const stuck = [deadline];

@@ -1,4 +1,4 @@
-/** The states that a search meets, each under a small number: equal states are one number. */
+/** Interns the states of a model: equivalent states get the same small integer id. */
 import type { Model } from './model.js';
 
 export class States<S, I, O> {
@@ -10,7 +10,7 @@ export class States<S, I, O> {
     this.#model = model;
   }
 
-  /** The number of a state. */
+  /** Returns the id of a state. */
   numberOf(state: S): number {
     const canonical = this.#model.canonical === undefined ? state : this.#model.canonical(state);
     const known = this.#numbers.get(canonical);
@@ -23,7 +23,7 @@ export class States<S, I, O> {
     return this.#states[number]!;
   }
 
-  /** The number of the state after an operation, or -1 where it cannot have answered so. */
+  /** Returns the id of the state after an operation, or -1 if its result is impossible. */
   after(number: number, input: I, output: O | undefined): number {
     const next = this.#model.step(this.#states[number]!, input, output);
     return next === false ? -1 : this.numberOf(next);

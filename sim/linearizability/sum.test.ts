@@ -15,7 +15,7 @@ const done = (input: SumInput, called: number, output?: number): Operation<SumIn
 });
 
 describe('the model of a sum in a file', () => {
-  it('is 0 at first, and answers what it has come to', () => {
+  it('starts at 0 and returns the current sum', () => {
     const history = [done(read, 0, 0), done(add(3), 2, 3), done(add(-1), 4, 2), done(read, 6, 2)];
     expect(checkLinearizable(history, sum)).toMatchObject({ order: [0, 1, 2, 3] });
     expect(checkLinearizable([...history, done(read, 8, 3)], sum)).toMatchObject({
@@ -24,12 +24,12 @@ describe('the model of a sum in a file', () => {
     });
   });
 
-  it('may keep to itself what an addition came to', () => {
+  it('accepts additions without a result', () => {
     const history = [done(add(3), 0), done(add(4), 2), done(read, 4, 7)];
     expect(checkLinearizable(history, sum)).toMatchObject({ verdict: 'linearizable' });
   });
 
-  it('is quickly checked however many reads had no answer', () => {
+  it('stays cheap with many reads that never returned', () => {
     const open = Array.from(
       { length: 60 },
       (_, client): Operation<SumInput, number> => ({

@@ -1,22 +1,24 @@
 /**
- * Calls and returns of done operations in the order of time, as a list from which an operation is
- * taken when it takes effect, and into which it is put back when the search turns round.
+ * The calls and returns of the completed operations in time order, as a doubly linked list. An
+ * operation is unlinked when it is linearized, and relinked when the search backtracks.
  */
 
-/** When an operation ran, ms. */
+/** The call and return times of an operation, in ms. */
 export interface Span {
   readonly called: number;
   readonly returned: number;
 }
 
-/** Operations are numbered as given; a place is a position in the order of time, from 1 on. */
+/**
+ * Operations are numbered as passed in. Positions count calls and returns in time order, from 1.
+ */
 export class Timeline {
-  /** By place: the operation. */
+  /** The operation at each position. */
   readonly #operations: Int32Array;
   readonly #isReturn: Uint8Array;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  /** By operation: the places of its call and its return. */
+  /** The positions of each operation's call and return. */
   readonly #calls: Int32Array;
   readonly #returns: Int32Array;
   readonly #times: Float64Array;
@@ -34,7 +36,7 @@ export class Timeline {
       const { called, returned } = spans[place >>> 1]!;
       return place & 1 ? returned : called;
     };
-    // At equal times calls come first: what meets in one instant overlaps.
+    // At equal times calls come first, so that operations that share an instant overlap.
     const events = Int32Array.from({ length: 2 * spans.length }, (_, event) => event);
     events.sort((a, b) => times(a) - times(b) || (a & 1) - (b & 1) || a - b);
     for (const [i, event] of events.entries()) this.#put(i + 1, event, times(event));
@@ -48,12 +50,12 @@ export class Timeline {
     (event & 1 ? this.#returns : this.#calls)[operation] = place;
   }
 
-  /** The place behind all others. It passes for a return that never comes. */
+  /** The sentinel after all positions. It counts as a return at infinity. */
   get end(): number {
     return this.#next.length - 1;
   }
 
-  /** The first place that is left; the end if none is. */
+  /** The first remaining position; `end` if there is none. */
   get first(): number {
     return this.#next[0]!;
   }
@@ -66,7 +68,7 @@ export class Timeline {
     return this.#isReturn[place] === 1;
   }
 
-  /** The operation that is called or returns at a place; -1 at the end. */
+  /** Returns the operation that is called or returns at a position; -1 for `end`. */
   operationAt(place: number): number {
     return this.#operations[place]!;
   }
@@ -75,14 +77,14 @@ export class Timeline {
     return this.#calls[operation]!;
   }
 
-  /** The place of the first return that is left: what is called behind it has to wait for it. */
+  /** Returns the position of the first remaining return. Later calls cannot be linearized yet. */
   firstReturn(): number {
     let place = this.first;
     while (!this.isReturn(place)) place = this.#next[place]!;
     return place;
   }
 
-  /** Whether something called at a time may take effect while nothing before a place is left. */
+  /** Whether the time `called` is no later than the event at `position`. */
   isCalledBefore(called: number, place: number): boolean {
     return called <= this.#times[place]!;
   }
@@ -92,7 +94,7 @@ export class Timeline {
     this.#unlink(this.#returns[operation]!);
   }
 
-  /** Only in the opposite order of {@link Timeline.take}. */
+  /** Undoes {@link Timeline.take}. Must be called in reverse order. */
   putBack(operation: number): void {
     this.#link(this.#returns[operation]!);
     this.#link(this.#calls[operation]!);

@@ -1,29 +1,31 @@
-/** What a check of a history comes to. Operations are named by their place in the history. */
+/**
+ * The result of a linearizability check. Operations are identified by their index in the history.
+ */
 
-/** There is an order of the operations that explains every answer. */
+/** The history is linearizable. */
 export interface Linearizable {
   readonly verdict: 'linearizable';
-  /** The operations that took effect, in such an order; unknown ones only where they are needed. */
+  /** A valid linearization. It includes unknown operations only where they are needed. */
   readonly order: readonly number[];
 }
 
-/** There is none. */
+/** The history is not linearizable. */
 export interface Violated {
   readonly verdict: 'violated';
-  /** The part of the object that shows it, where the model has parts. */
+  /** The violated partition, if the model has keys. */
   readonly key?: string;
-  /** The longest order that was found before nothing could come that explains the rest. */
+  /** The longest valid order that the search found. */
   readonly longest: readonly number[];
-  /** What cannot answer as it did any more after `longest`. */
+  /** The operations whose results are impossible after `longest`. */
   readonly stuckAt: readonly number[];
-  /** One line for people: what the first of `stuckAt` answered, and what it should have. */
+  /** One line with the actual and the expected result of the first operation in `stuckAt`. */
   readonly explanation: string;
 }
 
-/** The search was given up; that says nothing about the history. */
+/** The search reached its limit. The history may or may not be linearizable. */
 export interface Undecided {
   readonly verdict: 'undecided';
-  /** Configurations that were looked at. */
+  /** The number of configurations visited. */
   readonly states: number;
 }
 

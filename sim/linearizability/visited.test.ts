@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Visited } from './visited.js';
 
 describe('visited configurations', () => {
-  it('are told apart by what was done, and by the state', () => {
+  it('differ by their completed operations and their state', () => {
     const visited = new Visited(40, 0, 100);
     expect(visited.add(0)).toBe(true);
     expect(visited.add(0)).toBe(false);
@@ -14,7 +14,7 @@ describe('visited configurations', () => {
     expect(visited.count).toBe(3);
   });
 
-  it('are told apart even where all hashes are the same', () => {
+  it('are distinguished even if all hashes collide', () => {
     const visited = new Visited(70, 0, 100, () => 0);
     for (let i = 0; i < 70; i++) {
       visited.toggleDone(i);
@@ -23,7 +23,7 @@ describe('visited configurations', () => {
     }
   });
 
-  it('are told apart by early operations that are taken back after many others', () => {
+  it('are distinguished by early operations that are undone after many others', () => {
     const visited = new Visited(64, 0, 100, () => 0);
     for (let i = 0; i < 40; i++) visited.toggleDone(i);
     expect(visited.add(0)).toBe(true);
@@ -35,7 +35,7 @@ describe('visited configurations', () => {
     }
   });
 
-  it('cover those with more unknown operations, and not those with fewer or others', () => {
+  it('subsume those with a superset of their unknown operations, and no others', () => {
     const visited = new Visited(1, 40, 100);
     visited.toggleUnknown(33);
     expect(visited.add(0)).toBe(true);
@@ -48,7 +48,7 @@ describe('visited configurations', () => {
     expect(visited.add(0)).toBe(true);
   });
 
-  it('are all found again when there are many, and full at the limit', () => {
+  it('are all found after the table has grown, which is full at its limit', () => {
     const visited = new Visited(12, 0, 4_096);
     const fill = (): boolean[] =>
       Array.from({ length: 4_096 }, (_, i) => {
@@ -64,13 +64,13 @@ describe('visited configurations', () => {
 });
 
 describe('visited configurations of long histories', () => {
-  it('take little room, and are told apart at every place', () => {
+  it('take little memory, and are distinguished at every position', () => {
     const operations = 100_000;
     const visited = new Visited(operations, 0, 1_000_000);
     for (let i = 0; i < operations; i++) {
       visited.toggleDone(i);
       if (!visited.add(0) || visited.add(0)) throw new Error(`${i}`);
-      // The operation after the next comes early, and is taken back.
+      // The operation after the next one is linearized early, and then undone.
       if (i + 2 >= operations) continue;
       visited.toggleDone(i + 2);
       if (!visited.add(0) || visited.add(0)) throw new Error(`${i}`);

@@ -1,21 +1,21 @@
 /**
- * The configurations that a search has been in, so that it need not be there again. A configuration
- * is the operations that have taken effect, and the state that they led to.
+ * The memo table of the search. A configuration is a set of linearized operations and the resulting
+ * state.
  *
- * Whoever reached the same state by the same done operations and *fewer* unknown ones can do all
- * that the other can. So what counts as visited is every configuration with the done operations and
- * the state of an earlier one, and at least its unknown operations.
+ * A configuration with fewer unknown operations can do everything that one with more can. So a
+ * configuration counts as visited if an earlier one has the same completed operations, the same
+ * state, and a subset of its unknown operations.
  */
 import { draw } from '../chance.js';
 
 const wordBits = 32;
 const fullWord = 0xffffffff;
 /**
- * Of an entry, besides its words: two halves of a hash, the state, the entry before it in the same
- * bucket, the place of its first word, and how many words of done operations there are.
+ * The header of an entry: two hash halves, the state, the previous entry in its bucket, and the
+ * offset and length of its part of the completed bitset.
  */
 const headerWords = 6;
-/** Entries take no more than a gigabyte; growing copies them. */
+/** Limits the entries to 1 GiB, since growing copies them. */
 const wordsMax = 2 ** 28;
 
 function zobrist(i: number): number {
@@ -24,12 +24,13 @@ function zobrist(i: number): number {
 
 export class Visited {
   readonly #limit: number;
-  /** What has taken effect now, of each kind. */
+  /** Bitsets of the completed and the unknown operations that are currently linearized. */
   readonly #done: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
-   * Words before the first are full, and words from the last on are empty: only those between tell
-   * configurations apart; they are few, since operations take effect about when they are called.
+   * Words of `#completed` before `#first` are all ones, and those from `#last` on are zero. Only
+   * the words between are stored. They are few, since operations are linearized roughly in call
+   * order.
    */
   #first = 0;
   #last = 0;
@@ -38,34 +39,34 @@ export class Visited {
   #hashHigh = 0;
   #entries = new Uint32Array(1024);
   #used = 0;
-  /** By the low bits of the hash, where the last entry begins, plus one; 0 for none. */
+  /** For each hash bucket, the offset of its newest entry plus one; 0 if empty. */
   #buckets = new Uint32Array(1024);
   #count = 0;
 
   /**
-   * For so many operations of each kind, in the order of their calls, and at most `limit`
-   * configurations. The drawn numbers, of 32 bits, only decide how fast it is.
+   * Takes the numbers of operations of each kind, and the maximum number of configurations.
+   * `randomWord` supplies the Zobrist keys, which affect only speed.
    */
   constructor(done: number, unknown: number, limit: number, drawn = zobrist) {
     this.#limit = limit;
     this.#done = new Uint32Array(Math.ceil(done / wordBits));
     this.#unknown = new Uint32Array(Math.ceil(unknown / wordBits));
-    // Only done operations are hashed: entries that differ in unknown ones have to meet.
+    // Unknown operations are not hashed, so entries that differ only in them share a bucket.
     this.#zobrist = new Uint32Array(2 * done).map((_, i) => drawn(i));
   }
 
-  /** How many configurations are kept. */
+  /** The number of stored configurations. */
   get count(): number {
     return this.#count;
   }
 
-  /** Whether the limit is reached, or there is no room for another one. */
+  /** Whether the limit on configurations or on memory is reached. */
   get isFull(): boolean {
     const wordsNext = headerWords + this.#done.length + this.#unknown.length;
     return this.#count >= this.#limit || this.#used + wordsNext > wordsMax;
   }
 
-  /** A done operation takes effect, or does so no longer. */
+  /** Adds a completed operation to the current configuration, or removes it. */
   toggleDone(operation: number): void {
     const word = operation >>> 5;
     this.#done[word]! ^= 1 << (operation & 31);
@@ -77,17 +78,17 @@ export class Visited {
     while (this.#last > this.#first && this.#done[this.#last - 1] === 0) this.#last--;
   }
 
-  /** The same for an unknown one, counted from 0. */
+  /** Adds or removes an unknown operation. These are numbered from 0. */
   toggleUnknown(operation: number): void {
     this.#unknown[operation >>> 5]! ^= 1 << (operation & 31);
   }
 
-  /** Whether an unknown operation has taken effect. */
+  /** Whether an unknown operation is in the current configuration. */
   hasUnknown(operation: number): boolean {
     return (this.#unknown[operation >>> 5]! & (1 << (operation & 31))) !== 0;
   }
 
-  /** Keeps what has taken effect, with the state; false if that was visited. Not when full. */
+  /** Stores the current configuration. Returns false if it was visited. Requires `!isFull`. */
   add(state: number): boolean {
     const low = (this.#hashLow ^ Math.imul(state + 1, 0x9e3779b1)) >>> 0;
     const high = (this.#hashHigh ^ Math.imul(state + 1, 0x85ebca6b)) >>> 0;
@@ -101,7 +102,7 @@ export class Visited {
     return true;
   }
 
-  /** The hash only saves comparing: what decides are the operations and the state themselves. */
+  /** Whether the entry at `offset` subsumes the current configuration, by exact comparison. */
   #covers(at: number, state: number): boolean {
     const entries = this.#entries;
     const length = this.#last - this.#first;

@@ -1,7 +1,7 @@
 /** The network faults that are currently active. The network consults them for every message. */
 
 /** A message being sent. Faults record their effects on it in the mutable fields. */
-export interface Passage {
+export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
   /** The link, and the message's sequence number on it. Both key the random draws. */
@@ -13,13 +13,13 @@ export interface Passage {
   isLost: boolean;
   /** Added latency, in ms. */
   extraMs: number;
-  readonly copies: Copy[];
+  readonly copies: Duplicate[];
   /** Callbacks of the faults that delayed the message, called on delivery. */
   readonly tellOnArrival: (() => void)[];
 }
 
 /** A duplicate delivery of a message. */
-export interface Copy {
+export interface Duplicate {
   /** Delay after the first delivery, in ms. */
   readonly laterMs: number;
   /** Called when the duplicate is delivered. */
@@ -30,7 +30,7 @@ export interface Copy {
  * A message being sent on a connection. Faults can delay it or break the connection, but not drop
  * it.
  */
-export interface Strain {
+export interface ConnectionMessage {
   readonly from: number;
   readonly to: number;
   /** The random draw for this message. */
@@ -40,47 +40,45 @@ export interface Strain {
 }
 
 /** One active network fault. */
-export interface Condition {
+export interface NetworkFault {
   /** Whether the link drops all messages. */
   readonly cuts?: (from: number, to: number) => boolean;
   /** Whether the link is unreliable, although some messages may pass. */
   readonly impairs?: (from: number, to: number) => boolean;
   /** Returns true to hold back an arriving message. The fault calls `resume` when it heals. */
-  readonly holds?: (from: number, to: number, goOn: () => void) => boolean;
+  readonly holds?: (from: number, to: number, resume: () => void) => boolean;
   /** Applies the fault to a message. Returns true if it dropped or delayed the message. */
-  readonly touches?: (passage: Passage) => boolean;
+  readonly touches?: (message: OutgoingMessage) => boolean;
   /** Applies the fault to a message on a connection. Returns true if it had an effect. */
-  readonly strains?: (strain: Strain) => boolean;
+  readonly strains?: (message: ConnectionMessage) => boolean;
   /** Called when the fault has an effect. */
   readonly mattered: () => void;
 }
 
 export class Weather {
-  #conditions: readonly Condition[] = [];
+  #faults: readonly NetworkFault[] = [];
 
   /** Activates a fault. Returns a function that removes it. */
-  add(condition: Condition): () => void {
-    this.#conditions = [...this.#conditions, condition];
+  add(fault: NetworkFault): () => void {
+    this.#faults = [...this.#faults, fault];
     return () => {
-      this.#conditions = this.#conditions.filter((other) => other !== condition);
+      this.#faults = this.#faults.filter((other) => other !== fault);
     };
   }
 
   /** Whether no fault is active. */
   get isFair(): boolean {
-    return this.#conditions.length === 0;
+    return this.#faults.length === 0;
   }
 
   /** Whether the link from one server to another is reliable. */
   reaches(from: number, to: number): boolean {
-    return !this.#conditions.some(
-      (condition) => condition.cuts?.(from, to) || condition.impairs?.(from, to),
-    );
+    return !this.#faults.some((fault) => fault.cuts?.(from, to) || fault.impairs?.(from, to));
   }
 
   /** Whether a fault cuts the link. If so, that fault counts as having had an effect. */
   stops(from: number, to: number): boolean {
-    for (const { cuts, mattered } of this.#conditions) {
+    for (const { cuts, mattered } of this.#faults) {
       if (cuts?.(from, to) !== true) continue;
       mattered();
       return true;
@@ -89,9 +87,9 @@ export class Weather {
   }
 
   /** Whether a fault holds back a message that arrives on this link. It calls `resume` later. */
-  holds(from: number, to: number, goOn: () => void): boolean {
-    for (const { holds, mattered } of this.#conditions) {
-      if (holds?.(from, to, goOn) !== true) continue;
+  holds(from: number, to: number, resume: () => void): boolean {
+    for (const { holds, mattered } of this.#faults) {
+      if (holds?.(from, to, resume) !== true) continue;
       mattered();
       return true;
     }
@@ -99,16 +97,16 @@ export class Weather {
   }
 
   /** Applies the active faults to a message, until one of them drops it. */
-  touch(passage: Passage): void {
-    for (const { touches, mattered } of this.#conditions) {
-      if (passage.isLost) return;
-      if (touches?.(passage) !== true) continue;
-      if (passage.isLost) mattered();
-      else passage.tellOnArrival.push(mattered);
+  touch(message: OutgoingMessage): void {
+    for (const { touches, mattered } of this.#faults) {
+      if (message.isLost) return;
+      if (touches?.(message) !== true) continue;
+      if (message.isLost) mattered();
+      else message.tellOnArrival.push(mattered);
     }
   }
 
-  strain(strain: Strain): void {
-    for (const { strains, mattered } of this.#conditions) if (strains?.(strain)) mattered();
+  strain(message: ConnectionMessage): void {
+    for (const { strains, mattered } of this.#faults) if (strains?.(message)) mattered();
   }
 }

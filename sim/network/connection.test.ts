@@ -12,7 +12,7 @@ function request(number: number): ForwardRequest {
 }
 
 /** Creates a network in which s2 records forwarded requests, and responds if `responds` is set. */
-function startNetwork({ isFriendly = true, seed = 1 } = {}) {
+function startNetwork({ responds = true, seed = 1 } = {}) {
   const clock = new VirtualClock();
   const { weather, begin } = faultyWeather(clock, seed);
   const network = new Network(clock, seed, weather, ids, []);
@@ -22,27 +22,27 @@ function startNetwork({ isFriendly = true, seed = 1 } = {}) {
     transport.open({} as never, () => {});
     return transport;
   });
-  const take = (asked: Forwarded) => {
-    arrived.push(asked);
-    const done = { type: 'done', index: asked.sequence, bytes: Uint8Array.of(9) } as const;
-    if (isFriendly) asked.answer(done);
+  const onForwarded = (forwarded: Forwarded) => {
+    arrived.push(forwarded);
+    const done = { type: 'done', index: forwarded.sequence, bytes: Uint8Array.of(9) } as const;
+    if (responds) forwarded.answer(done);
   };
-  to!.forwarded$.subscribe(take);
-  to!.clients$.subscribe(take);
+  to!.forwarded$.subscribe(onForwarded);
+  to!.clients$.subscribe(onForwarded);
   const answers: string[] = [];
-  const noting = (number: number) => (answer: { type: string }) =>
+  const recordResponse = (number: number) => (answer: { type: string }) =>
     answers.push(`${number} ${answer.type}`);
-  return { clock, network, from: from!, arrived, answers, noting, begin };
+  return { clock, network, from: from!, arrived, answers, recordResponse, begin };
 }
 
 const numbers = Array.from({ length: 50 }, (_, n) => n + 1);
 
 describe('a connection', () => {
   it('delivers requests and responses in order despite delays', () => {
-    const { clock, from, arrived, answers, noting, begin } = startNetwork();
+    const { clock, from, arrived, answers, recordResponse, begin } = startNetwork();
     begin({ kind: 'delay', percent: 50, maxMs: 100 });
     const stream = from.forward('s2', 3);
-    for (const number of numbers) stream.request(request(number), noting(number));
+    for (const number of numbers) stream.request(request(number), recordResponse(number));
     clock.runUntil(1_000);
     expect(arrived.map(({ sequence }) => sequence)).toEqual(numbers);
     expect(arrived[0]).toMatchObject({ ...request(1), term: 3 });
@@ -50,82 +50,83 @@ describe('a connection', () => {
   });
 
   it('reports unknown for requests pending when the server dies, and notDone afterwards', () => {
-    const { clock, network, from, answers, noting } = startNetwork({ isFriendly: false });
+    const { clock, network, from, answers, recordResponse } = startNetwork({ responds: false });
     const stream = from.forward('s2', 3);
-    stream.request(request(1), noting(1));
+    stream.request(request(1), recordResponse(1));
     clock.runUntil(10);
     network.disconnect(1);
     clock.runUntil(20);
-    stream.request(request(2), noting(2));
+    stream.request(request(2), recordResponse(2));
     clock.runUntil(30);
     expect(answers).toEqual(['1 unknown', '2 notDone']);
   });
 
   it('notifies the server when a client with a pending request is gone', () => {
-    const { clock, network, arrived } = startNetwork({ isFriendly: false });
-    const told: string[] = [];
-    const connection = network.connect(0, 1, () => told.push('ended'));
+    const { clock, network, arrived } = startNetwork({ responds: false });
+    const notifications: string[] = [];
+    const connection = network.connect(0, 1, () => notifications.push('ended'));
     for (const number of [1, 2]) connection.request(request(number), () => {});
     clock.runUntil(10);
-    for (const asked of arrived) asked.whenGone(() => told.push(`gone ${asked.sequence}`));
+    for (const forwarded of arrived)
+      forwarded.whenGone(() => notifications.push(`gone ${forwarded.sequence}`));
     arrived[0]!.answer({ type: 'threw', message: 'no' });
     clock.runUntil(20);
-    expect(told).toEqual([]);
+    expect(notifications).toEqual([]);
     connection.end();
     clock.runUntil(30);
-    expect(told).toEqual(['gone 2', 'ended']);
+    expect(notifications).toEqual(['gone 2', 'ended']);
   });
 
   it('does not notify a dead dialer, whose requests may still arrive', () => {
-    const { clock, network, from, arrived, answers, noting } = startNetwork();
-    from.forward('s2', 3).request(request(1), noting(1));
+    const { clock, network, from, arrived, answers, recordResponse } = startNetwork();
+    from.forward('s2', 3).request(request(1), recordResponse(1));
     network.disconnect(0);
     clock.runUntil(1_000);
     expect([arrived.length, answers]).toEqual([1, []]);
   });
 
   it('survives a short cut, but not a long one', () => {
-    const { clock, from, answers, noting, begin } = startNetwork();
+    const { clock, from, answers, recordResponse, begin } = startNetwork();
     const stream = from.forward('s2', 3);
-    const mend = begin({ kind: 'isolate', server: 1 }, 1);
-    stream.request(request(1), noting(1));
+    const heal = begin({ kind: 'isolate', server: 1 }, 1);
+    stream.request(request(1), recordResponse(1));
     clock.runUntil(150);
     expect(answers).toEqual([]);
-    mend();
+    heal();
     clock.runUntil(200);
     expect(answers).toEqual(['1 done']);
     begin({ kind: 'isolate', server: 1 }, 1);
-    stream.request(request(2), noting(2));
+    stream.request(request(2), recordResponse(2));
     clock.runUntil(600);
     expect(answers).toEqual(['1 done', '2 unknown']);
   });
 
   it('eventually breaks under packet loss', () => {
-    const { clock, from, answers, noting, begin } = startNetwork();
+    const { clock, from, answers, recordResponse, begin } = startNetwork();
     begin({ kind: 'loss', percent: 60 });
     const stream = from.forward('s2', 3);
-    for (const number of numbers) stream.request(request(number), noting(number));
+    for (const number of numbers) stream.request(request(number), recordResponse(number));
     clock.runUntil(1_000);
     expect(answers).toHaveLength(50);
     expect(answers.filter((answer) => answer.endsWith('unknown')).length).toBeGreaterThan(0);
   });
 
   it('reports unknown at once when its dialer closes it', () => {
-    const { from, answers, noting } = startNetwork();
+    const { from, answers, recordResponse } = startNetwork();
     const stream = from.forward('s2', 3);
-    stream.request(request(1), noting(1));
+    stream.request(request(1), recordResponse(1));
     stream.close();
     expect(answers).toEqual(['1 unknown']);
   });
 
   it('of a client is cut off together with the nearby server, and reports its end', () => {
-    const { clock, network, answers, noting, begin } = startNetwork();
+    const { clock, network, answers, recordResponse, begin } = startNetwork();
     begin({ kind: 'isolate', server: 1 }, 1);
     const ended: number[] = [];
     // Clients 0 and 1 are located at s1 and s2.
     for (const client of [0, 1]) {
       const connection = network.connect(client, 1, () => ended.push(client));
-      connection.request(request(client), noting(client));
+      connection.request(request(client), recordResponse(client));
     }
     clock.runUntil(1_000);
     expect(answers).toEqual(['1 done', '0 unknown']);

@@ -26,9 +26,9 @@ import type { Weather } from './activeFaults.js';
 /** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;
 /** Retransmission interval while the link is cut, in ms. */
-const resendMs = 20;
+const retransmitIntervalMs = 20;
 /** The connection breaks once its link has been cut for this long, in ms. */
-const cutMs = 200;
+const cutTimeoutMs = 200;
 
 /** One end of a connection: a server process or a client. */
 export interface ConnectionEnd {
@@ -38,9 +38,9 @@ export interface ConnectionEnd {
   hear(run: () => void): void;
 }
 
-export interface ConnectionOptions {
+export interface SimulatedConnectionOptions {
   readonly clock: VirtualClock;
-  readonly weather: Weather;
+  readonly activeFaults: Weather;
   readonly seed: number;
   /** Identifies the connection within its run, and keys its random draws. */
   readonly key: readonly [link: number, count: number];
@@ -51,9 +51,9 @@ export interface ConnectionOptions {
   /** The term of the leader that the requests are meant for; 0 for any leader. */
   readonly term: number;
   /** Called for each arriving request. Returns false if there is no listener. */
-  readonly arrived: (request: Forwarded) => boolean;
+  readonly onRequest: (request: Forwarded) => boolean;
   /** Called when the connection breaks, unless the dialer has closed it. */
-  readonly ended?: (() => void) | undefined;
+  readonly onEnded?: (() => void) | undefined;
 }
 
 /** The messages in flight in one direction, in order. */
@@ -61,56 +61,56 @@ interface Direction {
   readonly from: number;
   readonly to: number;
   readonly end: ConnectionEnd;
-  readonly take: (bytes: Uint8Array) => void;
+  readonly receive: (bytes: Uint8Array) => void;
   readonly queue: Uint8Array[];
-  lastMs: number;
+  lastArrivalMs: number;
   cutSinceMs: number | undefined;
 }
 
-export class Connection implements ForwardStream {
-  readonly #options: ConnectionOptions;
+export class SimulatedConnection implements ForwardStream {
+  readonly #options: SimulatedConnectionOptions;
   readonly #pending = new PendingAnswers();
   /** By request id, the callbacks to run if the connection breaks before the response is sent. */
-  readonly #whenGone = new Map<number, () => void>();
-  readonly #there: Direction;
-  readonly #back: Direction;
-  #messages = 0;
-  #isOver: boolean;
+  readonly #goneCallbacks = new Map<number, () => void>();
+  readonly #requests: Direction;
+  readonly #responses: Direction;
+  #messageCount = 0;
+  #isBroken: boolean;
   /** Whether the dialer has closed the connection. Requests already sent still arrive. */
   #isClosed = false;
 
-  constructor(options: ConnectionOptions) {
+  constructor(options: SimulatedConnectionOptions) {
     const { from, to, between } = options;
     this.#options = options;
-    this.#isOver = !to.isOpen;
-    const begin = { lastMs: 0, cutSinceMs: undefined };
-    this.#there = {
+    this.#isBroken = !to.isOpen;
+    const initial = { lastArrivalMs: 0, cutSinceMs: undefined };
+    this.#requests = {
       from: between[0],
       to: between[1],
       end: to,
       queue: [],
-      ...begin,
-      take: (bytes) => this.#arrive(bytes),
+      ...initial,
+      receive: (bytes) => this.#receiveRequest(bytes),
     };
-    this.#back = {
+    this.#responses = {
       from: between[1],
       to: between[0],
       end: from,
       queue: [],
-      ...begin,
-      take: (bytes) => this.#answered(bytes),
+      ...initial,
+      receive: (bytes) => this.#receiveResponse(bytes),
     };
   }
 
   request(request: ForwardRequest, answer: TakeAnswer): void {
-    if (this.#isOver || this.#isClosed) {
+    if (this.#isBroken || this.#isClosed) {
       const { clock, from } = this.#options;
       clock.schedule(latencyMs, () => from.isOpen && from.hear(() => answer(answers.notConnected)));
       return;
     }
     const writer = new ByteWriter();
     encodeRequest(writer, this.#pending.add(answer), this.#options.term, request);
-    this.#send(this.#there, writer.finish().slice());
+    this.#send(this.#requests, writer.finish().slice());
   }
 
   close(): void {
@@ -120,85 +120,85 @@ export class Connection implements ForwardStream {
 
   /** Breaks the connection, and notifies the dialer if it is still running. */
   end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#tellGone();
-    const { clock, from, ended } = this.#options;
+    if (this.#isBroken) return;
+    this.#isBroken = true;
+    this.#notifyGone();
+    const { clock, from, onEnded } = this.#options;
     clock.schedule(latencyMs, () => {
       if (!from.isOpen) return;
       from.hear(() => {
-        if (!this.#isClosed) ended?.();
+        if (!this.#isClosed) onEnded?.();
         this.#pending.settleAll(answers.streamEnded);
       });
     });
   }
 
   #send(direction: Direction, bytes: Uint8Array): void {
-    const { clock, seed, weather, key } = this.#options;
-    const drawn = draw(seed, purposes.connection, ...key, ++this.#messages);
+    const { clock, seed, activeFaults, key } = this.#options;
+    const drawn = draw(seed, purposes.connection, ...key, ++this.#messageCount);
     const { from, to } = direction;
-    const strain = { from, to, drawn, isBroken: false, extraMs: 0 };
-    weather.strain(strain);
-    if (strain.isBroken) return this.end();
-    const atMs = clock.nowMs + latencyMs + (drawn % 16) / 16 + strain.extraMs;
-    direction.lastMs = Math.max(direction.lastMs, atMs);
+    const message = { from, to, drawn, isBroken: false, extraMs: 0 };
+    activeFaults.strain(message);
+    if (message.isBroken) return this.end();
+    const arrivalMs = clock.nowMs + latencyMs + (drawn % 16) / 16 + message.extraMs;
+    direction.lastArrivalMs = Math.max(direction.lastArrivalMs, arrivalMs);
     direction.queue.push(bytes);
-    clock.schedule(direction.lastMs - clock.nowMs, () => this.#pass(direction));
+    clock.schedule(direction.lastArrivalMs - clock.nowMs, () => this.#deliverNext(direction));
   }
 
   /**
    * Delivers the next message, or retries while the link is cut, until the connection times out.
    */
-  #pass(direction: Direction): void {
-    if (this.#isOver) return;
-    const { clock, weather } = this.#options;
+  #deliverNext(direction: Direction): void {
+    if (this.#isBroken) return;
+    const { clock, activeFaults } = this.#options;
     const { from, to, end } = direction;
     if (!end.isOpen) return this.end();
-    if (from === to || !weather.stops(from, to)) {
+    if (from === to || !activeFaults.stops(from, to)) {
       direction.cutSinceMs = undefined;
-      if (from !== to && weather.holds(from, to, () => this.#pass(direction))) return;
-      end.hear(() => direction.take(direction.queue.shift()!));
+      if (from !== to && activeFaults.holds(from, to, () => this.#deliverNext(direction))) return;
+      end.hear(() => direction.receive(direction.queue.shift()!));
       return;
     }
     direction.cutSinceMs ??= clock.nowMs;
-    if (clock.nowMs - direction.cutSinceMs >= cutMs) return this.end();
-    clock.schedule(resendMs, () => this.#pass(direction));
+    if (clock.nowMs - direction.cutSinceMs >= cutTimeoutMs) return this.end();
+    clock.schedule(retransmitIntervalMs, () => this.#deliverNext(direction));
   }
 
-  #arrive(bytes: Uint8Array): void {
+  #receiveRequest(bytes: Uint8Array): void {
     if (!this.#options.to.isOpen) return;
     const { id, term, ...request } = decodeRequest(bytes);
     let isAnswered = false;
-    const answer = (given: ForwardAnswer) => {
+    const answer = (response: ForwardAnswer) => {
       isAnswered = true;
-      this.#answer(id, given);
+      this.#sendResponse(id, response);
     };
     const whenGone = (run: () => void) => {
       if (isAnswered) return;
-      if (this.#isOver) run();
-      else this.#whenGone.set(id, run);
+      if (this.#isBroken) run();
+      else this.#goneCallbacks.set(id, run);
     };
     const forwarded = { ...request, term: term === 0 ? undefined : term, answer, whenGone };
-    if (!this.#options.arrived(forwarded)) answer(answers.nobodyListens);
+    if (!this.#options.onRequest(forwarded)) answer(answers.nobodyListens);
   }
 
   /** Runs the `whenGone` callbacks, unless the server has died. */
-  #tellGone(): void {
-    const whenGone = [...this.#whenGone.values()];
-    this.#whenGone.clear();
+  #notifyGone(): void {
+    const whenGone = [...this.#goneCallbacks.values()];
+    this.#goneCallbacks.clear();
     const { to } = this.#options;
     for (const run of whenGone) if (to.isOpen) to.hear(run);
   }
 
-  #answer(id: number, answer: ForwardAnswer): void {
-    this.#whenGone.delete(id);
-    if (this.#isOver || !this.#options.to.isOpen) return;
+  #sendResponse(id: number, answer: ForwardAnswer): void {
+    this.#goneCallbacks.delete(id);
+    if (this.#isBroken || !this.#options.to.isOpen) return;
     const writer = new ByteWriter();
     encodeAnswer(writer, id, answer);
-    this.#send(this.#back, writer.finish().slice());
+    this.#send(this.#responses, writer.finish().slice());
   }
 
-  #answered(bytes: Uint8Array): void {
+  #receiveResponse(bytes: Uint8Array): void {
     const { id, answer } = decodeAnswer(bytes);
     if (this.#options.from.isOpen) this.#pending.settle(id, answer);
   }

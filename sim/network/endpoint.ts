@@ -2,7 +2,7 @@
 import { Subject } from '../../actors/observing/subject.js';
 import type { Forwarded, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
-import type { Connection, ConnectionEnd } from './connection.js';
+import type { ConnectionEnd, SimulatedConnection } from './connection.js';
 import type { Hands } from './peerIdentity.js';
 
 export class Endpoint implements ConnectionEnd {
@@ -13,7 +13,7 @@ export class Endpoint implements ConnectionEnd {
   /** Calls `run` as soon as the process can handle input. */
   readonly hear: (run: () => void) => void;
   /** The inbound connections. */
-  readonly connections: Connection[] = [];
+  readonly connections: SimulatedConnection[] = [];
   isOpen = false;
   /** The peer checks of this process; undefined until the endpoint opens. */
   hands: Hands | undefined;

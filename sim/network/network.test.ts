@@ -4,7 +4,7 @@ import { faultyWeather } from '../../properties/support/faultyWeather.js';
 import { appendEntries, vote } from '../../properties/support/script.js';
 import type { Deviation } from '../schedule.js';
 import { VirtualClock } from '../time/virtualClock.js';
-import { type Crossing, Network } from './network.js';
+import { type MessageTransit, Network } from './network.js';
 
 const ids = ['s1', 's2', 's3'];
 
@@ -14,7 +14,7 @@ function startNetwork({ seed = 1, deviations = [] as readonly Deviation[] } = {}
   const { weather, begin } = faultyWeather(clock, seed);
   const network = new Network(clock, seed, weather, ids, deviations);
   const delivered: { link: string; number: number; sentAt: number; at: number }[] = [];
-  network.onDelivery = ({ from, to, message, sentAt }: Crossing) => {
+  network.onDelivery = ({ from, to, message, sentAt }: MessageTransit) => {
     delivered.push({ link: `${from} ${to}`, number: message.term, sentAt, at: clock.nowMs });
   };
   const open = (server: number) => {
@@ -36,7 +36,7 @@ function startNetwork({ seed = 1, deviations = [] as readonly Deviation[] } = {}
   };
   const latencies = (link: string) =>
     delivered
-      .filter((one) => one.link === link)
+      .filter((delivery) => delivery.link === link)
       .map(({ number, sentAt, at }) => [number, at - sentAt]);
   const run = () => {
     while (clock.step());
@@ -51,10 +51,10 @@ describe('the network', () => {
     send(0, 1, 1_000);
     expect(run()).toHaveLength(1_000);
     expect([network.delivered, network.lost]).toEqual([1_000, 0]);
-    const ms = latencies('0 1').map(([, took]) => took!);
+    const ms = latencies('0 1').map(([, latencyMs]) => latencyMs!);
     expect(Math.min(...ms)).toBeGreaterThanOrEqual(1);
     expect(Math.max(...ms)).toBeLessThan(2);
-    expect(new Set(ms.map((took) => Math.round(took * 16))).size).toBe(16);
+    expect(new Set(ms.map((latencyMs) => Math.round(latencyMs * 16))).size).toBe(16);
   });
 
   it('delivers a copy that the sender cannot modify', () => {
@@ -87,10 +87,10 @@ describe('the network', () => {
     send(0, 1, 10_000);
     const times = new Map<number, number[]>();
     for (const { number, at } of run()) times.set(number, [...(times.get(number) ?? []), at]);
-    const doubled = [...times.values()].filter(({ length }) => length === 2);
+    const duplicated = [...times.values()].filter(({ length }) => length === 2);
     expect(times.size).toBe(10_000);
-    expect(Math.abs(doubled.length - 2_000)).toBeLessThan(200);
-    for (const [first, second] of doubled) expect(second!).toBeGreaterThanOrEqual(first! + 1);
+    expect(Math.abs(duplicated.length - 2_000)).toBeLessThan(200);
+    for (const [first, second] of duplicated) expect(second!).toBeGreaterThanOrEqual(first! + 1);
   });
 
   it('delays the given percentage of messages up to the bound, which reorders them', () => {
@@ -98,10 +98,10 @@ describe('the network', () => {
     begin({ kind: 'delay', percent: 40, maxMs: 100 });
     send(0, 1, 10_000);
     const numbers = run().map(({ number }) => number);
-    const late = latencies('0 1').filter(([, took]) => took! >= 2);
+    const late = latencies('0 1').filter(([, latencyMs]) => latencyMs! >= 2);
     expect(Math.abs(late.length - 4_000)).toBeLessThan(300);
-    expect(Math.max(...late.map(([, took]) => took!))).toBeLessThan(102);
-    expect(Math.max(...late.map(([, took]) => took!))).toBeGreaterThan(95);
+    expect(Math.max(...late.map(([, latencyMs]) => latencyMs!))).toBeLessThan(102);
+    expect(Math.max(...late.map(([, latencyMs]) => latencyMs!))).toBeGreaterThan(95);
     expect(numbers).not.toEqual(numbers.toSorted((a, b) => a - b));
   });
 
@@ -132,8 +132,8 @@ describe('the network', () => {
     const before = new Map(plain.latencies('0 1') as [number, number][]);
     const after = new Map(changed.latencies('0 1') as [number, number][]);
     expect(new Set(after.keys())).toEqual(new Set([1, 3, 4, 5]));
-    for (const [number, took] of after) {
-      expect(took - before.get(number)!).toBeCloseTo(number === 3 ? 50 : 0);
+    for (const [number, latencyMs] of after) {
+      expect(latencyMs - before.get(number)!).toBeCloseTo(number === 3 ? 50 : 0);
     }
   });
 
@@ -157,10 +157,10 @@ describe('the network', () => {
       send(0, 1, 200);
       run();
     }
-    const took = new Map(quiet.latencies('0 1') as [number, number][]);
-    const left = lossy.latencies('0 1');
-    expect(left.length).toBeLessThan(150);
-    for (const [number, ms] of left) expect(ms).toBe(took.get(number!));
+    const latencyMs = new Map(quiet.latencies('0 1') as [number, number][]);
+    const survivors = lossy.latencies('0 1');
+    expect(survivors.length).toBeLessThan(150);
+    for (const [number, ms] of survivors) expect(ms).toBe(latencyMs.get(number!));
   });
 
   it('draws different latencies for a different seed', () => {

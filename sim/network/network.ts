@@ -11,16 +11,16 @@ import type { Message } from '../../machines/messages.js';
 import { draw, purposes } from '../chance.js';
 import type { Deviation } from '../schedule.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { Passage, Weather } from './activeFaults.js';
-import { Connection, type ConnectionEnd } from './connection.js';
+import type { OutgoingMessage, Weather } from './activeFaults.js';
+import { type ConnectionEnd, SimulatedConnection } from './connection.js';
 import { Endpoint } from './endpoint.js';
-import { Meetings } from './meetings.js';
+import { Handshakes } from './meetings.js';
 
 /** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;
 
 /** A delivered or lost message, as reported to listeners. */
-export interface Crossing {
+export interface MessageTransit {
   readonly from: number;
   readonly to: number;
   readonly message: Message;
@@ -28,7 +28,7 @@ export interface Crossing {
 }
 
 /** An encoded message in flight. */
-interface Flight {
+interface InFlightMessage {
   readonly from: number;
   readonly to: number;
   readonly bytes: Uint8Array;
@@ -41,62 +41,63 @@ interface Flight {
 export class Network {
   readonly #clock: VirtualClock;
   readonly #seed: number;
-  readonly #weather: Weather;
+  readonly #activeFaults: Weather;
   readonly #ids: readonly ServerId[];
-  readonly meetings: Meetings;
+  readonly meetings: Handshakes;
   readonly #endpoints: (Endpoint | undefined)[] = [];
   readonly #sentOnLink: number[] = [];
-  readonly #dialed: number[] = [];
+  readonly #dialsOnLink: number[] = [];
   readonly #deviations = new Map<string, Deviation>();
   readonly #writer = new ByteWriter();
   /** Calls `deliver` as soon as the receiving process can handle input. */
-  readonly #hearing: (to: number, hear: () => void) => void;
+  readonly #dispatch: (to: number, deliver: () => void) => void;
   /** Called before each delivery. */
-  onDelivery: ((crossing: Crossing) => void) | undefined;
+  onDelivery: ((transit: MessageTransit) => void) | undefined;
   /** Called for each lost message. */
-  onLoss: ((crossing: Crossing) => void) | undefined;
+  onLoss: ((transit: MessageTransit) => void) | undefined;
   /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
-  #awaited: { is(message: Message): boolean; tell(from: number): void }[] = [];
-  #lost = 0;
-  #delivered = 0;
-  #sent = 0;
+  #sendListeners: { matches(message: Message): boolean; listener(from: number): void }[] = [];
+  #lostCount = 0;
+  #deliveredCount = 0;
+  #sentCount = 0;
   #sentBytes = 0;
 
   constructor(
     clock: VirtualClock,
     seed: number,
-    weather: Weather,
+    activeFaults: Weather,
     ids: readonly ServerId[],
     deviations: readonly Deviation[],
-    hearing: (to: number, hear: () => void) => void = (_to, hear) => hear(),
+    dispatch: (to: number, deliver: () => void) => void = (_to, deliver) => deliver(),
   ) {
-    this.#hearing = hearing;
+    this.#dispatch = dispatch;
     this.#clock = clock;
     this.#seed = seed;
-    this.#weather = weather;
+    this.#activeFaults = activeFaults;
     this.#ids = ids;
-    this.meetings = new Meetings({ clock, weather, ids, endpoints: this.#endpoints });
-    for (const d of deviations) this.#deviations.set(`${d.from} ${d.to} ${d.message}`, d);
+    this.meetings = new Handshakes({ clock, activeFaults, ids, endpoints: this.#endpoints });
+    for (const deviation of deviations)
+      this.#deviations.set(`${deviation.from} ${deviation.to} ${deviation.message}`, deviation);
   }
 
   get lost(): number {
-    return this.#lost;
+    return this.#lostCount;
   }
 
   get delivered(): number {
-    return this.#delivered;
+    return this.#deliveredCount;
   }
 
   /** The number of messages and bytes that servers have sent to each other. */
   get sent(): { readonly messages: number; readonly bytes: number } {
-    return { messages: this.#sent, bytes: this.#sentBytes };
+    return { messages: this.#sentCount, bytes: this.#sentBytes };
   }
 
   /** Creates the transport for a new incarnation of a server, and disconnects the previous one. */
   transport(server: number): Transport {
     this.disconnect(server);
-    const endpoint = this.#endpoint(server);
+    const endpoint = this.#createEndpoint(server);
     this.#endpoints[server] = endpoint;
     const { messages$, notices$, forwarded$, clients$ } = endpoint;
     return {
@@ -115,7 +116,7 @@ export class Network {
       },
       forward: (to, term) => {
         const ends = [server, server, this.#ids.indexOf(to)] as const;
-        return this.#dial(endpoint, ends, term, (at) => at.forwarded$);
+        return this.#dial(endpoint, ends, term, (endpoint) => endpoint.forwarded$);
       },
       reach: (reach) => endpoint.hands?.reach(reach),
       meet: (to, _address, done) => this.meetings.meet(server, this.#ids.indexOf(to), done),
@@ -130,18 +131,18 @@ export class Network {
    * Connects a client to a server. The client shares the network faults of server `beside`, or of
    * none if no server has that number. `onEnded` is called when the connection breaks.
    */
-  connect(client: number, to: number, ended: () => void, beside?: number): Connection {
+  connect(client: number, to: number, onEnded: () => void, beside?: number): SimulatedConnection {
     const count = this.#ids.length;
     const end: ConnectionEnd = { isOpen: true, hear: (run) => run() };
     const ends = [client + count, beside ?? client % count, to] as const;
-    return this.#dial(end, ends, 0, (at) => at.clients$, ended);
+    return this.#dial(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
   }
 
   /**
    * Calls `listener` once, when a server next sends a matching message, even if that is then lost.
    */
-  onceSent(is: (message: Message) => boolean, tell: (from: number) => void): void {
-    this.#awaited.push({ is, tell });
+  onceSent(matches: (message: Message) => boolean, listener: (from: number) => void): void {
+    this.#sendListeners.push({ matches, listener });
   }
 
   /** Closes the endpoint of a server that was killed. */
@@ -149,8 +150,8 @@ export class Network {
     this.#endpoints[server]?.close();
   }
 
-  #endpoint(server: number): Endpoint {
-    return new Endpoint((run) => this.#hearing(server, run));
+  #createEndpoint(server: number): Endpoint {
+    return new Endpoint((run) => this.#dispatch(server, run));
   }
 
   /** Opens a connection from `dialer`, which is located at server `beside`, to `server`. */
@@ -159,27 +160,27 @@ export class Network {
     [dialer, beside, server]: readonly [dialer: number, beside: number, server: number],
     term: number,
     requestsOf: (endpoint: Endpoint) => Subject<Forwarded>,
-    ended?: () => void,
-  ): Connection {
-    const isStranger = dialer < this.#ids.length && !this.meetings.accepts(dialer, server);
-    const to = (isStranger ? undefined : this.#endpoints[server]) ?? this.#endpoint(server);
+    onEnded?: () => void,
+  ): SimulatedConnection {
+    const isRejected = dialer < this.#ids.length && !this.meetings.accepts(dialer, server);
+    const to = (isRejected ? undefined : this.#endpoints[server]) ?? this.#createEndpoint(server);
     const link = dialer * this.#ids.length + server;
-    const count = (this.#dialed[link] = (this.#dialed[link] ?? 0) + 1);
+    const count = (this.#dialsOnLink[link] = (this.#dialsOnLink[link] ?? 0) + 1);
     const requests$ = requestsOf(to);
-    const connection = new Connection({
+    const connection = new SimulatedConnection({
       clock: this.#clock,
-      weather: this.#weather,
+      activeFaults: this.#activeFaults,
       seed: this.#seed,
       key: [link, count],
       from,
       to,
       between: [beside, server],
       term,
-      ended,
-      arrived: (request) => {
-        const isTaken = requests$.observed;
-        if (isTaken) requests$.next(request);
-        return isTaken;
+      onEnded,
+      onRequest: (request) => {
+        const hasListener = requests$.observed;
+        if (hasListener) requests$.next(request);
+        return hasListener;
       },
     });
     to.connections.push(connection);
@@ -187,7 +188,7 @@ export class Network {
   }
 
   #send(from: number, to: number, message: Message): void {
-    if (this.#awaited.length > 0) this.#notice(from, message);
+    if (this.#sendListeners.length > 0) this.#notifySendListener(from, message);
     const link = from * this.#ids.length + to;
     const number = (this.#sentOnLink[link] = (this.#sentOnLink[link] ?? 0) + 1);
     const deviation =
@@ -195,9 +196,9 @@ export class Network {
     this.#writer.reset();
     encodeMessage(this.#writer, message);
     const bytes = this.#writer.finish().slice();
-    this.#sent++;
+    this.#sentCount++;
     this.#sentBytes += bytes.length;
-    const passage: Passage = {
+    const outgoing: OutgoingMessage = {
       from,
       to,
       link,
@@ -209,38 +210,38 @@ export class Network {
       copies: [],
       tellOnArrival: [],
     };
-    this.#weather.touch(passage);
+    this.#activeFaults.touch(outgoing);
     const sentAt = this.#clock.nowMs;
     const { storeId } = this.#endpoints[from]!.hands!;
-    if (passage.isLost || this.#weather.stops(from, to) || !this.meetings.accepts(from, to)) {
+    if (outgoing.isLost || this.#activeFaults.stops(from, to) || !this.meetings.accepts(from, to)) {
       this.#lose({ from, to, message, sentAt });
       return;
     }
     const jitter = draw(this.#seed, purposes.latency, link, number);
-    const ms = latencyMs + (jitter % 16) / 16 + passage.extraMs;
-    const { tellOnArrival, copies } = passage;
-    const flight = { from, to, bytes, sentAt, storeId, tellOnArrival };
-    this.#deliverIn(ms, flight);
+    const ms = latencyMs + (jitter % 16) / 16 + outgoing.extraMs;
+    const { tellOnArrival, copies } = outgoing;
+    const inFlight = { from, to, bytes, sentAt, storeId, tellOnArrival };
+    this.#deliverIn(ms, inFlight);
     for (const { laterMs, arrived } of copies)
-      this.#deliverIn(ms + laterMs, { ...flight, tellOnArrival: [arrived] });
+      this.#deliverIn(ms + laterMs, { ...inFlight, tellOnArrival: [arrived] });
   }
 
-  #notice(from: number, message: Message): void {
-    const at = this.#awaited.findIndex((awaited) => awaited.is(message));
-    if (at >= 0) this.#awaited.splice(at, 1)[0]!.tell(from);
+  #notifySendListener(from: number, message: Message): void {
+    const index = this.#sendListeners.findIndex((entry) => entry.matches(message));
+    if (index >= 0) this.#sendListeners.splice(index, 1)[0]!.listener(from);
   }
 
-  #lose(crossing: Crossing): void {
-    this.#lost++;
-    this.onLoss?.(crossing);
+  #lose(transit: MessageTransit): void {
+    this.#lostCount++;
+    this.onLoss?.(transit);
   }
 
-  #deliverIn(ms: number, flight: Flight): void {
-    this.#clock.schedule(ms, () => this.#arrive(flight));
+  #deliverIn(ms: number, inFlight: InFlightMessage): void {
+    this.#clock.schedule(ms, () => this.#arrive(inFlight));
   }
 
   /** Decodes a message, or reports it as unreadable and returns undefined. */
-  #decoded(from: number, bytes: Uint8Array): Message | undefined {
+  #decode(from: number, bytes: Uint8Array): Message | undefined {
     try {
       return decodeMessage(new ByteReader(bytes), this.#ids[from]!);
     } catch (error) {
@@ -249,21 +250,21 @@ export class Network {
     }
   }
 
-  #arrive(flight: Flight): void {
-    const { from, to, bytes, sentAt, storeId, tellOnArrival } = flight;
+  #arrive(inFlight: InFlightMessage): void {
+    const { from, to, bytes, sentAt, storeId, tellOnArrival } = inFlight;
     const endpoint = this.#endpoints[to];
-    const message = this.#decoded(from, bytes);
+    const message = this.#decode(from, bytes);
     if (message === undefined) return;
-    const isHeard = endpoint?.isOpen && !this.#weather.stops(from, to);
-    if (!isHeard || !this.meetings.admits(to, from, storeId)) {
+    const isReachable = endpoint?.isOpen && !this.#activeFaults.stops(from, to);
+    if (!isReachable || !this.meetings.admits(to, from, storeId)) {
       this.#lose({ from, to, message, sentAt });
       return;
     }
-    const { isFair } = this.#weather;
-    if (!isFair && this.#weather.holds(from, to, () => this.#arrive(flight))) return;
-    this.#delivered++;
-    for (const tell of tellOnArrival) tell();
+    const { isFair } = this.#activeFaults;
+    if (!isFair && this.#activeFaults.holds(from, to, () => this.#arrive(inFlight))) return;
+    this.#deliveredCount++;
+    for (const listener of tellOnArrival) listener();
     this.onDelivery?.({ from, to, message, sentAt });
-    this.#hearing(to, () => endpoint.messages$.next(message));
+    this.#dispatch(to, () => endpoint.messages$.next(message));
   }
 }

@@ -7,23 +7,23 @@ import type { Reach, TransportOptions } from '../../actors/transport/transport.j
 import type { ServerId } from '../../machines/entry.js';
 
 /** The store id that was first seen for each server. */
-export type Stores = Map<ServerId, string>;
+export type StoreIds = Map<ServerId, string>;
 
 export class Hands {
   readonly storeId: string;
-  readonly #stores: Stores;
-  readonly #met: (serverId: ServerId, storeId: string) => void;
+  readonly #stores: StoreIds;
+  readonly #onNewPeer: (serverId: ServerId, storeId: string) => void;
   #reach: Reach | undefined;
 
   /** `onNewPeer` is called the first time that a peer is seen. */
   constructor(
     { storeId, serverId }: Pick<TransportOptions, 'storeId' | 'serverId'>,
-    stores: Stores,
-    met: (serverId: ServerId, storeId: string) => void = () => {},
+    stores: StoreIds,
+    onNewPeer: (serverId: ServerId, storeId: string) => void = () => {},
   ) {
     this.storeId = storeId;
     this.#stores = stores;
-    this.#met = met;
+    this.#onNewPeer = onNewPeer;
     if (!stores.has(serverId)) stores.set(serverId, storeId);
   }
 
@@ -36,15 +36,15 @@ export class Hands {
   accepts(serverId: ServerId, storeId: string): boolean {
     const reach = this.#reach;
     if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
-    const known = reach?.stores[serverId] ?? this.#stores.get(serverId);
-    return known === undefined || known === storeId;
+    const expectedStoreId = reach?.stores[serverId] ?? this.#stores.get(serverId);
+    return expectedStoreId === undefined || expectedStoreId === storeId;
   }
 
   /** Records the store id of an accepted peer. */
   meet(serverId: ServerId, storeId: string): void {
     if (this.#stores.has(serverId)) return;
     this.#stores.set(serverId, storeId);
-    this.#met(serverId, storeId);
+    this.#onNewPeer(serverId, storeId);
   }
 
   /** Whether the log records the server as removed. */

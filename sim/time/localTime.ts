@@ -7,8 +7,8 @@ import type { VirtualClock } from './virtualClock.js';
 const epochMs = 1_577_836_800_000;
 
 /** An active clock fault. `amount` returns its current size: ms for a jump, percent for drift. */
-interface Wrong {
-  readonly by: () => number;
+interface ClockFault {
+  readonly amount: () => number;
   readonly mattered: () => void;
 }
 
@@ -17,23 +17,23 @@ export class LocalTime {
   /** Local ms per virtual ms. */
   #rate = 1;
   /** The virtual and the local time of the last rate change, in ms. */
-  #fromMs = 0;
-  #localMs = 0;
-  readonly #drifts = new Set<Wrong>();
-  readonly #jumps = new Set<Wrong>();
+  #rateChangeVirtualMs = 0;
+  #rateChangeLocalMs = 0;
+  readonly #drifts = new Set<ClockFault>();
+  readonly #jumps = new Set<ClockFault>();
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
   }
 
   get monotonicMs(): number {
-    return this.#localMs + (this.#clock.nowMs - this.#fromMs) * this.#rate;
+    return this.#rateChangeLocalMs + (this.#clock.nowMs - this.#rateChangeVirtualMs) * this.#rate;
   }
 
   get wallMs(): number {
     let ms = epochMs + Math.floor(this.monotonicMs);
-    for (const { by, mattered } of this.#jumps) {
-      const jumpMs = by();
+    for (const { amount, mattered } of this.#jumps) {
+      const jumpMs = amount();
       ms += jumpMs;
       if (jumpMs !== 0) mattered();
     }
@@ -42,24 +42,24 @@ export class LocalTime {
 
   /** Shifts the wall clock by `ms`. Returns a function that undoes the shift. */
   jump(ms: number, mattered: () => void): () => void {
-    return this.#setWall({ by: () => ms, mattered });
+    return this.#addJump({ amount: () => ms, mattered });
   }
 
   /** Alternately shifts the wall clock by `ms` and back, every `everyMs`. */
   strobe(ms: number, everyMs: number, mattered: () => void): () => void {
-    const fromMs = this.#clock.nowMs;
-    const isAhead = () => Math.floor((this.#clock.nowMs - fromMs) / everyMs) % 2 === 0;
-    return this.#setWall({ by: () => (isAhead() ? ms : 0), mattered });
+    const startMs = this.#clock.nowMs;
+    const isAhead = () => Math.floor((this.#clock.nowMs - startMs) / everyMs) % 2 === 0;
+    return this.#addJump({ amount: () => (isAhead() ? ms : 0), mattered });
   }
 
   /** Speeds the clock up by `percent`, or slows it down if negative. Returns the undo function. */
   drift(percent: number, mattered: () => void): () => void {
-    const drift = { by: () => percent, mattered };
+    const drift = { amount: () => percent, mattered };
     this.#drifts.add(drift);
-    this.#changeRate();
+    this.#updateRate();
     return () => {
       this.#drifts.delete(drift);
-      this.#changeRate();
+      this.#updateRate();
     };
   }
 
@@ -68,18 +68,18 @@ export class LocalTime {
    * remainder still advances the clock.
    */
   virtual(ms: number): number {
-    for (const { by, mattered } of this.#drifts) if (by() !== 0) mattered();
+    for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;
   }
 
-  #changeRate(): void {
-    this.#localMs = this.monotonicMs;
-    this.#fromMs = this.#clock.nowMs;
+  #updateRate(): void {
+    this.#rateChangeLocalMs = this.monotonicMs;
+    this.#rateChangeVirtualMs = this.#clock.nowMs;
     this.#rate = 1;
-    for (const { by } of this.#drifts) this.#rate *= 1 + by() / 100;
+    for (const { amount } of this.#drifts) this.#rate *= 1 + amount() / 100;
   }
 
-  #setWall(jump: Wrong): () => void {
+  #addJump(jump: ClockFault): () => void {
     this.#jumps.add(jump);
     return () => this.#jumps.delete(jump);
   }

@@ -4,32 +4,37 @@
  */
 
 import type { Heal } from '../faults/heal.js';
-import { lasting, type Mattered, tell, telling } from '../faults/lasting.js';
+import {
+  addFaultCallback,
+  lasting,
+  type OnFaultEffect,
+  reportMattered,
+} from '../faults/lasting.js';
 import type { VirtualClock } from './virtualClock.js';
 
 /**
  * The kinds of work, in the order in which a paused process resumes them: unsent messages, expired
  * timers, then the inputs that arrived meanwhile.
  */
-const sorts = ['outputs', 'timers', 'inputs'] as const;
+const taskKinds = ['outputs', 'timers', 'inputs'] as const;
 
-type Sort = (typeof sorts)[number];
+type TaskKind = (typeof taskKinds)[number];
 
 /** Work that waits for a pause to end, with the trace event that caused it. */
-interface Held {
+interface QueuedTask {
   readonly run: () => void;
   readonly origin: number;
 }
 
-export class Pace {
+export class ProcessScheduler {
   readonly #clock: VirtualClock;
-  readonly #pauses = new Set<Mattered>();
-  readonly #lateness = new Set<{ readonly extraMs: number; readonly mattered: Mattered }>();
-  #held: Record<Sort, Held[]> = nothingHeld();
+  readonly #pauses = new Set<OnFaultEffect>();
+  readonly #slowdowns = new Set<{ readonly extraMs: number; readonly mattered: OnFaultEffect }>();
+  #queues: Record<TaskKind, QueuedTask[]> = emptyQueues();
   /** The time of the last delayed task. Later tasks must not overtake it. */
-  #lateUntilMs = 0;
+  #delayedUntilMs = 0;
   /** Counts processes, so that the tasks of a dead process are not run by its successor. */
-  #life = 0;
+  #incarnation = 0;
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
@@ -40,65 +45,65 @@ export class Pace {
   }
 
   /** Pauses the process until the returned function is called. */
-  pause(mattered: Mattered): Heal {
-    return telling(this.#pauses, mattered, () => this.#goOn());
+  pause(mattered: OnFaultEffect): Heal {
+    return addFaultCallback(this.#pauses, mattered, () => this.#resume());
   }
 
   /** Delays all inputs and timers by `extraMs`. */
-  slow(extraMs: number, mattered: Mattered): Heal {
-    return lasting(this.#lateness, { extraMs, mattered }, () => {});
+  slow(extraMs: number, mattered: OnFaultEffect): Heal {
+    return lasting(this.#slowdowns, { extraMs, mattered }, () => {});
   }
 
   /** Calls `run` as soon as the active pauses and slowdowns allow. */
-  when(sort: Sort, run: () => void): void {
-    if (this.#pauses.size > 0) return this.#hold(sort, run);
-    const isLate = this.#lateness.size > 0 || this.#clock.nowMs < this.#lateUntilMs;
-    if (isLate && sort !== 'outputs') this.#late(sort, run);
+  dispatch(kind: TaskKind, run: () => void): void {
+    if (this.#pauses.size > 0) return this.#enqueue(kind, run);
+    const isDelayed = this.#slowdowns.size > 0 || this.#clock.nowMs < this.#delayedUntilMs;
+    if (isDelayed && kind !== 'outputs') this.#runDelayed(kind, run);
     else run();
   }
 
   /** Drops all tasks of a process that has died. */
-  end(): void {
-    this.#life++;
-    this.#held = nothingHeld();
-    this.#lateUntilMs = 0;
+  dropTasks(): void {
+    this.#incarnation++;
+    this.#queues = emptyQueues();
+    this.#delayedUntilMs = 0;
   }
 
-  #hold(sort: Sort, run: () => void): void {
-    tell(this.#pauses);
-    this.#held[sort].push({ run, origin: this.#clock.origin });
+  #enqueue(kind: TaskKind, run: () => void): void {
+    reportMattered(this.#pauses);
+    this.#queues[kind].push({ run, origin: this.#clock.origin });
   }
 
-  #late(sort: Sort, run: () => void): void {
+  #runDelayed(kind: TaskKind, run: () => void): void {
     const { nowMs } = this.#clock;
     let atMs = nowMs;
-    for (const { extraMs, mattered } of this.#lateness) {
+    for (const { extraMs, mattered } of this.#slowdowns) {
       atMs += extraMs;
       if (extraMs > 0) mattered();
     }
-    atMs = Math.max(atMs, this.#lateUntilMs);
+    atMs = Math.max(atMs, this.#delayedUntilMs);
     if (atMs === nowMs) return run();
-    this.#lateUntilMs = atMs;
-    const life = this.#life;
+    this.#delayedUntilMs = atMs;
+    const incarnation = this.#incarnation;
     this.#clock.schedule(atMs - nowMs, () => {
-      if (life !== this.#life) return;
-      if (this.#pauses.size > 0) this.#hold(sort, run);
+      if (incarnation !== this.#incarnation) return;
+      if (this.#pauses.size > 0) this.#enqueue(kind, run);
       else run();
     });
   }
 
-  #goOn(): void {
-    const held = this.#held;
-    this.#held = nothingHeld();
-    const life = this.#life;
-    for (const sort of sorts) {
-      for (const { run, origin } of held[sort]) {
-        this.#clock.schedule(0, () => life === this.#life && run(), origin);
+  #resume(): void {
+    const queues = this.#queues;
+    this.#queues = emptyQueues();
+    const incarnation = this.#incarnation;
+    for (const kind of taskKinds) {
+      for (const { run, origin } of queues[kind]) {
+        this.#clock.schedule(0, () => incarnation === this.#incarnation && run(), origin);
       }
     }
   }
 }
 
-function nothingHeld(): Record<Sort, Held[]> {
+function emptyQueues(): Record<TaskKind, QueuedTask[]> {
   return { outputs: [], timers: [], inputs: [] };
 }

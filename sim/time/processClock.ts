@@ -20,7 +20,7 @@ export function processClock(
   time: LocalTime,
   { isAlive, wake, turnMs = 0 }: ClockedProcess,
 ): Clock {
-  const later = (ms: number, run: () => void) =>
+  const scheduleIfAlive = (ms: number, run: () => void) =>
     clock.schedule(ms, () => {
       if (isAlive()) wake(run);
     });
@@ -29,12 +29,12 @@ export function processClock(
     wallMs: () => time.wallMs,
     schedule: (ms, run) => {
       let isCancelled = false;
-      const happening = later(time.virtual(ms), () => isCancelled || run());
+      const timer = scheduleIfAlive(time.virtual(ms), () => isCancelled || run());
       return () => {
         isCancelled = true;
-        happening.run = undefined;
+        timer.run = undefined;
       };
     },
-    defer: (run) => later(turnMs, run),
+    defer: (run) => scheduleIfAlive(turnMs, run),
   };
 }

@@ -8,9 +8,9 @@ export function rightClock(clock: VirtualClock): Clock {
     monotonicMs: () => clock.nowMs,
     wallMs: () => clock.nowMs,
     schedule: (ms, run) => {
-      const happening = clock.schedule(ms, run);
+      const timer = clock.schedule(ms, run);
       return () => {
-        happening.run = undefined;
+        timer.run = undefined;
       };
     },
     defer: (run) => {

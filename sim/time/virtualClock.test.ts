@@ -20,8 +20,8 @@ describe('virtual time', () => {
     const order: number[] = [];
     for (let i = 0; i < 100; i++) clock.schedule(i % 2, () => order.push(i));
     clock.runUntil(1);
-    const inTurn = Array.from({ length: 50 }, (_, i) => 2 * i);
-    expect(order).toEqual([...inTurn, ...inTurn.map((i) => i + 1)]);
+    const evens = Array.from({ length: 50 }, (_, i) => 2 * i);
+    expect(order).toEqual([...evens, ...evens.map((i) => i + 1)]);
   });
 
   it('runs an event scheduled for now after those already due', () => {
@@ -40,11 +40,11 @@ describe('virtual time', () => {
   it('skips cancelled events, whenever they are cancelled', () => {
     const clock = new VirtualClock();
     const order: number[] = [];
-    const happenings = [1, 2, 3].map((ms) => clock.schedule(ms, () => order.push(ms)));
-    happenings[0]!.run = undefined;
+    const events = [1, 2, 3].map((ms) => clock.schedule(ms, () => order.push(ms)));
+    events[0]!.run = undefined;
     expect(clock.nextMs).toBe(2);
     clock.schedule(2, () => {
-      happenings[2]!.run = undefined;
+      events[2]!.run = undefined;
     });
     clock.runUntil(10);
     expect(order).toEqual([2]);
@@ -68,16 +68,16 @@ describe('virtual time', () => {
   it('restores the origin of each event', () => {
     const clock = new VirtualClock();
     const origins: number[] = [];
-    const note = () => origins.push(clock.origin);
+    const recordOrigin = () => origins.push(clock.origin);
     clock.schedule(1, () => {
       clock.origin = 7;
-      clock.schedule(1, () => clock.schedule(1, note));
+      clock.schedule(1, () => clock.schedule(1, recordOrigin));
       clock.origin = 8;
-      clock.schedule(3, note);
+      clock.schedule(3, recordOrigin);
     });
     clock.schedule(5, () => {
-      clock.schedule(1, note);
-      clock.schedule(2, note, 9);
+      clock.schedule(1, recordOrigin);
+      clock.schedule(2, recordOrigin, 9);
     });
     clock.runUntil(10);
     expect(origins).toEqual([7, 8, 0, 9]);
@@ -88,17 +88,17 @@ describe('virtual time', () => {
     const action = fc.record({ ms: fc.nat(20), isTakenBack: fc.boolean(), later: fc.nat(3) });
     const property = fc.property(fc.array(action, { maxLength: 200, size: 'max' }), (actions) => {
       const clock = new VirtualClock();
-      const happened: number[] = [];
+      const firedAtMs: number[] = [];
       let expected = 0;
       for (const { ms, isTakenBack, later } of actions) {
-        const happening = clock.schedule(ms, () => happened.push(clock.nowMs));
-        if (isTakenBack) happening.run = undefined;
+        const event = clock.schedule(ms, () => firedAtMs.push(clock.nowMs));
+        if (isTakenBack) event.run = undefined;
         else expected++;
         if (later === 0) clock.step();
       }
       while (clock.step());
-      expect(happened).toHaveLength(expected);
-      expect(happened).toEqual(happened.toSorted((a, b) => a - b));
+      expect(firedAtMs).toHaveLength(expected);
+      expect(firedAtMs).toEqual(firedAtMs.toSorted((a, b) => a - b));
     });
     fc.assert(property, { seed: 1, numRuns: 100 });
   });

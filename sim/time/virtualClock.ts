@@ -4,7 +4,7 @@
  */
 
 /** A scheduled callback. */
-export interface Happening {
+export interface ScheduledEvent {
   /** Due time, in virtual ms. */
   readonly at: number;
   /** Sequence number. Events with the same due time run in FIFO order. */
@@ -21,8 +21,8 @@ export class VirtualClock {
    */
   origin = 0;
   #nowMs = 0;
-  #number = 0;
-  readonly #heap: Happening[] = [];
+  #scheduledCount = 0;
+  readonly #heap: ScheduledEvent[] = [];
 
   /** The current time, in virtual ms since the start. */
   get nowMs(): number {
@@ -31,7 +31,7 @@ export class VirtualClock {
 
   /** The number of events scheduled so far. */
   get scheduled(): number {
-    return this.#number;
+    return this.#scheduledCount;
   }
 
   /** The due time of the next event, if any. */
@@ -41,11 +41,11 @@ export class VirtualClock {
   }
 
   /** Schedules `run` after `ms`. To cancel, set `run` of the returned event to undefined. */
-  schedule(ms: number, run: () => void, origin = this.origin): Happening {
+  schedule(ms: number, run: () => void, origin = this.origin): ScheduledEvent {
     const at = this.#nowMs + Math.max(0, ms);
-    const happening = { at, number: ++this.#number, origin, run };
-    this.#push(happening);
-    return happening;
+    const event = { at, number: ++this.#scheduledCount, origin, run };
+    this.#push(event);
+    return event;
   }
 
   /** Runs the next event. Returns false if there is none. */
@@ -69,38 +69,38 @@ export class VirtualClock {
     while (this.#heap.length > 0 && this.#heap[0]!.run === undefined) this.#pop();
   }
 
-  #push(happening: Happening): void {
+  #push(event: ScheduledEvent): void {
     const heap = this.#heap;
-    let at = heap.length;
-    heap.push(happening);
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (isBefore(heap[parent]!, happening)) break;
-      heap[at] = heap[parent]!;
-      at = parent;
+    let index = heap.length;
+    heap.push(event);
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (isBefore(heap[parent]!, event)) break;
+      heap[index] = heap[parent]!;
+      index = parent;
     }
-    heap[at] = happening;
+    heap[index] = event;
   }
 
-  #pop(): Happening | undefined {
+  #pop(): ScheduledEvent | undefined {
     const heap = this.#heap;
     const first = heap[0];
     const last = heap.pop();
     if (heap.length === 0 || last === undefined) return first;
-    let at = 0;
+    let index = 0;
     for (;;) {
-      let child = 2 * at + 1;
+      let child = 2 * index + 1;
       if (child >= heap.length) break;
       if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child++;
       if (isBefore(last, heap[child]!)) break;
-      heap[at] = heap[child]!;
-      at = child;
+      heap[index] = heap[child]!;
+      index = child;
     }
-    heap[at] = last;
+    heap[index] = last;
     return first;
   }
 }
 
-function isBefore(a: Happening, b: Happening): boolean {
+function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.at < b.at || (a.at === b.at && a.number < b.number);
 }

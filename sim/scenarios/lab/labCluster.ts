@@ -18,7 +18,7 @@ import type { Run } from '../../run.js';
 import { benign } from '../../schedule.js';
 import type { SimulatedServer } from '../../simulatedServer.js';
 import { Simulation } from '../../simulation.js';
-import type { Surroundings } from '../../simulationOptions.js';
+import type { SimulationInternals } from '../../simulationOptions.js';
 import { VirtualClock } from '../../time/virtualClock.js';
 import { AppliedCommands } from './appliedCommands.js';
 import { countingMachine } from './countingMachine.js';
@@ -46,7 +46,7 @@ export interface LabOptions {
 export class LabCluster extends LabTime {
   readonly servers: number;
   readonly applied: AppliedCommands;
-  readonly surroundings: Surroundings;
+  readonly surroundings: SimulationInternals;
   readonly simulation: Simulation<any, any>;
   readonly #hosts: readonly SimulatedServer[];
   readonly #codec: Codec;

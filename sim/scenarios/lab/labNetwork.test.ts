@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { Condition, Passage } from '../../network/activeFaults.js';
+import type { NetworkFault, OutgoingMessage } from '../../network/activeFaults.js';
 import { reorderingNetwork, unreliableNetwork } from './labNetwork.js';
 
 /** What becomes of so many messages of a type. */
-function pass(condition: Condition, type: string, count: number): Passage[] {
+function pass(condition: NetworkFault, type: string, count: number): OutgoingMessage[] {
   return Array.from({ length: count }, (_, number) => {
     const passage = { from: 0, to: 1, link: 1, number, type, isLost: false, extraMs: 0 };
-    condition.touches!(passage as unknown as Passage);
-    return passage as unknown as Passage;
+    condition.touches!(passage as unknown as OutgoingMessage);
+    return passage as unknown as OutgoingMessage;
   });
 }
 

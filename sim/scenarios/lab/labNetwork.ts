@@ -1,6 +1,6 @@
 /** The networks of the labs: one that is slow and loses a tenth, one that holds answers back. */
 import { draw, happens } from '../../chance.js';
-import type { Condition } from '../../network/activeFaults.js';
+import type { NetworkFault } from '../../network/activeFaults.js';
 
 const lossPercent = 10;
 const requestDelayMaxMs = 26;
@@ -12,7 +12,7 @@ const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as 
  * Every request is up to 26 ms late, and one in ten is lost, as is one answer in ten. What clients
  * and servers say on connections is as late; where it would be lost, the connection ends.
  */
-export function unreliableNetwork(seed: number): Condition {
+export function unreliableNetwork(seed: number): NetworkFault {
   return {
     touches(passage) {
       const { type, link, number } = passage;
@@ -33,7 +33,7 @@ export function unreliableNetwork(seed: number): Condition {
 }
 
 /** Two answers in three are held back: 200 ms, and up to two seconds more, mostly less. */
-export function reorderingNetwork(seed: number): Condition {
+export function reorderingNetwork(seed: number): NetworkFault {
   return {
     touches(passage) {
       const { type, link, number } = passage;
