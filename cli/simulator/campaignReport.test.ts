@@ -5,18 +5,18 @@ import { schedules } from '../../properties/search/schedules.js';
 import { campaignLines } from './campaignReport.js';
 
 /** Returns a campaign of one run with one server, with `overrides` applied. */
-function played(more: Partial<Campaign> = {}): Campaign {
+function campaignWith(overrides: Partial<Campaign> = {}): Campaign {
   const [first] = campaign({
     schedules: schedules({ servers: 1, forMs: 100 }),
-    play: (one) => play(one, { laws: [] }),
+    play: (testCase) => play(testCase, { laws: [] }),
   });
-  return { ...first!, ...more };
+  return { ...first!, ...overrides };
 }
 
 describe('the report of a campaign', () => {
   it('uses the singular for one run', () => {
     const broken = { 'Log Matching': 1, Progress: 2 };
-    const lines = campaignLines(played({ ok: false, broken }), 1_000);
+    const lines = campaignLines(campaignWith({ ok: false, broken }), 1_000);
     expect(lines[0]).toMatch(/^1 run, /u);
     expect(lines).toContain('Log Matching: broken by 1 run');
     expect(lines).toContain('Progress: broken by 2 runs');
@@ -24,9 +24,9 @@ describe('the report of a campaign', () => {
 
   it('lists missed coverage separately', () => {
     const sometimes = { 'a leader was elected': 1_200, 'a session had expired': 0 };
-    const lines = campaignLines(played({ sometimes, missed: ['a session had expired'] }), 1);
-    const at = lines.indexOf('Never seen:');
-    expect(lines.slice(at - 2, at + 3)).toEqual([
+    const lines = campaignLines(campaignWith({ sometimes, missed: ['a session had expired'] }), 1);
+    const index = lines.indexOf('Never seen:');
+    expect(lines.slice(index - 2, index + 3)).toEqual([
       'SOMETIMES             TIMES',
       'a leader was elected  1,200',
       'Never seen:',

@@ -11,12 +11,12 @@ import { transitionLines } from './transitionReport.js';
 export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 
 /** The invariant name under which an undecided linearizability check is reported. */
-const undecided = 'Linearizability (undecided)';
+const undecidedLaw = 'Linearizability (undecided)';
 
 /** Returns the exit code for these violated invariants. */
 export function verdictCode(broken: readonly string[]): number {
   if (broken.length === 0) return verdictCodes.held;
-  return broken.every((law) => law === undecided) ? verdictCodes.undecided : verdictCodes.broken;
+  return broken.every((law) => law === undecidedLaw) ? verdictCodes.undecided : verdictCodes.broken;
 }
 
 /** The JSON result of a campaign; `docs/formats.md` describes it. */
@@ -32,10 +32,10 @@ export function campaignResult(
   scope: CampaignScope,
 ): CampaignResult {
   const { failures, ...counts } = campaign;
-  const violations = failures.map(({ run, violation, case: one }) => ({
+  const violations = failures.map(({ run, violation, case: testCase }) => ({
     run,
     ...violation,
-    ...one,
+    ...testCase,
   }));
   return { ...counts, scope, wallMs: Math.round(wallMs), violations };
 }
@@ -62,8 +62,8 @@ export function runLines({ ok, virtualMs, events, digest, violations, detected }
   return [
     ...violations.slice(0, 1).flatMap(violationLines),
     ...detected.map(({ at, server, message }) => `${server} refused at ${at} ms: ${message}`),
-    `${ok ? 'all invariants held' : 'an invariant was violated'}; ${number(virtualMs)} ` +
-      `virtual ms, ${number(events)} events, digest ${digest}`,
+    `${ok ? 'all invariants held' : 'an invariant was violated'}; ${formatNumber(virtualMs)} ` +
+      `virtual ms, ${formatNumber(events)} events, digest ${digest}`,
   ];
 }
 
@@ -79,29 +79,31 @@ export function progressLine(campaign: Campaign, runs: number | undefined, wallM
   const parts = [
     runs === undefined
       ? countText(campaign.runs, 'run')
-      : `${number(campaign.runs)} of ${countText(runs, 'run')}`,
-    `${number(events / Math.max(1e-3, wallMs / 1_000))} events/s`,
-    `${number(virtualMs / 60_000, 1)} virtual min`,
-    `${number(fired)} faults`,
+      : `${formatNumber(campaign.runs)} of ${countText(runs, 'run')}`,
+    `${formatNumber(events / Math.max(1e-3, wallMs / 1_000))} events/s`,
+    `${formatNumber(virtualMs / 60_000, 1)} virtual min`,
+    `${formatNumber(fired)} faults`,
   ];
   const broken = Object.values(campaign.broken).reduce((sum, count) => sum + count, 0);
-  if (broken > 0) parts.push(`${number(broken)} BROKEN`);
+  if (broken > 0) parts.push(`${formatNumber(broken)} BROKEN`);
   return parts.join(', ');
 }
 
 /** Formats the full report of a campaign. */
 export function campaignLines(campaign: Campaign, wallMs: number): string[] {
   const { faults, missed, broken } = campaign;
-  const idle = neverMattered(faults);
+  const ineffective = neverMattered(faults);
   return [
     `${progressLine(campaign, undefined, wallMs)}; seed ${campaign.seed}, ` +
       `digest ${campaign.digest}`,
     '',
     ...faultTable(faults),
-    ...(idle.length === 0 ? [] : [`Faults that never had an effect: ${idle.join(', ')}`]),
+    ...(ineffective.length === 0
+      ? []
+      : [`Faults that never had an effect: ${ineffective.join(', ')}`]),
     '',
-    ...sometimesTable(campaign),
-    ...(missed.length === 0 ? [] : ['Never seen:', ...missed.map((what) => `  ${what}`)]),
+    ...coverageTable(campaign),
+    ...(missed.length === 0 ? [] : ['Never seen:', ...missed.map((name) => `  ${name}`)]),
     '',
     ...transitionLines(campaign.transitions),
     ...(campaign.ok
@@ -131,8 +133,8 @@ export function neverMattered(faults: Readonly<Record<string, FaultCount>>): str
 function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
   const rows = Object.entries(faults).map(([kind, { fired, mattered }]) => [
     kind,
-    number(fired),
-    number(mattered),
+    formatNumber(fired),
+    formatNumber(mattered),
   ]);
   return textTable(
     [
@@ -145,19 +147,19 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
 }
 
 /** Formats the coverage counters, except the missed ones, which are listed separately. */
-function sometimesTable({ sometimes, missed }: Campaign): string[] {
-  const seen = Object.entries(sometimes).filter(([what]) => !missed.includes(what));
+function coverageTable({ sometimes, missed }: Campaign): string[] {
+  const seen = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
   return textTable(
     [
       { title: 'SOMETIMES', align: 'left' },
       { title: 'TIMES', align: 'right' },
     ],
-    seen.map(([what, count]) => [what, number(count)]),
+    seen.map(([name, count]) => [name, formatNumber(count)]),
   );
 }
 
 /** Formats a number with thousands separators. */
-function number(value: number, digits = 0): string {
+function formatNumber(value: number, digits = 0): string {
   return value.toLocaleString('en-US', {
     minimumFractionDigits: digits,
     maximumFractionDigits: digits,

@@ -27,15 +27,18 @@ export interface CampaignScope {
   readonly schedule?: string;
 }
 
-export const whole: Shard = { index: 0, of: 1 };
+export const unsharded: Shard = { index: 0, of: 1 };
 
-interface Asked extends Omit<CampaignScope, 'shard' | 'schedule'> {
+interface ScopeOptions extends Omit<CampaignScope, 'shard' | 'schedule'> {
   readonly shard?: Shard;
 }
 
 /** Returns the scope for these options and the fixed schedule, if there is one. */
-export function scopeOf(options: Asked, schedule: Schedule<number> | undefined): CampaignScope {
-  const { runs, shard = whole, servers, faults } = options;
+export function scopeOf(
+  options: ScopeOptions,
+  schedule: Schedule<number> | undefined,
+): CampaignScope {
+  const { runs, shard = unsharded, servers, faults } = options;
   if (schedule === undefined) {
     return { runs, shard, ...(servers && { servers }), ...(faults && { faults }) };
   }
@@ -47,10 +50,10 @@ export function scopeOf(options: Asked, schedule: Schedule<number> | undefined):
 /**
  * Returns false, and prints an error, if a large unrestricted campaign missed required coverage.
  */
-export function isTried({ runs, missed }: Campaign, scope: CampaignScope): boolean {
+export function checkCoverage({ runs, missed }: Campaign, scope: CampaignScope): boolean {
   const { servers, faults, schedule } = scope;
-  const isNarrow = [servers, faults, schedule].some((one) => one !== undefined);
-  if (runs < manyRuns || missed.length === 0 || isNarrow) return true;
+  const isRestricted = [servers, faults, schedule].some((option) => option !== undefined);
+  if (runs < manyRuns || missed.length === 0 || isRestricted) return true;
   console.error(`raftchart: ${runs} runs missed required coverage: ${missed.join('; ')}`);
   return false;
 }

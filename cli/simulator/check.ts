@@ -33,7 +33,7 @@ export interface CheckOptions {
 const historyBytesMax = 256 * 1_024 * 1_024;
 
 /** The number of operations shown from the longest order, and from the stuck ones. */
-const shownMax = 5;
+const operationsShownMax = 5;
 /** Maximum length of a displayed operation. */
 const lineLengthMax = 200;
 
@@ -57,27 +57,30 @@ export async function check(file: string, options: CheckOptions): Promise<void> 
   const { model, states = defaultLimits.states } = options;
   const text = inputText(file, historyBytesMax);
   const operations = understood(() => parseHistory(text, model, inputName(file)));
-  if (model === 'transactions') return showTransactions(operations as Transaction[], options);
+  if (model === 'transactions')
+    return checkTransactionHistory(operations as Transaction[], options);
   const verdict = checkLinearizable(operations, models[model], { states });
   const unit = isJsonList(text) ? 'operation' : 'line';
-  const lines = options.json ? [JSON.stringify(verdict)] : linesOf(verdict, operations, unit);
+  const lines = options.json ? [JSON.stringify(verdict)] : verdictLines(verdict, operations, unit);
   for (const line of lines) console.log(line);
   process.exitCode = exitCodes[verdict.verdict];
 }
 
-function showTransactions(history: readonly Transaction[], { json }: CheckOptions): void {
+function checkTransactionHistory(history: readonly Transaction[], { json }: CheckOptions): void {
   const verdict = checkTransactions(history);
-  const isRight = verdict.verdict === 'strictlySerializable';
-  process.exitCode = isRight ? verdictCodes.held : verdictCodes.broken;
+  const isSerializable = verdict.verdict === 'strictlySerializable';
+  process.exitCode = isSerializable ? verdictCodes.held : verdictCodes.broken;
   const lines = json === true ? [JSON.stringify(verdict)] : transactionReport(history, verdict);
   for (const line of lines) console.log(line);
 }
 
 /** Formats a verdict. `unit` is the word for a position in the file. */
-function linesOf(verdict: Verdict, operations: readonly Operation[], unit: string): string[] {
+function verdictLines(verdict: Verdict, operations: readonly Operation[], unit: string): string[] {
   if (verdict.verdict === 'linearizable') {
-    const open = operations.filter((one) => one.outcome !== 'notDone' && !isDone(one)).length;
-    const unknown = open === 0 ? '' : `, ${open} of them unknown`;
+    const unknownCount = operations.filter(
+      (operation) => operation.outcome !== 'notDone' && !isDone(operation),
+    ).length;
+    const unknown = unknownCount === 0 ? '' : `, ${unknownCount} of them unknown`;
     return [`linearizable: ${countText(operations.length, 'operation')}${unknown}`];
   }
   if (verdict.verdict === 'undecided') {
@@ -86,13 +89,13 @@ function linesOf(verdict: Verdict, operations: readonly Operation[], unit: strin
     return [`undecided: gave up after ${states} configurations; ${remedy}`];
   }
   const { explanation, longest, stuckAt } = verdict;
-  const shown = (place: number): string =>
-    `  ${unit} ${place + 1}: ${oneLine(JSON.stringify(operations[place]), lineLengthMax)}`;
+  const operationLine = (index: number): string =>
+    `  ${unit} ${index + 1}: ${oneLine(JSON.stringify(operations[index]), lineLengthMax)}`;
   return [
     `violated: ${explanation}`,
-    longest.length > shownMax ? 'The longest order ends with' : 'The longest order is',
-    ...longest.slice(-shownMax).map(shown),
+    longest.length > operationsShownMax ? 'The longest order ends with' : 'The longest order is',
+    ...longest.slice(-operationsShownMax).map(operationLine),
     'These operations cannot follow it:',
-    ...stuckAt.slice(0, shownMax).map(shown),
+    ...stuckAt.slice(0, operationsShownMax).map(operationLine),
   ];
 }

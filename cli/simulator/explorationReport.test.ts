@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Exploration } from '../../sim/explore/explore.js';
 import { explorationDocument, explorationLines } from './explorationReport.js';
 
-const held: Exploration = {
+const exhausted: Exploration = {
   end: 'exhausted',
   cuts: {},
   violation: undefined,
@@ -20,7 +20,7 @@ const held: Exploration = {
 
 describe('the report of an exploration', () => {
   it('says that the search is complete, and gives its size', () => {
-    expect(explorationLines(held)).toEqual([
+    expect(explorationLines(exhausted)).toEqual([
       'No invariant was violated in 83,389 states: the search is complete within its bounds.',
       '83,389 states of 178 server states and 71 messages, 1,520,590 actions, depth 40; ' +
         '1.3 s, 66,711 states/s, 28 bytes per state, 3 MiB in total.',
@@ -29,7 +29,7 @@ describe('the report of an exploration', () => {
 
   it('names the limit that ended it, the bounds that pruned states, and missed coverage', () => {
     const lines = explorationLines({
-      ...held,
+      ...exhausted,
       end: 'states',
       cuts: { newTerms: 1_200, messages: 7 },
       sometimes: { 'a leader was elected': 0, 'an entry was committed': 0 },
@@ -46,7 +46,7 @@ describe('the report of an exploration', () => {
   it('shows a violation with its counterexample', () => {
     const trace = ['Timeout S1', 'Receive S1 -> S2 PreVoteRequest term 2, log to 1@1'];
     const violation = { law: 'Election Safety', detail: 'S1 and S2 were both elected', trace };
-    const broken = { ...held, end: 'broken', violation } as const;
+    const broken = { ...exhausted, end: 'broken', violation } as const;
     expect(explorationLines(broken).slice(0, 3)).toEqual([
       'Election Safety is violated: S1 and S2 were both elected.',
       '  1 Timeout S1',

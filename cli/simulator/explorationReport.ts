@@ -2,7 +2,7 @@
 import type { Exploration } from '../../sim/explore/explore.js';
 
 /** Describes why a search without a violation ended. */
-const ends: Readonly<Record<Exploration['end'], string>> = {
+const endReasons: Readonly<Record<Exploration['end'], string>> = {
   exhausted: 'the search is complete within its bounds',
   depth: 'stopped at the depth limit',
   states: 'stopped at the state limit',
@@ -14,9 +14,9 @@ const ends: Readonly<Record<Exploration['end'], string>> = {
 export function explorationLines(exploration: Exploration): string[] {
   return [
     ...verdictLines(exploration),
-    ...cutLines(exploration),
+    ...prunedLines(exploration),
     sizeLine(exploration),
-    ...sometimesLines(exploration),
+    ...coverageLines(exploration),
   ];
 }
 
@@ -28,12 +28,12 @@ export function explorationDocument(exploration: Exploration): object {
 
 /** Formats the progress of a search. */
 export function depthLine({ depth, states }: { depth: number; states: number }): string {
-  return `depth ${depth}, ${counted(states)} states`;
+  return `depth ${depth}, ${formatCount(states)} states`;
 }
 
 function verdictLines({ end, states, violation }: Exploration): string[] {
   if (violation === undefined) {
-    return [`No invariant was violated in ${counted(states)} states: ${ends[end]}.`];
+    return [`No invariant was violated in ${formatCount(states)} states: ${endReasons[end]}.`];
   }
   const { law, detail, trace } = violation;
   const width = String(trace.length).length;
@@ -41,8 +41,8 @@ function verdictLines({ end, states, violation }: Exploration): string[] {
   return [`${law} is violated: ${detail}.`, ...steps];
 }
 
-function cutLines({ cuts }: Exploration): string[] {
-  const parts = Object.entries(cuts).map(([bound, count]) => `${counted(count)} by ${bound}`);
+function prunedLines({ cuts }: Exploration): string[] {
+  const parts = Object.entries(cuts).map(([bound, count]) => `${formatCount(count)} by ${bound}`);
   return parts.length === 0 ? [] : [`Pruned by bounds: ${parts.join(', ')}.`];
 }
 
@@ -51,19 +51,19 @@ function sizeLine(exploration: Exploration): string {
   const { statesPerSecond, tableBytes, frontierBytes } = exploration;
   const megabytes = Math.ceil((tableBytes + frontierBytes) / 2 ** 20);
   return (
-    `${counted(states)} states of ${counted(serverStates)} server states and ` +
-    `${counted(messages)} messages, ${counted(steps)} actions, depth ${depth}; ` +
-    `${(milliseconds / 1_000).toFixed(1)} s, ${counted(statesPerSecond)} states/s, ` +
+    `${formatCount(states)} states of ${formatCount(serverStates)} server states and ` +
+    `${formatCount(messages)} messages, ${formatCount(steps)} actions, depth ${depth}; ` +
+    `${(milliseconds / 1_000).toFixed(1)} s, ${formatCount(statesPerSecond)} states/s, ` +
     `${Math.round(tableBytes / states)} bytes per state, ${megabytes} MiB in total.`
   );
 }
 
-function sometimesLines({ sometimes }: Exploration): string[] {
-  const never = Object.entries(sometimes).flatMap(([what, count]) => (count === 0 ? what : []));
-  return never.length === 0 ? [] : [`It never happened that ${never.join(', or that ')}.`];
+function coverageLines({ sometimes }: Exploration): string[] {
+  const missed = Object.entries(sometimes).flatMap(([name, count]) => (count === 0 ? name : []));
+  return missed.length === 0 ? [] : [`It never happened that ${missed.join(', or that ')}.`];
 }
 
 /** Formats an integer with thousands separators. */
-function counted(count: number): string {
+function formatCount(count: number): string {
   return String(count).replaceAll(/\B(?=(\d{3})+$)/gu, ',');
 }

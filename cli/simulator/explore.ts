@@ -27,16 +27,16 @@ export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
  * Prints the result, with exit code 1 for a violation. Rejects with a `Refusal` for a bad prefix.
  */
 export async function explore(options: ExploreOptions): Promise<void> {
-  const exploration = explored(options);
+  const exploration = runExploration(options);
   if (options.json === true) console.log(JSON.stringify(explorationDocument(exploration)));
   else for (const line of explorationLines(exploration)) console.log(line);
   process.exitCode = exploration.violation === undefined ? 0 : 1;
 }
 
-function explored(options: ExploreOptions): Exploration {
+function runExploration(options: ExploreOptions): Exploration {
   const { servers, prefix: file, slowDisk, seconds, json: _, ...bounds } = options;
   const prefix = file === undefined ? [] : inputText(file).split('\n');
-  const place = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
+  const statusLine = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
   try {
     return search({
       servers,
@@ -44,12 +44,12 @@ function explored(options: ExploreOptions): Exploration {
       disk: slowDisk === true ? 'slow' : 'instant',
       bounds: { ...bounds, milliseconds: seconds * 1_000 },
       nowMs: () => performance.now(),
-      onDepth: (progress) => place?.draw([depthLine(progress)]),
+      onDepth: (progress) => statusLine?.draw([depthLine(progress)]),
     });
   } catch (error) {
     if (!(error instanceof PrefixError)) throw error;
     throw new Refusal(`${file}: ${error.message}`, { exitCode: 2, cause: error });
   } finally {
-    place?.draw([]);
+    statusLine?.draw([]);
   }
 }

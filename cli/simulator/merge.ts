@@ -13,8 +13,8 @@ import {
   verdictCodes,
   violationLines,
 } from './campaignReport.js';
-import { isTried } from './campaignScope.js';
-import { scopeTogether } from './scopeTogether.js';
+import { checkCoverage } from './campaignScope.js';
+import { combinedScope } from './scopeTogether.js';
 
 export interface MergeOptions {
   readonly json?: boolean;
@@ -26,17 +26,17 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
     const text = inputText(file);
     return understood(() => parseJson(text, resultSchema, inputName(file))) as CampaignResult;
   });
-  const scope = scopeTogether(files.map(inputName), results);
-  const together = merged(results.map(campaignOf));
+  const scope = combinedScope(files.map(inputName), results);
+  const combined = merged(results.map(campaignOf));
   const wallMs = results.reduce((sum, result) => sum + result.wallMs, 0);
-  if (json === true) console.log(JSON.stringify(campaignResult(together, wallMs, scope)));
+  if (json === true) console.log(JSON.stringify(campaignResult(combined, wallMs, scope)));
   else {
-    for (const line of campaignLines(together, wallMs)) console.log(line);
-    const failure = clearest(together);
+    for (const line of campaignLines(combined, wallMs)) console.log(line);
+    const failure = clearest(combined);
     if (failure !== undefined)
       for (const line of violationLines(failure.violation)) console.log(line);
   }
-  process.exitCode = isTried(together, scope)
-    ? verdictCode(Object.keys(together.broken))
+  process.exitCode = checkCoverage(combined, scope)
+    ? verdictCode(Object.keys(combined.broken))
     : verdictCodes.broken;
 }

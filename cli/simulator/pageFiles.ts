@@ -6,7 +6,7 @@ import { toHtml } from '../../sim/page/toHtml.js';
 import { toSvg } from '../../sim/page/toSvg.js';
 import { Refusal } from '../refusal.js';
 import { verdictCodes } from './campaignReport.js';
-import { triedFutures } from './triedFutures.js';
+import { runFutures } from './triedFutures.js';
 
 export interface PageFilesOptions {
   /** The path of the HTML page. */
@@ -24,29 +24,29 @@ export interface PageFilesOptions {
  * @throws Refusal if a file cannot be written, or `futures` is set without `html`
  */
 export async function writePageFiles(
-  one: Case,
+  testCase: Case,
   command: string,
   options: PageFilesOptions,
 ): Promise<void> {
   const { html, svg, futures: count, until } = options;
   if (count !== undefined && html === undefined) {
-    const line = '--futures are shown on the page: name a file for it with --html';
-    throw new Refusal(line, { exitCode: verdictCodes.badInput });
+    const message = '--futures are shown on the page: name a file for it with --html';
+    throw new Refusal(message, { exitCode: verdictCodes.badInput });
   }
   if (html === undefined && svg === undefined) return;
-  const film = filmCase(one, { until, guards: true });
-  const futures = count === undefined ? undefined : await triedFutures(film, count);
-  if (html !== undefined) write(html, toHtml(film, { command, futures }));
-  if (svg !== undefined) write(svg, toSvg(film));
+  const film = filmCase(testCase, { until, guards: true });
+  const futures = count === undefined ? undefined : await runFutures(film, count);
+  if (html !== undefined) writeOrRefuse(html, toHtml(film, { command, futures }));
+  if (svg !== undefined) writeOrRefuse(svg, toSvg(film));
 }
 
-function write(file: string, text: string): void {
+function writeOrRefuse(file: string, text: string): void {
   try {
     writeFileSync(file, text);
   } catch (error) {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
-    const why = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
-    const line = `${file}: ${why}; name a file that can be written`;
-    throw new Refusal(line, { exitCode: verdictCodes.badInput, cause: error });
+    const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
+    const message = `${file}: ${reason}; name a file that can be written`;
+    throw new Refusal(message, { exitCode: verdictCodes.badInput, cause: error });
   }
 }

@@ -20,20 +20,20 @@ export interface ReplayOptions extends PageFilesOptions {
 
 export async function replay(file: string, options: ReplayOptions): Promise<void> {
   const text = inputText(file);
-  const one = understood(() => parseSchedule(text, inputName(file)));
+  const testCase = understood(() => parseSchedule(text, inputName(file)));
   const { until, guards = false } = options;
-  await writePageFiles(one, `npx raftchart replay ${file}`, options);
-  const { run, trace, servers } = playForTrace(one, { until, guards });
+  await writePageFiles(testCase, `npx raftchart replay ${file}`, options);
+  const { run, trace, servers } = playForTrace(testCase, { until, guards });
   if (options.json === true) {
-    process.stdout.write(traceText({ seed: one.seed, servers }, trace));
-    console.log(JSON.stringify({ type: 'result', ...runResult(one.seed, run) }));
+    process.stdout.write(traceText({ seed: testCase.seed, servers }, trace));
+    console.log(JSON.stringify({ type: 'result', ...runResult(testCase.seed, run) }));
   } else {
     for (const line of spaceTime(servers, trace, { linesMax: options.lines })) console.log(line);
     for (const line of ['', ...runLines(run)]) console.log(line);
   }
-  process.exitCode = verdictCode(lawsOf(run));
+  process.exitCode = verdictCode(violatedLaws(run));
 }
 
-function lawsOf({ violations }: Run): string[] {
+function violatedLaws({ violations }: Run): string[] {
   return violations.map(({ law }) => law);
 }

@@ -20,15 +20,15 @@ afterEach(() => {
 });
 
 /** Runs a command to its end. */
-async function run(folder: string, ...words: string[]) {
-  const command = new CommandRun(folder, words);
+async function run(folder: string, ...args: string[]) {
+  const command = new CommandRun(folder, args);
   const code = await command.ended;
   const { stdout, stderr } = command;
   return { code, stdout, stderr };
 }
 
 /** A schedule in which a follower loses acknowledged entries, and then the leader is cut off. */
-const forgetful = JSON.stringify({
+const staleDiskSchedule = JSON.stringify({
   servers: 3,
   windows: [
     { at: 700, dur: 500, fault: { kind: 'restoreCopy', server: 1 } },
@@ -41,10 +41,10 @@ const forgetful = JSON.stringify({
 describe('raftchart simulate', () => {
   it('reports its runs, and is deterministic for a seed', async () => {
     const folder = newFolder();
-    const words = ['simulate', '--runs', '3', '--seed', '3', '--json'];
-    const [one, other] = [await run(folder, ...words), await run(folder, ...words)];
-    expect(one.code).toBe(0);
-    const [first, second] = [one, other].map(({ stdout }) => JSON.parse(stdout));
+    const args = ['simulate', '--runs', '3', '--seed', '3', '--json'];
+    const [firstRun, secondRun] = [await run(folder, ...args), await run(folder, ...args)];
+    expect(firstRun.code).toBe(0);
+    const [first, second] = [firstRun, secondRun].map(({ stdout }) => JSON.parse(stdout));
     expect(first).toMatchObject({ ok: true, seed: 3, runs: 3, violations: [] });
     expect({ ...second, wallMs: 0 }).toEqual({ ...first, wallMs: 0 });
     const text = await run(folder, 'simulate', '--runs', '3', '--seed', '3');
@@ -54,21 +54,21 @@ describe('raftchart simulate', () => {
 
   it.runIf(triesAll)('can be split into shards that merge to the same result', async () => {
     const folder = newFolder();
-    const words = ['simulate', '--runs', '3', '--seed', '3', '--json'];
-    const whole = await run(folder, ...words);
+    const args = ['simulate', '--runs', '3', '--seed', '3', '--json'];
+    const unsharded = await run(folder, ...args);
     for (const shard of ['0/2', '1/2']) {
-      const { stdout } = await run(folder, ...words, '--shard', shard);
+      const { stdout } = await run(folder, ...args, '--shard', shard);
       writeFileSync(path.join(folder, `${shard[0]}.json`), stdout);
     }
     const merged = await run(folder, 'merge', '0.json', '1.json', '--json');
     expect(merged.code).toBe(0);
-    const [expected, got] = [whole, merged].map(({ stdout }) => JSON.parse(stdout));
-    expect({ ...got, wallMs: 0 }).toEqual({ ...expected, wallMs: 0 });
+    const [expected, actual] = [unsharded, merged].map(({ stdout }) => JSON.parse(stdout));
+    expect({ ...actual, wallMs: 0 }).toEqual({ ...expected, wallMs: 0 });
   });
 
   it('shows a minimized violation, its diagram and its replay command', async () => {
     const folder = newFolder();
-    writeFileSync(path.join(folder, 'forgetful.json'), forgetful);
+    writeFileSync(path.join(folder, 'forgetful.json'), staleDiskSchedule);
     const found = await run(
       folder,
       'simulate',
@@ -96,13 +96,13 @@ describe('raftchart simulate', () => {
     ]);
     const page = readFileSync(path.join(out, 'page.html'), 'utf8');
     expect(page).toContain('"futures":{"of":1,"moments":');
-    const again = await run(folder, ...replay!.split(' '), '--json');
-    expect(again.code).toBe(1);
-    const lines = again.stdout.trim().split('\n');
+    const replayed = await run(folder, ...replay!.split(' '), '--json');
+    expect(replayed.code).toBe(1);
+    const lines = replayed.stdout.trim().split('\n');
     expect(`${lines.slice(0, -1).join('\n')}\n`).toBe(
       readFileSync(path.join(out, 'trace.jsonl'), 'utf8'),
     );
-    expect(parseJsonLines(again.stdout, traceSchema, 'again')).toHaveLength(lines.length);
+    expect(parseJsonLines(replayed.stdout, traceSchema, 'again')).toHaveLength(lines.length);
     const result = JSON.parse(lines.at(-1)!);
     expect(found.stdout).toContain(result.violations[0].sentence);
   });
@@ -110,12 +110,12 @@ describe('raftchart simulate', () => {
   it('writes histories that check reads', async () => {
     const folder = newFolder();
     const add = { client: 0, input: { type: 'add', value: 3 }, called: 1, outcome: 'done' };
-    const checked = async (output: number) => {
+    const exitCodeFor = async (output: number) => {
       const lines = `${JSON.stringify({ ...add, output, returned: 2 })}\n`;
       writeFileSync(path.join(folder, 'history.jsonl'), lines);
       return (await run(folder, 'check', 'history.jsonl', '--model', 'sum')).code;
     };
-    expect([await checked(3), await checked(4)]).toEqual([0, 1]);
+    expect([await exitCodeFor(3), await exitCodeFor(4)]).toEqual([0, 1]);
   });
 
   it('rejects bad input in one line with its location, with exit code 2', async () => {
@@ -129,10 +129,10 @@ describe('raftchart simulate', () => {
       [['simulate', '--faults', 'rain'], '"rain" is no kind of fault'],
       [['simulate', '--shard', '4/4'], 'Give the number of a part'],
     ];
-    for (const [words, said] of sampleOf(bad, 2)) {
-      const { code, stderr, stdout } = await run(folder, ...words);
+    for (const [args, message] of sampleOf(bad, 2)) {
+      const { code, stderr, stdout } = await run(folder, ...args);
       expect([code, stdout]).toEqual([2, '']);
-      expect(stderr).toContain(said);
+      expect(stderr).toContain(message);
       expect(stderr.trim().split('\n')).toHaveLength(1);
     }
     expect(existsSync(path.join(folder, 'raftchart-failures'))).toBe(false);

@@ -7,13 +7,13 @@ import { simulate } from './simulate.js';
 
 let folder = '';
 let printed: string[] = [];
-let said: string[] = [];
+let errors: string[] = [];
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'simulate-'));
-  [printed, said] = [[], []];
+  [printed, errors] = [[], []];
   vi.spyOn(console, 'log').mockImplementation((line: string) => void printed.push(line));
-  vi.spyOn(console, 'error').mockImplementation((line: string) => void said.push(line));
+  vi.spyOn(console, 'error').mockImplementation((line: string) => void errors.push(line));
 });
 
 afterEach(() => {
@@ -23,7 +23,7 @@ afterEach(() => {
 });
 
 /** A schedule that restores a stale copy of a disk, which violates an invariant. */
-const forgetful = {
+const staleDiskSchedule = {
   servers: 3,
   forMs: 1_000,
   windows: [
@@ -40,13 +40,13 @@ function fileOf(schedule: object): string {
 
 describe('a failure that was found', () => {
   it('is printed even if its report cannot be written', async () => {
-    const schedule = fileOf(forgetful);
+    const schedule = fileOf(staleDiskSchedule);
     const options = { schedule, runs: 1, seed: 1, out: schedule, futures: 0 };
     await simulate(options);
     expect(process.exitCode).toBe(1);
     expect(printed).toContain('Found by run 0.');
     expect(printed.join('\n')).toContain('"kind":"restoreCopy"');
-    const failures = said.filter((line) => line.startsWith('raftchart:'));
+    const failures = errors.filter((line) => line.startsWith('raftchart:'));
     expect(failures).toHaveLength(1);
     expect(failures[0]).toMatch(/^raftchart: cannot write the failure report: .*--out$/u);
     printed = [];
@@ -68,7 +68,7 @@ describe('a campaign', () => {
     process.emit('SIGINT');
     await simulated;
     // Progress is printed every ten seconds, and the campaign ended before that.
-    expect(said).toEqual([]);
+    expect(errors).toEqual([]);
     expect(JSON.parse(printed.join('\n'))).toMatchObject({ ok: true, violations: [] });
     expect(process.exitCode).toBe(0);
   });

@@ -34,8 +34,8 @@ import {
   verdictCode,
   verdictCodes,
 } from './campaignReport.js';
-import { isTried, type Shard, scopeOf } from './campaignScope.js';
-import { triedFutures } from './triedFutures.js';
+import { checkCoverage, type Shard, scopeOf } from './campaignScope.js';
+import { runFutures } from './triedFutures.js';
 
 export interface SimulateOptions {
   readonly seed?: number;
@@ -58,53 +58,53 @@ export interface SimulateOptions {
 /**
  * How often to yield to the event loop, and to print progress if stderr is not a terminal, in ms.
  */
-const turnMs = 250;
-const sayMs = 10_000;
+const yieldIntervalMs = 250;
+const progressIntervalMs = 10_000;
 
 export async function simulate(options: SimulateOptions): Promise<void> {
   const seed = options.seed ?? clockSeed();
   const startedMs = performance.now();
-  const given = scheduleOf(options);
-  const scope = scopeOf(options, given);
-  const steps = stepsOf(options, seed, given);
+  const fixedSchedule = scheduleOf(options);
+  const scope = scopeOf(options, fixedSchedule);
+  const steps = createCampaign(options, seed, fixedSchedule);
   let isInterrupted = false;
   const interrupt = () => {
     isInterrupted = true;
   };
   process.once('SIGINT', interrupt);
-  const isEnded = () => isInterrupted;
-  const result = await watched(steps, options, { startedMs, isEnded });
+  const shouldStop = () => isInterrupted;
+  const result = await runWithProgress(steps, options, { startedMs, shouldStop });
   const wallMs = performance.now() - startedMs;
   const failure = clearest(result);
   const film = failure && filmCase(failure.case);
   const futures =
-    film && options.futures > 0 ? await triedFutures(film, options.futures, isEnded) : undefined;
+    film && options.futures > 0 ? await runFutures(film, options.futures, shouldStop) : undefined;
   process.off('SIGINT', interrupt);
-  const folder = failure && written(failure, film!, futures, options.out);
+  const folder = failure && writeFailure(failure, film!, futures, options.out);
   if (options.json === true) console.log(JSON.stringify(campaignResult(result, wallMs, scope)));
   else {
     for (const line of campaignLines(result, wallMs)) console.log(line);
-    if (failure !== undefined) shown(failure, film!, folder!);
+    if (failure !== undefined) printFailure(failure, film!, folder!);
   }
-  if (folder instanceof Error) console.error(`raftchart: ${unwritten(folder)}`);
-  process.exitCode = isTried(result, scope)
+  if (folder instanceof Error) console.error(`raftchart: ${writeErrorText(folder)}`);
+  process.exitCode = checkCoverage(result, scope)
     ? verdictCode(Object.keys(result.broken))
     : verdictCodes.broken;
 }
 
 /** Creates the campaign. Each step of the generator is one run. */
-function stepsOf(
+function createCampaign(
   { runs, shard, servers, faults }: SimulateOptions,
   seed: number,
-  given: Schedule<number> | undefined,
+  fixedSchedule: Schedule<number> | undefined,
 ): Generator<Campaign, Campaign, void> {
   const counter = new TransitionCounter();
-  const counting = countedBy(counter);
+  const playOptions = countedBy(counter);
   return campaign({
-    schedules: given
-      ? always(given)
+    schedules: fixedSchedule
+      ? always(fixedSchedule)
       : schedules({ ...(servers && { servers }), ...(faults && { faults }) }),
-    play: (one) => play(one, counting),
+    play: (testCase) => play(testCase, playOptions),
     transitions: () => counter.result,
     runs,
     seed,
@@ -120,31 +120,31 @@ function scheduleOf({ schedule }: SimulateOptions): Schedule<number> | undefined
 }
 
 /** Runs the campaign and shows its progress. Ends early at the time limit or on Ctrl-C. */
-async function watched(
+async function runWithProgress(
   steps: Generator<Campaign, Campaign, void>,
   { runs, minutes = Number.POSITIVE_INFINITY, shard = { index: 0, of: 1 } }: SimulateOptions,
-  { startedMs, isEnded }: { readonly startedMs: number; readonly isEnded: () => boolean },
+  { startedMs, shouldStop }: { readonly startedMs: number; readonly shouldStop: () => boolean },
 ): Promise<Campaign> {
-  const place = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
-  const ofAll = Math.ceil((runs - shard.index) / shard.of);
-  let [heardMs, shownMs] = [startedMs, startedMs];
+  const statusLine = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
+  const shardRuns = Math.ceil((runs - shard.index) / shard.of);
+  let [yieldedMs, shownMs] = [startedMs, startedMs];
   for (;;) {
     const { value, done } = steps.next();
     const nowMs = performance.now();
-    const isOver = isEnded() || value.virtualMs >= minutes * 60_000;
+    const isOver = shouldStop() || value.virtualMs >= minutes * 60_000;
     if (done === true || isOver) {
-      place?.draw([]);
+      statusLine?.draw([]);
       return value;
     }
-    if (nowMs - heardMs < turnMs) continue;
-    heardMs = nowMs;
+    if (nowMs - yieldedMs < yieldIntervalMs) continue;
+    yieldedMs = nowMs;
     // Yield, so that the SIGINT handler can run.
     await new Promise(setImmediate);
-    if (place === undefined && nowMs - shownMs < sayMs) continue;
+    if (statusLine === undefined && nowMs - shownMs < progressIntervalMs) continue;
     shownMs = nowMs;
-    const line = progressLine(value, ofAll, nowMs - startedMs);
-    if (place === undefined) console.error(line);
-    else place.draw([line.slice(0, place.width)]);
+    const line = progressLine(value, shardRuns, nowMs - startedMs);
+    if (statusLine === undefined) console.error(line);
+    else statusLine.draw([line.slice(0, statusLine.width)]);
   }
 }
 
@@ -152,22 +152,22 @@ async function watched(
  * Writes the report of a failure: schedule, trace, history, page and diagram. Returns the folder,
  * or the error that prevented writing it.
  */
-function written(
-  { run, violation, case: one }: Failure,
+function writeFailure(
+  { run, violation, case: testCase }: Failure,
   film: Film,
   futures: Futures | undefined,
   out: string,
 ): string | Error {
-  const folder = path.join(out, reportName(violation.law, one.seed, run));
+  const folder = path.join(out, reportName(violation.law, testCase.seed, run));
   const command = `npx raftchart replay ${folder}/schedule.json`;
   return writeReport(folder, failureReport(film, { command, futures, isSum: true }));
 }
 
-function unwritten({ message }: Error): string {
+function writeErrorText({ message }: Error): string {
   return oneLine(`cannot write the failure report: ${message}; name another folder with --out`);
 }
 
-function shown(failure: Failure, { trace, servers }: Film, folder: string | Error): void {
+function printFailure(failure: Failure, { trace, servers }: Film, folder: string | Error): void {
   const lines = [
     '',
     ...failureLines(failure, folder),

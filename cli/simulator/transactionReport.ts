@@ -5,10 +5,10 @@ import { listText, type Transaction } from '../../sim/transactions/transaction.j
 import { countText } from '../terminal/countText.js';
 
 /** Maximum length of a displayed transaction. */
-const lineLengthMax = 100;
+const transactionLengthMax = 100;
 
 /** Describes each kind of dependency between a transaction and the next one in the cycle. */
-const reasons: Readonly<Record<Why, (key: string) => string>> = {
+const dependencyTexts: Readonly<Record<Why, (key: string) => string>> = {
   'written over': (key) => `the next one appended to ${key} after it`,
   read: (key) => `the next one saw what it appended to ${key}`,
   'not seen': (key) => `it did not see what the next one appended to ${key}`,
@@ -26,11 +26,14 @@ export function transactionReport(
   if (witness.length === 0) return [`violated: ${anomaly}: ${explanation}`];
   return [
     `violated: ${anomaly}. Each of these comes before the next, and the last before the first:`,
-    ...witness.flatMap(({ transaction, why, key = '' }, i) => {
+    ...witness.flatMap(({ transaction, why: dependency, key = '' }, i) => {
       const isLast = i === witness.length - 1;
-      const reason = reasons[why](key).replace('the next one', isLast ? 'the first one' : '$&');
+      const reason = dependencyTexts[dependency](key).replace(
+        'the next one',
+        isLast ? 'the first one' : '$&',
+      );
       return [
-        `  ${i === 0 ? '┌▶' : '│ '} ${textOf(history[transaction]!, transaction)}`,
+        `  ${i === 0 ? '┌▶' : '│ '} ${transactionText(history[transaction]!, transaction)}`,
         `  │    ↓ ${reason}`,
       ];
     }),
@@ -38,11 +41,14 @@ export function transactionReport(
   ];
 }
 
-function textOf({ client, input, output }: Transaction, place: number): string {
+function transactionText({ client, input, output }: Transaction, index: number): string {
   const steps = input.steps.map((step, i) => {
     if (step.type === 'append') return `append ${step.value} to ${step.key}`;
     const read = output?.[i];
     return `read ${step.key}${Array.isArray(read) ? ` ${listText(read)}` : ''}`;
   });
-  return oneLine(`transaction ${place + 1}, client ${client}: ${steps.join(', ')}`, lineLengthMax);
+  return oneLine(
+    `transaction ${index + 1}, client ${client}: ${steps.join(', ')}`,
+    transactionLengthMax,
+  );
 }

@@ -4,7 +4,7 @@
  */
 
 /** What each action applies to. The position in this list is the action's code. */
-const meanings = {
+const actionTargets = {
   /** A server's election timer fires, and it starts a pre-vote. */
   Timeout: 'of a server',
   /** A server crashes and restarts from its durable state. */
@@ -25,27 +25,27 @@ const meanings = {
   DropMessage: 'of a message',
 } as const;
 
-export type ActionName = keyof typeof meanings;
+export type ActionName = keyof typeof actionTargets;
 
-const names = Object.keys(meanings) as ActionName[];
+const actionNames = Object.keys(actionTargets) as ActionName[];
 
 /** Upper bound on the index of a server or message. */
-const places = 65_536;
+const indexLimit = 65_536;
 
 /** Encodes an action on the server or in-flight message at `index`. */
-export function actionAt(name: ActionName, place: number): number {
-  return names.indexOf(name) * places + place;
+export function encodeAction(name: ActionName, index: number): number {
+  return actionNames.indexOf(name) * indexLimit + index;
 }
 
-export function nameOf(action: number): ActionName {
-  return names[Math.floor(action / places)]!;
+export function actionNameOf(action: number): ActionName {
+  return actionNames[Math.floor(action / indexLimit)]!;
 }
 
-export function placeOf(action: number): number {
-  return action % places;
+export function actionIndexOf(action: number): number {
+  return action % indexLimit;
 }
 
 /** Whether the action applies to a message rather than to a server. */
-export function isOfMessage(name: ActionName): boolean {
-  return meanings[name] === 'of a message';
+export function isMessageAction(name: ActionName): boolean {
+  return actionTargets[name] === 'of a message';
 }

@@ -40,7 +40,7 @@ export const defaultBounds: Bounds = {
 };
 
 /** The bounds that prune individual states instead of ending the search. */
-export type CutName = 'newTerms' | 'newEntries' | 'messages';
+export type PruningBound = 'newTerms' | 'newEntries' | 'messages';
 
 /** No limits, for replaying a prefix. */
 export const noBounds = Object.fromEntries(

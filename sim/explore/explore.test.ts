@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../../actors/founding.js';
-import { server as shipped } from '../../machines/server.js';
+import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { defaultBounds } from './bounds.js';
 import { explore } from './explore.js';
-import { founded, ServerSteps } from './exploredServer.js';
+import { bootstrappedState, ServerStepper } from './exploredServer.js';
 import { factOfMessage, factsOfHistory, factsOfServer } from './fact.js';
 import { Fingerprints, permutationsOf } from './fingerprint.js';
 import { noHistory } from './history.js';
-import { type World, Worlds } from './worlds.js';
+import { type ClusterState, StateSpace } from './worlds.js';
 
 /** Bounds that are small enough to be exhausted quickly. */
-const small = { newTerms: 1, newEntries: 0, messages: 6 };
+const smallBounds = { newTerms: 1, newEntries: 0, messages: 6 };
 
 const election = [
   'Timeout S1',
@@ -22,19 +22,22 @@ const election = [
 ];
 
 /** Returns a canonical text for a state: its facts under the permutation that sorts first. */
-function kindOf(worlds: Worlds, { servers, letters, history }: World): string {
-  const { steps, histories, ids } = worlds;
+function canonicalText(
+  stateSpace: StateSpace,
+  { servers, messages, history }: ClusterState,
+): string {
+  const { steps, histories, ids } = stateSpace;
   const facts = [
     ...servers.flatMap((server) => factsOfServer(steps.servers.values[server]!)),
-    ...letters
-      .map((letter) => steps.letters.values[letter]!)
-      .map((one) => factOfMessage(ids[one.to]!, one.message)),
+    ...messages
+      .map((envelopeId) => steps.envelopes.values[envelopeId]!)
+      .map((envelope) => factOfMessage(ids[envelope.to]!, envelope.message)),
     ...factsOfHistory(histories.values[history]!),
   ];
   const texts = permutationsOf(ids).map((order) => {
     const nameOf = (id: string | undefined) => id && order[ids.indexOf(id)];
     return facts
-      .map(({ says, of, and }) => `${says} ${nameOf(of)} ${nameOf(and)}`)
+      .map(({ text: says, subject: of, object: and }) => `${says} ${nameOf(of)} ${nameOf(and)}`)
       .sort()
       .join();
   });
@@ -42,39 +45,42 @@ function kindOf(worlds: Worlds, { servers, letters, history }: World): string {
 }
 
 /** A naive breadth-first search. Counts the states, and their classes under symmetry. */
-function countPlainly(servers: number, bounds: Partial<typeof defaultBounds>) {
+function countNaively(servers: number, bounds: Partial<typeof defaultBounds>) {
   const ids = ['S1', 'S2', 'S3'].slice(0, servers);
-  const steps = new ServerSteps(shipped, defaultSettings, 'instant');
+  const steps = new ServerStepper(productionMachine, defaultSettings, 'instant');
   const fingerprints = new Fingerprints(ids, true);
-  const worlds = new Worlds(ids, steps, fingerprints);
-  const first = founded(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
+  const stateSpace = new StateSpace(ids, steps, fingerprints);
+  const first = bootstrappedState(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
   const reached = ids.map((id) => ({ server: steps.restart(id, first), sends: [] }));
-  const start = worlds.bounded(worlds.worldOf(reached, noHistory), { ...defaultBounds, ...bounds });
-  const textOf = ({ servers: parts, letters, history }: World) =>
-    JSON.stringify([parts, [...letters].sort((a, b) => a - b), history]);
+  const start = stateSpace.bounded(stateSpace.stateOf(reached, noHistory), {
+    ...defaultBounds,
+    ...bounds,
+  });
+  const textOf = ({ servers: parts, messages, history }: ClusterState) =>
+    JSON.stringify([parts, [...messages].sort((a, b) => a - b), history]);
   const seen = new Map([[textOf(start), start]]);
-  for (const world of seen.values()) {
-    for (const action of worlds.actionsOf(world)) {
-      const successor = worlds.successor(world, action);
+  for (const state of seen.values()) {
+    for (const action of stateSpace.actionsOf(state)) {
+      const successor = stateSpace.successor(state, action);
       if (!('world' in successor)) continue;
-      const text = textOf(successor.world);
-      if (!seen.has(text)) seen.set(text, successor.world);
+      const text = textOf(successor.state);
+      if (!seen.has(text)) seen.set(text, successor.state);
     }
   }
-  const kinds = new Set([...seen.values()].map((world) => kindOf(worlds, world)));
+  const kinds = new Set([...seen.values()].map((state) => canonicalText(stateSpace, state)));
   return { worlds: seen.size, kinds: kinds.size };
 }
 
 describe('an exploration', () => {
   it('visits every state within its bounds, and each symmetry class once', () => {
-    const plain = countPlainly(3, { ...small, messages: 4 });
-    const bounds = { ...small, messages: 4 };
-    const without = explore({ bounds, symmetry: false });
-    const within = explore({ bounds });
-    expect(without.end).toBe('exhausted');
-    expect(without.states).toBe(plain.worlds);
-    expect(within.states).toBe(plain.kinds);
-    expect(within.states).toBeLessThan(without.states / 4);
+    const naive = countNaively(3, { ...smallBounds, messages: 4 });
+    const bounds = { ...smallBounds, messages: 4 };
+    const withoutSymmetry = explore({ bounds, symmetry: false });
+    const withSymmetry = explore({ bounds });
+    expect(withoutSymmetry.end).toBe('exhausted');
+    expect(withoutSymmetry.states).toBe(naive.worlds);
+    expect(withSymmetry.states).toBe(naive.kinds);
+    expect(withSymmetry.states).toBeLessThan(withoutSymmetry.states / 4);
   });
 
   it('reaches elections and commits without a violation', () => {
@@ -89,10 +95,13 @@ describe('an exploration', () => {
   });
 
   it('reports the bound that ended it, and the bounds that pruned states', () => {
-    const { end, cuts } = explore({ bounds: small });
+    const { end, cuts } = explore({ bounds: smallBounds });
     expect(end).toBe('exhausted');
     expect(Object.keys(cuts).sort()).toEqual(['messages', 'newEntries', 'newTerms']);
-    expect(explore({ bounds: { ...small, depth: 3 } })).toMatchObject({ end: 'depth', depth: 3 });
+    expect(explore({ bounds: { ...smallBounds, depth: 3 } })).toMatchObject({
+      end: 'depth',
+      depth: 3,
+    });
     expect(explore({ bounds: { states: 100 } }).end).toBe('states');
     let nowMs = 0;
     const slow = explore({ bounds: { milliseconds: 5 }, nowMs: () => nowMs++ });
@@ -101,7 +110,7 @@ describe('an exploration', () => {
   });
 
   it('is deterministic', () => {
-    expect(explore({ bounds: small })).toEqual(explore({ bounds: small }));
+    expect(explore({ bounds: smallBounds })).toEqual(explore({ bounds: smallBounds }));
   });
 
   it('returns a shortest counterexample, which can be replayed as a prefix', () => {

@@ -20,20 +20,25 @@
  * would hide a state. Snapshots, reads, leases and liveness are not explored.
  */
 import { firstEntry } from '../../actors/founding.js';
-import { server as shipped } from '../../machines/server.js';
+import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings, type Settings } from '../../machines/settings.js';
 import type { ServerView } from '../run.js';
-import { type Bounds, type CutName, defaultBounds } from './bounds.js';
-import { type DiskSpeed, founded, type Reached, ServerSteps } from './exploredServer.js';
-import { figureThree, type WorldLaw } from './figureThree.js';
+import { type Bounds, defaultBounds, type PruningBound } from './bounds.js';
+import {
+  bootstrappedState,
+  type DiskSpeed,
+  ServerStepper,
+  type ServerStepResult,
+} from './exploredServer.js';
+import { figureThreeInvariants, type StateInvariant } from './figureThree.js';
 import { Fingerprints } from './fingerprint.js';
-import { historyKnownTo } from './history.js';
+import { historyFromSnapshots } from './history.js';
 import { followPrefix } from './prefix.js';
-import { type End, type Progress, Search } from './search.js';
-import { sometimesOf } from './sometimes.js';
-import { timeless } from './timeless.js';
+import { BreadthFirstSearch, type SearchEnd, type SearchProgress } from './search.js';
+import { coverageOf } from './sometimes.js';
+import { withoutTimes } from './timeless.js';
 import { traceOf } from './trace.js';
-import { Worlds } from './worlds.js';
+import { StateSpace } from './worlds.js';
 
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */
@@ -50,14 +55,14 @@ export interface ExploreOptions {
   /** Whether states that differ only by a permutation of the servers count as one. Default true. */
   readonly symmetry?: boolean | undefined;
   /** The invariants to check. Default: those of Figure 3. */
-  readonly laws?: readonly WorldLaw[] | undefined;
+  readonly laws?: readonly StateInvariant[] | undefined;
   readonly settings?: Partial<Settings> | undefined;
   /** Replaces the server statechart, for mutation testing. */
-  readonly machine?: typeof shipped | undefined;
+  readonly machine?: typeof productionMachine | undefined;
   /** A clock, in ms. Without one there is no time limit, and no rate is measured. */
   readonly nowMs?: (() => number) | undefined;
   /** Called after each depth is complete. */
-  readonly onDepth?: ((progress: Progress) => void) | undefined;
+  readonly onDepth?: ((progress: SearchProgress) => void) | undefined;
 }
 
 /** A violated invariant and its counterexample. */
@@ -70,9 +75,9 @@ export interface Violation {
 
 export interface Exploration {
   /** Why the search ended. */
-  readonly end: End;
+  readonly end: SearchEnd;
   /** The number of successors that each bound pruned. Bounds that pruned none are omitted. */
-  readonly cuts: Readonly<Partial<Record<CutName, number>>>;
+  readonly cuts: Readonly<Partial<Record<PruningBound, number>>>;
   readonly violation: Violation | undefined;
   /** The number of distinct states, and of the actions taken to find them. */
   readonly states: number;
@@ -98,62 +103,65 @@ export interface Exploration {
  * @throws RangeError if there are more than five servers, or one in `from` is down
  */
 export function explore(options: ExploreOptions): Exploration {
-  const { laws = figureThree, nowMs = () => 0, onDepth = () => {} } = options;
+  const { laws = figureThreeInvariants, nowMs = () => 0, onDepth = () => {} } = options;
   const bounds = { ...defaultBounds, ...options.bounds };
   const startMs = nowMs();
-  const { worlds, first } = firstWorld(options, bounds);
-  const search = new Search({ worlds, bounds, laws, nowMs, onDepth });
-  const end = search.run(first);
+  const { stateSpace, first: initial } = initialState(options, bounds);
+  const search = new BreadthFirstSearch({ stateSpace, bounds, laws, nowMs, onDepth });
+  const end = search.run(initial);
   const milliseconds = nowMs() - startMs;
-  const { broken, states } = search;
+  const { counterexample: broken, states } = search;
   return {
     end,
     cuts: Object.fromEntries(Object.entries(search.cuts).filter(([, count]) => count > 0)),
     violation: broken && {
       law: broken.law,
       detail: broken.detail,
-      trace: traceOf(worlds, first, broken.path),
+      trace: traceOf(stateSpace, initial, broken.path),
     },
     states,
     steps: search.steps,
     depth: search.depth,
     milliseconds,
     statesPerSecond: milliseconds === 0 ? 0 : Math.round((states * 1_000) / milliseconds),
-    serverStates: worlds.steps.servers.values.length,
-    messages: worlds.steps.letters.values.length,
+    serverStates: stateSpace.steps.servers.values.length,
+    messages: stateSpace.steps.envelopes.values.length,
     tableBytes: search.tableBytes,
     frontierBytes: search.frontierBytes,
-    sometimes: sometimesOf(worlds),
+    sometimes: coverageOf(stateSpace),
   };
 }
 
 /** Returns the state after the prefix, whose actions do not count against the bounds. */
-function firstWorld(options: ExploreOptions, bounds: Bounds) {
-  const { machine = shipped, disk = 'instant', prefix = [], from } = options;
+function initialState(options: ExploreOptions, bounds: Bounds) {
+  const { machine = productionMachine, disk = 'instant', prefix = [], from } = options;
   const settings = { ...defaultSettings, ...options.settings };
   const ids = from?.map(({ id }) => id) ?? idsOf(options.servers ?? 3);
-  const steps = new ServerSteps(machine, settings, disk);
+  const steps = new ServerStepper(machine, settings, disk);
   const fingerprints = new Fingerprints(ids, options.symmetry ?? true);
-  const worlds = new Worlds(ids, steps, fingerprints);
+  const stateSpace = new StateSpace(ids, steps, fingerprints);
   const servers = from === undefined ? newServers(steps, ids) : runningServers(steps, from);
-  const history = historyKnownTo(servers.map(({ server }) => server.snapshot));
-  const beginning = worlds.worldOf(servers, history);
-  const first = worlds.bounded(followPrefix(worlds, beginning, prefix), bounds);
-  return { worlds, first };
+  const history = historyFromSnapshots(servers.map(({ server }) => server.snapshot));
+  const beforePrefix = stateSpace.stateOf(servers, history);
+  const initial = stateSpace.bounded(followPrefix(stateSpace, beforePrefix, prefix), bounds);
+  return { stateSpace, initial };
 }
 
 function idsOf(servers: number): string[] {
   return Array.from({ length: servers }, (_, i) => `S${i + 1}`);
 }
 
-function newServers(steps: ServerSteps, ids: readonly string[]): Reached[] {
-  const first = firstEntry(Object.fromEntries(ids.map((id) => [id, ''])));
-  return ids.map((id) => ({ server: steps.restart(id, founded(first)), sends: [] }));
+function newServers(steps: ServerStepper, ids: readonly string[]): ServerStepResult[] {
+  const bootstrapEntry = firstEntry(Object.fromEntries(ids.map((id) => [id, ''])));
+  return ids.map((id) => ({
+    server: steps.restart(id, bootstrappedState(bootstrapEntry)),
+    sends: [],
+  }));
 }
 
-function runningServers(steps: ServerSteps, views: readonly ServerView[]): Reached[] {
+function runningServers(steps: ServerStepper, views: readonly ServerView[]): ServerStepResult[] {
   return views.map(({ id, snapshot }) => {
-    if (snapshot !== undefined) return steps.resume(timeless(snapshot));
+    if (snapshot !== undefined) return steps.resume(withoutTimes(snapshot));
     throw new RangeError(`${id} is down: choose a moment of the run at which every server is up`);
   });
 }

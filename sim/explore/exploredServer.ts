@@ -39,7 +39,7 @@ export interface ExploredServer {
 }
 
 /** A server after a step, and the messages that it sent. */
-export interface Reached {
+export interface ServerStepResult {
   readonly server: ExploredServer;
   readonly sends: readonly Send[];
 }
@@ -51,7 +51,7 @@ export interface Reached {
 export type DiskSpeed = 'instant' | 'slow';
 
 /** Computes the steps of explored servers, with one shared statechart. */
-export class ServerSteps {
+export class ServerStepper {
   readonly #machine: typeof server;
   readonly #settings: Settings;
   readonly #disk: DiskSpeed;
@@ -84,7 +84,7 @@ export class ServerSteps {
   }
 
   /** Takes over a running server, and treats all its writes as durable. */
-  resume(from: ServerSnapshot): Reached {
+  resume(from: ServerSnapshot): ServerStepResult {
     const { value, context } = from;
     const { id, currentTerm, votedFor, log, snapshot, writeNumber } = context;
     const durable = { currentTerm, votedFor, log, snapshot };
@@ -92,22 +92,22 @@ export class ServerSteps {
       { ...durable, id, settings: this.#settings, base: log.base, entries: [], nowMs: 0 },
       this.#machine,
     ).stepper;
-    const own = this.#machine.resolveState({ value, context } as never) as ServerSnapshot;
-    const done = { durable, durableNumber: writeNumber, writes: [], waiting: [] };
+    const resolved = this.#machine.resolveState({ value, context } as never) as ServerSnapshot;
+    const diskState = { durable, durableNumber: writeNumber, writes: [], waiting: [] };
     // The server may not have been notified of its latest write yet. A duplicate is harmless.
     const { lastIndex } = log;
-    return this.take(
-      { ...done, snapshot: own },
+    return this.step(
+      { ...diskState, snapshot: resolved },
       { type: 'persisted', number: writeNumber, lastIndex, atMs: 0 },
     );
   }
 
   /** Processes an event. A failed assertion of the statechart propagates to the caller. */
-  take(before: ExploredServer, event: ServerEvent): Reached {
-    const reached = this.#step(before, event);
-    if (this.#disk === 'slow') return reached;
-    let { server: after } = reached;
-    const sends = [...reached.sends];
+  step(before: ExploredServer, event: ServerEvent): ServerStepResult {
+    const result = this.#transition(before, event);
+    if (this.#disk === 'slow') return result;
+    let { server: after } = result;
+    const sends = [...result.sends];
     while (after.writes.length > 0) {
       const next = this.persisted(after);
       sends.push(...next.sends);
@@ -119,38 +119,41 @@ export class ServerSteps {
   /**
    * Makes the oldest pending write durable, notifies the server, and sends the waiting messages.
    */
-  persisted(before: ExploredServer): Reached {
+  persisted(before: ExploredServer): ServerStepResult {
     const [write, ...writes] = before.writes;
     const { number, lastIndex } = write!;
-    const durable = written(before.durable, write!);
-    const { server: after, sends } = this.#step(
+    const durable = applyWrite(before.durable, write!);
+    const { server: after, sends } = this.#transition(
       { ...before, durable, durableNumber: number, writes },
       { type: 'persisted', number, lastIndex, atMs: 0 },
     );
-    const isFree = (send: Send) => send.awaits <= number;
-    const waiting = after.waiting.filter((send) => !isFree(send));
-    return { server: { ...after, waiting }, sends: [...sends, ...after.waiting.filter(isFree)] };
+    const isReleased = (send: Send) => send.awaits <= number;
+    const waiting = after.waiting.filter((send) => !isReleased(send));
+    return {
+      server: { ...after, waiting },
+      sends: [...sends, ...after.waiting.filter(isReleased)],
+    };
   }
 
-  #step(before: ExploredServer, event: ServerEvent): Reached {
+  #transition(before: ExploredServer, event: ServerEvent): ServerStepResult {
     const stepper = this.#stepper!;
     stepper.resume(before.snapshot);
     const effects = stepper.step(event);
     const { snapshot } = stepper;
-    return performed({ ...before, snapshot }, effects);
+    return performEffects({ ...before, snapshot }, effects);
   }
 }
 
 /** Returns the durable state of a newly bootstrapped server. */
-export function founded(first: Entry): DurableState {
-  const log = Log.empty().append([first]);
-  return { currentTerm: first.term, votedFor: undefined, log, snapshot: noSnapshot };
+export function bootstrappedState(bootstrapEntry: Entry): DurableState {
+  const log = Log.empty().append([bootstrapEntry]);
+  return { currentTerm: bootstrapEntry.term, votedFor: undefined, log, snapshot: noSnapshot };
 }
 
 /**
  * Performs the writes and sends. Timers are driven by the search, and other effects are dropped.
  */
-function performed(server: ExploredServer, effects: readonly Effect[]): Reached {
+function performEffects(server: ExploredServer, effects: readonly Effect[]): ServerStepResult {
   const writes = [...server.writes];
   const waiting = [...server.waiting];
   const sends: Send[] = [];
@@ -163,7 +166,7 @@ function performed(server: ExploredServer, effects: readonly Effect[]): Reached 
   return { server: { ...server, writes, waiting }, sends };
 }
 
-function written(before: DurableState, write: Persist): DurableState {
+function applyWrite(before: DurableState, write: Persist): DurableState {
   const { currentTerm, votedFor, entries, base } = write;
   let log = base === undefined ? before.log : Log.empty(base);
   if (entries.length > 0) log = log.truncate(entries[0]!.index).append(entries);

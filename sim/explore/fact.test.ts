@@ -4,48 +4,53 @@ import { firstEntry } from '../../actors/founding.js';
 import { changeTo, settled } from '../../machines/change.js';
 import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';
-import { server as shipped } from '../../machines/server.js';
+import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { defaultBounds } from './bounds.js';
-import { type ExploredServer, founded, type Reached, ServerSteps } from './exploredServer.js';
+import {
+  bootstrappedState,
+  type ExploredServer,
+  ServerStepper,
+  type ServerStepResult,
+} from './exploredServer.js';
 import { type Fact, factOfMessage, factsOfServer } from './fact.js';
 import { Fingerprints } from './fingerprint.js';
 import { noHistory } from './history.js';
-import type { Letter } from './knownSteps.js';
-import { Worlds } from './worlds.js';
+import type { Envelope } from './knownSteps.js';
+import { StateSpace } from './worlds.js';
 
 const ids = ['S1', 'S2', 'S3'];
 const walks = 50;
-const stepsOfWalk = 120;
+const stepsPerWalk = 120;
 
 /** Collects the server states of random walks, grouped by equal facts. */
-function statesMet(disk: 'instant' | 'slow') {
-  const steps = new ServerSteps(shipped, defaultSettings, disk);
+function sampleStates(disk: 'instant' | 'slow') {
+  const steps = new ServerStepper(productionMachine, defaultSettings, disk);
   const fingerprints = new Fingerprints(ids, true);
-  const worlds = new Worlds(ids, steps, fingerprints);
-  const { servers } = worlds.steps;
-  const met = new Map<number, Map<string, ExploredServer>>();
-  const numberOf = servers.numberOf.bind(servers);
-  servers.numberOf = (server) => {
+  const stateSpace = new StateSpace(ids, steps, fingerprints);
+  const { servers } = stateSpace.steps;
+  const statesById = new Map<number, Map<string, ExploredServer>>();
+  const numberOf = servers.idOf.bind(servers);
+  servers.idOf = (server) => {
     const number = numberOf(server);
-    const same = met.get(number) ?? new Map<string, ExploredServer>();
-    if (same.size < 4) met.set(number, same.set(JSON.stringify(server), server));
+    const equivalent = statesById.get(number) ?? new Map<string, ExploredServer>();
+    if (equivalent.size < 4) statesById.set(number, equivalent.set(JSON.stringify(server), server));
     return number;
   };
-  const first = founded(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
+  const first = bootstrappedState(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
   const reached = ids.map((id) => ({ server: steps.restart(id, first), sends: [] }));
   const bounds = { ...defaultBounds, requests: 3, crashes: 2, stepDowns: 1, messages: 12 };
-  const start = worlds.bounded(worlds.worldOf(reached, noHistory), bounds);
-  for (let walk = 0, chosen = 1; walk < walks; walk++) {
-    let world = start;
-    for (let step = 0; step < stepsOfWalk; step++) {
-      const actions = worlds.actionsOf(world);
-      chosen = (Math.imul(chosen, 1_103_515_245) + 12_345) >>> 0;
-      const successor = worlds.successor(world, actions[(chosen >>> 8) % actions.length]!);
-      if ('world' in successor) ({ world } = successor);
+  const start = stateSpace.bounded(stateSpace.stateOf(reached, noHistory), bounds);
+  for (let walk = 0, random = 1; walk < walks; walk++) {
+    let state = start;
+    for (let step = 0; step < stepsPerWalk; step++) {
+      const actions = stateSpace.actionsOf(state);
+      random = (Math.imul(random, 1_103_515_245) + 12_345) >>> 0;
+      const successor = stateSpace.successor(state, actions[(random >>> 8) % actions.length]!);
+      if ('world' in successor) ({ state } = successor);
     }
   }
-  return { steps, met, letters: worlds.steps.letters.values };
+  return { steps, met: statesById, envelopes: stateSpace.steps.envelopes.values };
 }
 
 function textOf(facts: readonly Fact[]): string {
@@ -53,7 +58,7 @@ function textOf(facts: readonly Fact[]): string {
 }
 
 /** Returns the result of a step as text, or the error that it throws. */
-function outcomeOf(step: () => Reached): string {
+function outcomeOf(step: () => ServerStepResult): string {
   try {
     const { server, sends } = step();
     const sent = sends.map(({ to, message }) => factOfMessage(to, message));
@@ -64,16 +69,18 @@ function outcomeOf(step: () => Reached): string {
 }
 
 /** Returns the results of a sample of the events that a server can receive. */
-function outcomes(steps: ServerSteps, server: ExploredServer, letters: readonly Letter[]) {
+function outcomes(steps: ServerStepper, server: ExploredServer, envelopes: readonly Envelope[]) {
   const { id, currentTerm } = server.snapshot.context;
-  const news = letters.filter(({ to, message }) => ids[to] === id && message.term >= currentTerm);
-  const every = Math.ceil(news.length / 15);
-  const heard = news.filter((_, i) => i % every === 0).map(({ message }) => message);
+  const relevant = envelopes.filter(
+    ({ to, message }) => ids[to] === id && message.term >= currentTerm,
+  );
+  const stride = Math.ceil(relevant.length / 15);
+  const sampled = relevant.filter((_, i) => i % stride === 0).map(({ message }) => message);
   const restart = () => ({ server: steps.restart(id, server.durable), sends: [] });
   const timers = ['timer.election', 'timer.heartbeat'] as const;
   return [
-    ...heard.map((message) => outcomeOf(() => steps.take(server, message))),
-    ...timers.map((type) => outcomeOf(() => steps.take(server, { type, atMs: 0 }))),
+    ...sampled.map((message) => outcomeOf(() => steps.step(server, message))),
+    ...timers.map((type) => outcomeOf(() => steps.step(server, { type, atMs: 0 }))),
     outcomeOf(restart),
     ...(server.writes.length === 0 ? [] : [outcomeOf(() => steps.persisted(server))]),
   ];
@@ -82,13 +89,13 @@ function outcomes(steps: ServerSteps, server: ExploredServer, letters: readonly 
 describe('servers with equal facts', () => {
   for (const disk of ['instant', 'slow'] as const) {
     it(`behave the same for every event (${disk} disk)`, () => {
-      const { steps, met, letters } = statesMet(disk);
+      const { steps, met: statesById, envelopes } = sampleStates(disk);
       let compared = 0;
-      for (const same of met.values()) {
-        const [first, ...others] = same.values();
+      for (const equivalent of statesById.values()) {
+        const [first, ...others] = equivalent.values();
         if (others.length === 0) continue;
-        const expected = outcomes(steps, first!, letters);
-        for (const other of others) expect(outcomes(steps, other, letters)).toEqual(expected);
+        const expected = outcomes(steps, first!, envelopes);
+        for (const other of others) expect(outcomes(steps, other, envelopes)).toEqual(expected);
         compared += others.length;
       }
       expect(compared).toBeGreaterThan(50);
@@ -97,8 +104,8 @@ describe('servers with equal facts', () => {
 });
 
 describe('servers with different configurations at the same log index', () => {
-  const steps = new ServerSteps(shipped, defaultSettings, 'instant');
-  const first = founded(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
+  const steps = new ServerStepper(productionMachine, defaultSettings, 'instant');
+  const first = bootstrappedState(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
   const factsWith = (next: Configuration) => {
     const { bytes } = proposal('configuration', encodeConfiguration(next));
     const entry = { ...first.log.entryAt(1)!, index: 2, bytes };

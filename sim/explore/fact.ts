@@ -12,83 +12,96 @@ import type { Log } from '../../machines/log.js';
 import type { Message } from '../../machines/messages.js';
 import type { ServerSnapshot } from '../../machines/server.js';
 import type { ExploredServer } from './exploredServer.js';
-import type { History } from './history.js';
+import type { HistoryVariables } from './history.js';
 
 /** A statement about zero, one or two servers. */
 export interface Fact {
-  readonly says: string;
-  readonly of?: ServerId | undefined;
-  readonly and?: ServerId | undefined;
+  readonly text: string;
+  readonly subject?: ServerId | undefined;
+  readonly object?: ServerId | undefined;
 }
 
 /** Returns all facts about a server. */
 export function factsOfServer(server: ExploredServer): Fact[] {
   const { snapshot, durable, writes, waiting, durableNumber } = server;
   const { context } = snapshot;
-  const { id: of, currentTerm, votedFor, leaderId, commitIndex, log } = context;
+  const { id: subject, currentTerm, votedFor, leaderId, commitIndex, log } = context;
   const facts: Fact[] = [
     {
-      says: `${stateOf(snapshot)} of term ${currentTerm}, log ${termsOf(log)} to ${commitIndex}`,
-      of,
+      text: `${stateText(snapshot)} of term ${currentTerm}, log ${termsText(log)} to ${commitIndex}`,
+      subject,
     },
-    { says: 'voted for', of, and: votedFor },
-    { says: 'follows', of, and: leaderId },
+    { text: 'voted for', subject, object: votedFor },
+    { text: 'follows', subject, object: leaderId },
   ];
-  for (const and of context.votesGranted) facts.push({ says: 'has the vote of', of, and });
-  for (const and of context.votesRefused) facts.push({ says: 'was refused by', of, and });
-  facts.push(...factsOfMembers(context), ...factsOfOffice(context, durableNumber));
+  for (const object of context.votesGranted)
+    facts.push({ text: 'has the vote of', subject, object });
+  for (const object of context.votesRefused)
+    facts.push({ text: 'was refused by', subject, object });
+  facts.push(...factsOfMembers(context), ...factsOfLeadership(context, durableNumber));
   if (writes.length === 0 && waiting.length === 0) return facts;
   const unsaved = Math.max(0, context.voteNumber - durableNumber);
   facts.push(
-    { says: `has saved term ${durable.currentTerm}, log ${termsOf(durable.log)}`, of },
+    { text: `has saved term ${durable.currentTerm}, log ${termsText(durable.log)}`, subject },
     {
-      says: `has saved all but ${unsaved} writes of its vote, which is for`,
-      of,
-      and: durable.votedFor,
+      text: `has saved all but ${unsaved} writes of its vote, which is for`,
+      subject,
+      object: durable.votedFor,
     },
   );
-  for (const { number, currentTerm: term, votedFor: and, entries, lastIndex } of writes) {
-    const place = number - durableNumber;
-    facts.push({ says: `writes ${place}: ${term} ${listOf(entries)} ${lastIndex}`, of, and });
+  for (const { number, currentTerm: term, votedFor: object, entries, lastIndex } of writes) {
+    const distance = number - durableNumber;
+    facts.push({
+      text: `writes ${distance}: ${term} ${entriesText(entries)} ${lastIndex}`,
+      subject,
+      object,
+    });
   }
-  for (const { awaits, message, to: and } of waiting) {
-    facts.push({ says: `holds back until ${awaits - durableNumber}: ${said(message)}`, of, and });
+  for (const { awaits, message, to: object } of waiting) {
+    facts.push({
+      text: `holds back until ${awaits - durableNumber}: ${describeMessage(message)}`,
+      subject,
+      object,
+    });
   }
   return facts;
 }
 
 /** Returns the fact for a message in flight, about its sender and receiver. */
 export function factOfMessage(to: ServerId, message: Message): Fact {
-  return { says: said(message), of: message.from, and: to };
+  return { text: describeMessage(message), subject: message.from, object: to };
 }
 
 /** Returns the facts about the history variables. */
-export function factsOfHistory({ elections, commits, spent }: History): Fact[] {
+export function factsOfHistory({ elections, commits, spent }: HistoryVariables): Fact[] {
   const { requests, crashes, duplicates, drops, stepDowns } = spent;
   return [
-    ...elections.map(({ term, server: of }) => ({ says: `was elected in term ${term}`, of })),
+    ...elections.map(({ term, server: subject }) => ({
+      says: `was elected in term ${term}`,
+      of: subject,
+    })),
     ...commits.map(({ index, term, inTerm }) => ({
       says: `${index}@${term} was committed in term ${inTerm}`,
     })),
-    { says: `spent ${requests} ${crashes} ${duplicates} ${drops} ${stepDowns}` },
+    { text: `spent ${requests} ${crashes} ${duplicates} ${drops} ${stepDowns}` },
   ];
 }
 
 /** Describes a message in one line, without its sender and receiver. */
-export function said(message: Message): string {
+export function describeMessage(message: Message): string {
   const { type, term } = message;
   switch (message.type) {
     case 'PreVoteRequest':
     case 'RequestVoteRequest':
       return `${type} term ${term}, log to ${message.lastLogIndex}@${message.lastLogTerm}`;
     case 'PreVoteResponse':
-      return `${type} term ${term}, ${granted(message)} for ${message.forTerm}`;
+      return `${type} term ${term}, ${voteText(message)} for ${message.forTerm}`;
     case 'RequestVoteResponse':
-      return `${type} term ${term}, ${granted(message)}`;
+      return `${type} term ${term}, ${voteText(message)}`;
     case 'AppendEntriesRequest': {
       const { prevLogIndex, prevLogTerm, entries, leaderCommit } = message;
       const after = `after ${prevLogIndex}@${prevLogTerm}`;
-      return `${type} term ${term}, ${after} [${listOf(entries)}], commit ${leaderCommit}`;
+      return `${type} term ${term}, ${after} [${entriesText(entries)}], commit ${leaderCommit}`;
     }
     case 'AppendEntriesResponse': {
       const { success, matchIndex, conflictTerm, conflictIndex } = message;
@@ -101,46 +114,60 @@ export function said(message: Message): string {
 }
 
 /** Returns the facts about a changed membership, which the terms of the log do not reveal. */
-function factsOfMembers({ id: of, configuration }: ServerContext): Fact[] {
+function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
   const { index, members, outgoing, wanted, retired } = configuration;
   if (index <= 1) return [];
   return [
-    ...members.map(({ id: and, role }) => ({ says: `has for a ${role} by ${index}`, of, and })),
-    ...outgoing.map(({ id: and }) => ({ says: 'still asks', of, and })),
-    ...wanted.map((and) => ({ says: 'wants', of, and })),
-    ...retired.map((and) => ({ says: 'has removed', of, and })),
+    ...members.map(({ id: object, role }) => ({
+      says: `has for a ${role} by ${index}`,
+      of: subject,
+      and: object,
+    })),
+    ...outgoing.map(({ id: object }) => ({ says: 'still asks', of: subject, and: object })),
+    ...wanted.map((object) => ({ says: 'wants', of: subject, and: object })),
+    ...retired.map((object) => ({ says: 'has removed', of: subject, and: object })),
   ];
 }
 
-function factsOfOffice({ id: of, leadership }: ServerContext, durableNumber: number): Fact[] {
+function factsOfLeadership(
+  { id: subject, leadership }: ServerContext,
+  durableNumber: number,
+): Fact[] {
   if (leadership === undefined) return [];
   const { noOpIndex, noOpWrite, durableIndex, progress } = leadership;
   const unsaved = Math.max(0, noOpWrite - durableNumber);
-  const office = { says: `leads from ${noOpIndex}, less ${unsaved}, saved to ${durableIndex}`, of };
-  const followers = Object.entries(progress).map(([and, known]) => {
-    const { state, matchIndex, nextIndex, isProbed, inFlight } = known;
+  const leaderFact = {
+    says: `leads from ${noOpIndex}, less ${unsaved}, saved to ${durableIndex}`,
+    of: subject,
+  };
+  const followers = Object.entries(progress).map(([object, follower]) => {
+    const { state, matchIndex, nextIndex, isProbed, inFlight } = follower;
     const window = inFlight.map((sent) => sent.lastIndex).join(' ');
-    return { says: `${state} ${matchIndex} ${nextIndex} ${isProbed} ${window}`, of, and };
+    return {
+      says: `${state} ${matchIndex} ${nextIndex} ${isProbed} ${window}`,
+      of: subject,
+      and: object,
+    };
   });
-  return [office, ...followers];
+  return [leaderFact, ...followers];
 }
 
-function stateOf({ value }: ServerSnapshot): string {
+function stateText({ value }: ServerSnapshot): string {
   return typeof value === 'string' ? value : Object.entries(value).flat().join(' ');
 }
 
 /** Formats the terms of a log, starting with its base. */
-function termsOf(log: Log): string {
+function termsText(log: Log): string {
   let terms = `${log.base.index}@${log.base.term}`;
   for (let index = log.firstIndex; index <= log.lastIndex; index++)
     terms += ` ${log.termAt(index)}`;
   return terms;
 }
 
-function listOf(entries: readonly Entry[]): string {
+function entriesText(entries: readonly Entry[]): string {
   return entries.map(({ index, term }) => `${index}@${term}`).join(' ');
 }
 
-function granted({ voteGranted }: { readonly voteGranted: boolean }): string {
+function voteText({ voteGranted }: { readonly voteGranted: boolean }): string {
   return voteGranted ? 'granted' : 'refused';
 }

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { ServerContext } from '../../machines/context.js';
 import { Log } from '../../machines/log.js';
 import { logOfTerms } from '../../properties/support/script.js';
-import { figureThree, type WorldView } from './figureThree.js';
-import { type History, noHistory } from './history.js';
+import { type ClusterView, figureThreeInvariants } from './figureThree.js';
+import { type HistoryVariables, noHistory } from './history.js';
 
 function server(id: string, terms: readonly number[], currentTerm = 9): ServerContext {
   const log = Log.empty().append(logOfTerms(terms));
@@ -11,10 +11,10 @@ function server(id: string, terms: readonly number[], currentTerm = 9): ServerCo
 }
 
 /** Returns the violated invariants with their details. */
-function broken(world: Partial<WorldView> & { said?: Partial<History> }): string[] {
-  const { servers = [], leaders = [], said } = world;
+function violations(state: Partial<ClusterView> & { said?: Partial<HistoryVariables> }): string[] {
+  const { servers = [], leaders = [], said } = state;
   const view = { servers, leaders, history: { ...noHistory, ...said } };
-  return figureThree.flatMap((law) => {
+  return figureThreeInvariants.flatMap((law) => {
     const detail = law.broken(view);
     return detail === undefined ? [] : `${law.name}: ${detail}`;
   });
@@ -22,35 +22,35 @@ function broken(world: Partial<WorldView> & { said?: Partial<History> }): string
 
 describe('Figure 3', () => {
   it('allows at most one leader in a term', () => {
-    const won = (term: number, id: string) => ({ term, server: id });
-    expect(broken({ said: { elections: [won(2, 'S1'), won(3, 'S2')] } })).toEqual([]);
-    expect(broken({ said: { elections: [won(2, 'S1'), won(2, 'S2')] } })).toEqual([
+    const election = (term: number, id: string) => ({ term, server: id });
+    expect(violations({ said: { elections: [election(2, 'S1'), election(3, 'S2')] } })).toEqual([]);
+    expect(violations({ said: { elections: [election(2, 'S1'), election(2, 'S2')] } })).toEqual([
       'Election Safety: S1 and S2 were both elected in term 2',
     ]);
   });
 
   it('allows logs to differ only after the last index at which they agree', () => {
     const longer = server('S1', [1, 2, 2]);
-    expect(broken({ servers: [longer, server('S2', [1, 3])] })).toEqual([]);
-    expect(broken({ servers: [longer, server('S2', [1, 2])] })).toEqual([]);
-    expect(broken({ servers: [longer, server('S2', [1, 3, 2])] })).toEqual([
+    expect(violations({ servers: [longer, server('S2', [1, 3])] })).toEqual([]);
+    expect(violations({ servers: [longer, server('S2', [1, 2])] })).toEqual([]);
+    expect(violations({ servers: [longer, server('S2', [1, 3, 2])] })).toEqual([
       'Log Matching: S1 and S2 differ at 2, and agree after',
     ]);
   });
 
   it('requires committed entries in the logs of the leaders of later terms', () => {
     const commits = [{ index: 2, term: 2, inTerm: 3 }];
-    expect(broken({ leaders: [server('S1', [1, 2], 4)], said: { commits } })).toEqual([]);
-    expect(broken({ leaders: [server('S1', [1], 3)], said: { commits } })).toEqual([]);
-    expect(broken({ leaders: [server('S1', [1], 4)], said: { commits } })).toEqual([
+    expect(violations({ leaders: [server('S1', [1, 2], 4)], said: { commits } })).toEqual([]);
+    expect(violations({ leaders: [server('S1', [1], 3)], said: { commits } })).toEqual([]);
+    expect(violations({ leaders: [server('S1', [1], 4)], said: { commits } })).toEqual([
       'Leader Completeness: S1 leads term 4 without entry 2 of term 2',
     ]);
   });
 
   it('allows only one committed entry at an index', () => {
     const commit = (index: number, term: number) => ({ index, term, inTerm: term });
-    expect(broken({ said: { commits: [commit(2, 2), commit(3, 2)] } })).toEqual([]);
-    expect(broken({ said: { commits: [commit(2, 2), commit(2, 3)] } })).toEqual([
+    expect(violations({ said: { commits: [commit(2, 2), commit(3, 2)] } })).toEqual([]);
+    expect(violations({ said: { commits: [commit(2, 2), commit(2, 3)] } })).toEqual([
       'State Machine Safety: entry 2 was committed with term 2 and with term 3',
     ]);
   });

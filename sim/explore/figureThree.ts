@@ -3,23 +3,23 @@
  * property of steps, so it is not checked directly; violating it leads to violating one of these.
  */
 import type { ServerContext } from '../../machines/context.js';
-import type { History } from './history.js';
+import type { HistoryVariables } from './history.js';
 
 /** The parts of a cluster state that an invariant can inspect. */
-export interface WorldView {
+export interface ClusterView {
   readonly servers: readonly ServerContext[];
   readonly leaders: readonly ServerContext[];
-  readonly history: History;
+  readonly history: HistoryVariables;
 }
 
-export interface WorldLaw {
+export interface StateInvariant {
   readonly name: string;
   readonly sentence: string;
   /** Returns a description of the violation, or undefined if the invariant holds. */
-  broken(world: WorldView): string | undefined;
+  broken(view: ClusterView): string | undefined;
 }
 
-export const figureThree: readonly WorldLaw[] = [
+export const figureThreeInvariants: readonly StateInvariant[] = [
   {
     name: 'Election Safety',
     sentence: 'At most one leader is elected in a term.',
@@ -76,10 +76,10 @@ export const figureThree: readonly WorldLaw[] = [
 /** Returns an index at which two logs differ although they agree at a later one. */
 function firstMismatch({ log: a }: ServerContext, { log: b }: ServerContext): number | undefined {
   if (a === b) return undefined;
-  let agree = Math.min(a.lastIndex, b.lastIndex);
+  let lastAgreeing = Math.min(a.lastIndex, b.lastIndex);
   const first = Math.max(a.base.index, b.base.index);
-  while (agree > first && a.termAt(agree) !== b.termAt(agree)) agree--;
-  for (let index = agree - 1; index > first; index--) {
+  while (lastAgreeing > first && a.termAt(lastAgreeing) !== b.termAt(lastAgreeing)) lastAgreeing--;
+  for (let index = lastAgreeing - 1; index > first; index--) {
     if (a.termAt(index) !== b.termAt(index)) return index;
   }
   return undefined;

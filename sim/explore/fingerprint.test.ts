@@ -5,36 +5,40 @@ import { Fingerprints, permutationsOf, signatureOf } from './fingerprint.js';
 
 const ids = ['S1', 'S2', 'S3'];
 
-const someone = fc.constantFrom(...ids);
-const facts = fc.array(
+const serverId = fc.constantFrom(...ids);
+const factLists = fc.array(
   fc.record<Fact>({
-    says: fc.constantFrom('leads', 'follows', 'voted for', 'log 1 2 2', 'log 1 2 3'),
-    of: someone,
-    and: fc.option(someone, { nil: undefined }),
+    text: fc.constantFrom('leads', 'follows', 'voted for', 'log 1 2 2', 'log 1 2 3'),
+    subject: serverId,
+    object: fc.option(serverId, { nil: undefined }),
   }),
   { maxLength: 8 },
 );
 
-function renamed(said: readonly Fact[], order: readonly string[]): Fact[] {
+function renamed(facts: readonly Fact[], order: readonly string[]): Fact[] {
   const nameOf = (id: string | undefined) => id && order[ids.indexOf(id)];
-  return said.map(({ says, of, and }) => ({ says, of: nameOf(of), and: nameOf(and) }));
+  return facts.map(({ text, subject, object }) => ({
+    says: text,
+    of: nameOf(subject),
+    and: nameOf(object),
+  }));
 }
 
 /** Computes the fingerprint of a state that consists of these facts. */
-function fingerprintOf(said: readonly Fact[]): string {
+function fingerprintOf(facts: readonly Fact[]): string {
   const fingerprints = new Fingerprints(ids, true);
-  const signatures = ids.map((id) => signatureOf(said.filter(({ of }) => of === id)));
-  const sums = fingerprints.sumsOf(said);
-  const found = fingerprints
-    .renamingsFor(signatures)
-    .map((renaming) => `${sums[2 * renaming]} ${sums[2 * renaming + 1]}`);
-  return found.sort()[0]!;
+  const signatures = ids.map((id) => signatureOf(facts.filter(({ subject }) => subject === id)));
+  const sums = fingerprints.sumsOf(facts);
+  const candidates = fingerprints
+    .permutationsFor(signatures)
+    .map((permutation) => `${sums[2 * permutation]} ${sums[2 * permutation + 1]}`);
+  return candidates.sort()[0]!;
 }
 
 /** The naive canonical form: the permutation whose text sorts first. */
-function canonical(said: readonly Fact[]): string {
+function canonical(facts: readonly Fact[]): string {
   const texts = permutationsOf(ids).map((order) =>
-    renamed(said, order)
+    renamed(facts, order)
       .map((fact) => JSON.stringify(fact))
       .sort()
       .join(),
@@ -45,8 +49,8 @@ function canonical(said: readonly Fact[]): string {
 describe('a fingerprint', () => {
   it('is the same under every permutation of the servers', () => {
     fc.assert(
-      fc.property(facts, fc.constantFrom(...permutationsOf(ids)), (said, order) => {
-        expect(fingerprintOf(renamed(said, order))).toBe(fingerprintOf(said));
+      fc.property(factLists, fc.constantFrom(...permutationsOf(ids)), (facts, order) => {
+        expect(fingerprintOf(renamed(facts, order))).toBe(fingerprintOf(facts));
       }),
       { seed: 1, numRuns: 200 },
     );
@@ -55,11 +59,11 @@ describe('a fingerprint', () => {
   it('differs for states that are not permutations of each other', () => {
     const seen = new Map<string, string>();
     fc.assert(
-      fc.property(facts, (said) => {
-        const fingerprint = fingerprintOf(said);
-        const known = seen.get(fingerprint) ?? canonical(said);
-        seen.set(fingerprint, known);
-        expect(canonical(said)).toBe(known);
+      fc.property(factLists, (facts) => {
+        const fingerprint = fingerprintOf(facts);
+        const expected = seen.get(fingerprint) ?? canonical(facts);
+        seen.set(fingerprint, expected);
+        expect(canonical(facts)).toBe(expected);
       }),
       { seed: 2, numRuns: 500 },
     );
@@ -79,9 +83,9 @@ describe('a fingerprint', () => {
 
   it('tries only the permutations that the signatures allow', () => {
     const fingerprints = new Fingerprints(ids, true);
-    expect(fingerprints.renamingsFor([7, -1, 3])).toHaveLength(1);
-    expect(fingerprints.renamingsFor([7, 7, 3])).toHaveLength(2);
-    expect(fingerprints.renamingsFor([7, 7, 7])).toHaveLength(6);
+    expect(fingerprints.permutationsFor([7, -1, 3])).toHaveLength(1);
+    expect(fingerprints.permutationsFor([7, 7, 3])).toHaveLength(2);
+    expect(fingerprints.permutationsFor([7, 7, 7])).toHaveLength(6);
   });
 
   it('rejects more than five servers', () => {

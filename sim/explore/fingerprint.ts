@@ -19,10 +19,10 @@ export class Fingerprints {
   /** The length of an array of sums: two halves for each permutation. */
   readonly width: number;
   /** For each permutation, the number of each server, starting at 1; 0 means no server. */
-  readonly #renamings: readonly ReadonlyMap<ServerId | undefined, number>[];
+  readonly #permutations: readonly ReadonlyMap<ServerId | undefined, number>[];
   readonly #ids: readonly ServerId[];
   /** Caches the permutations that sort each ranking of signatures. */
-  readonly #known = new Map<number, readonly number[]>();
+  readonly #permutationCache = new Map<number, readonly number[]>();
 
   constructor(ids: readonly ServerId[], symmetry: boolean) {
     if (ids.length > serversExploredMax) {
@@ -30,60 +30,61 @@ export class Fingerprints {
     }
     this.#ids = ids;
     const orders = symmetry ? permutationsOf(ids) : [ids];
-    this.#renamings = orders.map((order) => {
+    this.#permutations = orders.map((order) => {
       const numbers = order.map((id, i): [ServerId | undefined, number] => [id, i + 1]);
       return new Map([...numbers, [undefined, 0]]);
     });
-    this.width = 2 * this.#renamings.length;
+    this.width = 2 * this.#permutations.length;
   }
 
   /** Returns the summed hashes of `facts`: two halves for each permutation. */
   sumsOf(facts: readonly Fact[]): Int32Array {
     const sums = new Int32Array(this.width);
-    for (const { says, of, and } of facts) {
-      const high = textHash(says, 0x9e3779b9);
-      const low = textHash(says, 0x85ebca6b);
-      for (const [i, numbers] of this.#renamings.entries()) {
-        const who = 8 * numbers.get(of)! + numbers.get(and)! + 1;
-        sums[2 * i]! += mixed(high ^ Math.imul(who, 0x27d4eb2f));
-        sums[2 * i + 1]! += mixed(low ^ Math.imul(who, 0x165667b1));
+    for (const { text, subject, object } of facts) {
+      const high = textHash(text, 0x9e3779b9);
+      const low = textHash(text, 0x85ebca6b);
+      for (const [i, numbers] of this.#permutations.entries()) {
+        const serverPair = 8 * numbers.get(subject)! + numbers.get(object)! + 1;
+        sums[2 * i]! += mixBits(high ^ Math.imul(serverPair, 0x27d4eb2f));
+        sums[2 * i + 1]! += mixBits(low ^ Math.imul(serverPair, 0x165667b1));
       }
     }
     return sums;
   }
 
   /** Returns the permutations that sort the servers by signature. `signatures` is in id order. */
-  renamingsFor(signatures: readonly number[]): readonly number[] {
+  permutationsFor(signatures: readonly number[]): readonly number[] {
     let order = 0;
-    const ranks = signatures.map((one) => {
+    const ranks = signatures.map((signature) => {
       let rank = 0;
-      for (const other of signatures) if (other < one) rank++;
+      for (const other of signatures) if (other < signature) rank++;
       order = 8 * order + rank;
       return rank;
     });
-    let renamings = this.#known.get(order);
-    if (renamings === undefined) {
-      const all = [...this.#renamings.keys()];
-      renamings = all.length === 1 ? all : all.filter((one) => this.#keepsTo(ranks, one));
-      this.#known.set(order, renamings);
+    let permutations = this.#permutationCache.get(order);
+    if (permutations === undefined) {
+      const all = [...this.#permutations.keys()];
+      permutations =
+        all.length === 1 ? all : all.filter((permutation) => this.#sortsRanks(ranks, permutation));
+      this.#permutationCache.set(order, permutations);
     }
-    return renamings;
+    return permutations;
   }
 
-  #keepsTo(ranks: readonly number[], renaming: number): boolean {
-    const numbers = this.#renamings[renaming]!;
-    const places = ranks.map((rank, i) => ({ rank, number: numbers.get(this.#ids[i])! }));
-    places.sort((a, b) => a.number - b.number);
-    return places.every(({ rank }, i) => i === 0 || places[i - 1]!.rank <= rank);
+  #sortsRanks(ranks: readonly number[], permutation: number): boolean {
+    const numbers = this.#permutations[permutation]!;
+    const ranked = ranks.map((rank, i) => ({ rank, number: numbers.get(this.#ids[i])! }));
+    ranked.sort((a, b) => a.number - b.number);
+    return ranked.every(({ rank }, i) => i === 0 || ranked[i - 1]!.rank <= rank);
   }
 }
 
 /** Hashes the facts about a server in a way that does not depend on any server's name. */
 export function signatureOf(facts: readonly Fact[]): number {
   let sum = 0;
-  for (const { says, of, and } of facts) {
-    const whom = and === undefined ? 1 : and === of ? 2 : 3;
-    sum = (sum + mixed(textHash(says, whom))) | 0;
+  for (const { text, subject, object } of facts) {
+    const objectKind = object === undefined ? 1 : object === subject ? 2 : 3;
+    sum = (sum + mixBits(textHash(text, objectKind))) | 0;
   }
   return sum;
 }
@@ -99,11 +100,11 @@ export function permutationsOf<T>(ids: readonly T[]): T[][] {
 function textHash(text: string, seed: number): number {
   let hash = seed;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  return mixed(hash);
+  return mixBits(hash);
 }
 
 /** The MurmurHash3 finalizer. */
-function mixed(hash: number): number {
+function mixBits(hash: number): number {
   let x = hash;
   x = Math.imul(x ^ (x >>> 16), 0x85ebca6b);
   x = Math.imul(x ^ (x >>> 13), 0xc2b2ae35);

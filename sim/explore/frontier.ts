@@ -1,10 +1,10 @@
 /**
  * The states of one depth in the order of discovery, packed into an array at about 50 bytes each.
  */
-import type { World } from './worlds.js';
+import type { ClusterState } from './worlds.js';
 
 export class Frontier {
-  #row = new Int32Array(1_024);
+  #words = new Int32Array(1_024);
   #end = 0;
   #size = 0;
   readonly #servers: number;
@@ -18,37 +18,40 @@ export class Frontier {
   }
 
   get bytes(): number {
-    return this.#row.byteLength;
+    return this.#words.byteLength;
   }
 
-  push(state: number, { servers, letters, history }: World): void {
-    const end = this.#end + 3 + servers.length + letters.length;
-    if (end > this.#row.length) {
-      const longer = new Int32Array(Math.max(end, 2 * this.#row.length));
-      longer.set(this.#row);
-      this.#row = longer;
+  push(stateId: number, { servers, messages, history }: ClusterState): void {
+    const end = this.#end + 3 + servers.length + messages.length;
+    if (end > this.#words.length) {
+      const longer = new Int32Array(Math.max(end, 2 * this.#words.length));
+      longer.set(this.#words);
+      this.#words = longer;
     }
-    let at = this.#end;
-    this.#row[at++] = state;
-    this.#row[at++] = history;
-    this.#row[at++] = letters.length;
-    for (const server of servers) this.#row[at++] = server;
-    for (const letter of letters) this.#row[at++] = letter;
+    let offset = this.#end;
+    this.#words[offset++] = stateId;
+    this.#words[offset++] = history;
+    this.#words[offset++] = messages.length;
+    for (const server of servers) this.#words[offset++] = server;
+    for (const envelopeId of messages) this.#words[offset++] = envelopeId;
     this.#end = end;
     this.#size++;
   }
 
   /** Yields each state with its id, in order. */
-  *worlds(): Generator<{ readonly state: number; readonly world: World }> {
-    const row = this.#row;
-    for (let at = 0; at < this.#end; ) {
-      const state = row[at]!;
-      const history = row[at + 1]!;
-      const from = at + 3;
-      const middle = from + this.#servers;
-      at = middle + row[from - 1]!;
-      const servers = [...row.subarray(from, middle)];
-      yield { state, world: { servers, letters: [...row.subarray(middle, at)], history } };
+  *entries(): Generator<{ readonly stateId: number; readonly state: ClusterState }> {
+    const words = this.#words;
+    for (let offset = 0; offset < this.#end; ) {
+      const stateId = words[offset]!;
+      const history = words[offset + 1]!;
+      const serversStart = offset + 3;
+      const messagesStart = serversStart + this.#servers;
+      offset = messagesStart + words[serversStart - 1]!;
+      const servers = [...words.subarray(serversStart, messagesStart)];
+      yield {
+        stateId,
+        state: { servers, messages: [...words.subarray(messagesStart, offset)], history },
+      };
     }
   }
 }

@@ -20,7 +20,7 @@ export interface Commit {
 }
 
 /** How often each bounded action has been taken. */
-export interface Spent {
+export interface ActionCounts {
   readonly requests: number;
   readonly crashes: number;
   readonly duplicates: number;
@@ -28,28 +28,31 @@ export interface Spent {
   readonly stepDowns: number;
 }
 
-export interface History {
+export interface HistoryVariables {
   /** Sorted by term, then server. */
   readonly elections: readonly Election[];
   /** Sorted by index, then term. */
   readonly commits: readonly Commit[];
-  readonly spent: Spent;
+  readonly spent: ActionCounts;
 }
 
-export const noHistory: History = {
+export const noHistory: HistoryVariables = {
   elections: [],
   commits: [],
   spent: { requests: 0, crashes: 0, duplicates: 0, drops: 0, stepDowns: 0 },
 };
 
 /** The election and the commits that one step adds to the history. */
-export interface Deeds {
+export interface HistoryDelta {
   readonly election: Election | undefined;
   readonly commits: readonly Commit[];
 }
 
 /** Returns what a step adds to the history, or undefined if nothing. */
-export function deedsOf(before: ServerSnapshot, after: ServerSnapshot): Deeds | undefined {
+export function historyDeltaOf(
+  before: ServerSnapshot,
+  after: ServerSnapshot,
+): HistoryDelta | undefined {
   const { id, currentTerm, commitIndex, log } = after.context;
   const isElected = roleOf(after) === 'leader' && roleOf(before) !== 'leader';
   const election = isElected ? { term: currentTerm, server: id } : undefined;
@@ -63,40 +66,46 @@ export function deedsOf(before: ServerSnapshot, after: ServerSnapshot): Deeds | 
 }
 
 /** Reconstructs a history from running servers: their leaders and committed entries. */
-export function historyKnownTo(snapshots: readonly ServerSnapshot[]): History {
+export function historyFromSnapshots(snapshots: readonly ServerSnapshot[]): HistoryVariables {
   return snapshots.reduce((history, snapshot) => {
     const { id: server, currentTerm: term, commitIndex, log, leadership } = snapshot.context;
     const commits: Commit[] = [];
     for (let index = log.firstIndex; index <= commitIndex; index++) {
       commits.push({ index, term: log.termAt(index)!, inTerm: term });
     }
-    return withDeeds(history, { election: leadership && { term, server }, commits });
+    return withDelta(history, { election: leadership && { term, server }, commits });
   }, noHistory);
 }
 
 /** Returns the history with the delta added. */
-export function withDeeds(history: History, { election, commits }: Deeds): History {
-  let { elections, commits: known } = history;
+export function withDelta(
+  history: HistoryVariables,
+  { election, commits }: HistoryDelta,
+): HistoryVariables {
+  let { elections, commits: allCommits } = history;
   if (election !== undefined) {
     const { term, server } = election;
-    const isKnown = elections.some((e) => e.term === term && e.server === server);
+    const isKnown = elections.some((other) => other.term === term && other.server === server);
     if (!isKnown) elections = [...elections, election].sort(byTerm);
   }
-  for (const commit of commits) known = withCommit(known, commit);
-  return { ...history, elections, commits: known };
+  for (const commit of commits) allCommits = withCommit(allCommits, commit);
+  return { ...history, elections, commits: allCommits };
 }
 
 /** Returns the history with one action counter incremented. */
-export function withSpent(history: History, what: keyof Spent): History {
+export function withActionCounted(
+  history: HistoryVariables,
+  counter: keyof ActionCounts,
+): HistoryVariables {
   const { spent } = history;
-  return { ...history, spent: { ...spent, [what]: spent[what] + 1 } };
+  return { ...history, spent: { ...spent, [counter]: spent[counter] + 1 } };
 }
 
-function withCommit(known: readonly Commit[], commit: Commit): readonly Commit[] {
+function withCommit(commits: readonly Commit[], commit: Commit): readonly Commit[] {
   const { index, term, inTerm } = commit;
-  const same = known.find((c) => c.index === index && c.term === term);
-  if (same !== undefined && same.inTerm <= inTerm) return known;
-  return [...known.filter((c) => c !== same), commit].sort(byIndex);
+  const existing = commits.find((other) => other.index === index && other.term === term);
+  if (existing !== undefined && existing.inTerm <= inTerm) return commits;
+  return [...commits.filter((other) => other !== existing), commit].sort(byIndex);
 }
 
 function byTerm(a: Election, b: Election): number {

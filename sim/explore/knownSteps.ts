@@ -8,14 +8,19 @@ import { proposal, type ServerId } from '../../machines/entry.js';
 import { InvariantBroken } from '../../machines/invariant.js';
 import type { Message } from '../../machines/messages.js';
 import type { ActionName } from './action.js';
-import { type ExploredServer, lateMs, type Reached, type ServerSteps } from './exploredServer.js';
+import {
+  type ExploredServer,
+  lateMs,
+  type ServerStepper,
+  type ServerStepResult,
+} from './exploredServer.js';
 import { factOfMessage, factsOfServer } from './fact.js';
 import type { Fingerprints } from './fingerprint.js';
-import { type Deeds, deedsOf } from './history.js';
-import { Parts } from './parts.js';
+import { type HistoryDelta, historyDeltaOf } from './history.js';
+import { InternTable } from './parts.js';
 
 /** A message in flight, and the index of its receiver. */
-export interface Letter {
+export interface Envelope {
   readonly to: number;
   readonly message: Message;
 }
@@ -29,81 +34,97 @@ export interface BrokenInvariant {
 /**
  * A step: the ids of the server before and after and of the sent messages, and the history delta.
  */
-export interface KnownStep {
+export interface CachedStep {
   readonly before: number;
   readonly after: number;
   readonly sends: readonly number[];
-  readonly deeds: Deeds | undefined;
+  readonly historyDelta: HistoryDelta | undefined;
 }
 
 /** Upper bound on the number of distinct messages. */
-const lettersMax = 2 ** 24;
+const envelopesMax = 2 ** 24;
 
-const kinds = ['Timeout', 'Restart', 'ClientRequest', 'HeartbeatTimer', 'CheckQuorum', 'Persisted'];
+const serverActions = [
+  'Timeout',
+  'Restart',
+  'ClientRequest',
+  'HeartbeatTimer',
+  'CheckQuorum',
+  'Persisted',
+];
 
-export class KnownSteps {
-  readonly servers: Parts<ExploredServer>;
-  readonly letters: Parts<Letter>;
+export class StepCache {
+  readonly servers: InternTable<ExploredServer>;
+  readonly envelopes: InternTable<Envelope>;
   readonly #ids: readonly ServerId[];
-  readonly #serverSteps: ServerSteps;
-  readonly #known = new Map<number, KnownStep | BrokenInvariant>();
+  readonly #stepper: ServerStepper;
+  readonly #cache = new Map<number, CachedStep | BrokenInvariant>();
 
-  constructor(ids: readonly ServerId[], serverSteps: ServerSteps, fingerprints: Fingerprints) {
+  constructor(ids: readonly ServerId[], stepper: ServerStepper, fingerprints: Fingerprints) {
     this.#ids = ids;
-    this.#serverSteps = serverSteps;
-    this.servers = new Parts(fingerprints, factsOfServer);
-    this.letters = new Parts(fingerprints, ({ to, message }) => [factOfMessage(ids[to]!, message)]);
+    this.#stepper = stepper;
+    this.servers = new InternTable(fingerprints, factsOfServer);
+    this.envelopes = new InternTable(fingerprints, ({ to, message }) => [
+      factOfMessage(ids[to]!, message),
+    ]);
   }
 
   /** Yields all cached steps that violated no assertion. */
-  *all(): Generator<KnownStep> {
-    for (const step of this.#known.values()) if ('after' in step) yield step;
+  *all(): Generator<CachedStep> {
+    for (const step of this.#cache.values()) if ('after' in step) yield step;
   }
 
   /** Returns the step of server `before` on receiving a message, or else on the action `name`. */
-  take(before: number, name: ActionName, letter?: number): KnownStep | BrokenInvariant {
-    const event = letter === undefined ? lettersMax + kinds.indexOf(name) : letter;
-    const key = before * 2 * lettersMax + event;
-    let step = this.#known.get(key);
+  step(before: number, name: ActionName, envelopeId?: number): CachedStep | BrokenInvariant {
+    const event =
+      envelopeId === undefined ? envelopesMax + serverActions.indexOf(name) : envelopeId;
+    const key = before * 2 * envelopesMax + event;
+    let step = this.#cache.get(key);
     if (step === undefined) {
-      step = this.#takeAnew(before, name, letter);
-      this.#known.set(key, step);
+      step = this.#compute(before, name, envelopeId);
+      this.#cache.set(key, step);
     }
     return step;
   }
 
   /** Interns sent messages and returns their ids. Vote requests arrive at `lateMs`, others at 0. */
-  lettersOf(sends: readonly Send[]): number[] {
+  envelopeIdsOf(sends: readonly Send[]): number[] {
     return sends.map(({ to, message }) => {
       const isLate = message.type === 'PreVoteRequest' || message.type === 'RequestVoteRequest';
       const atMs = isLate ? lateMs : 0;
-      return this.letters.numberOf({ to: this.#ids.indexOf(to), message: { ...message, atMs } });
+      return this.envelopes.idOf({ to: this.#ids.indexOf(to), message: { ...message, atMs } });
     });
   }
 
-  #takeAnew(number: number, name: ActionName, letter?: number): KnownStep | BrokenInvariant {
-    const before = this.servers.values[number]!;
+  #compute(serverId: number, name: ActionName, envelopeId?: number): CachedStep | BrokenInvariant {
+    const before = this.servers.values[serverId]!;
     try {
-      const { server, sends } = this.#reached(before, name, letter);
-      const deeds = deedsOf(before.snapshot, server.snapshot);
-      const after = this.servers.numberOf(server);
-      return { before: number, after, sends: this.lettersOf(sends), deeds };
+      const { server, sends } = this.#apply(before, name, envelopeId);
+      const historyDelta = historyDeltaOf(before.snapshot, server.snapshot);
+      const after = this.servers.idOf(server);
+      return { before: serverId, after, sends: this.envelopeIdsOf(sends), historyDelta };
     } catch (error) {
       if (!(error instanceof InvariantBroken)) throw error;
       return { law: error.law, detail: error.message };
     }
   }
 
-  #reached(before: ExploredServer, name: ActionName, letter: number | undefined): Reached {
-    const steps = this.#serverSteps;
-    if (letter !== undefined) return steps.take(before, this.letters.values[letter]!.message);
-    if (name === 'Persisted') return steps.persisted(before);
-    if (name !== 'Restart') return steps.take(before, events[name as keyof typeof events]);
-    return { server: steps.restart(before.snapshot.context.id, before.durable), sends: [] };
+  #apply(
+    before: ExploredServer,
+    name: ActionName,
+    envelopeId: number | undefined,
+  ): ServerStepResult {
+    const stepper = this.#stepper;
+    if (envelopeId !== undefined)
+      return stepper.step(before, this.envelopes.values[envelopeId]!.message);
+    if (name === 'Persisted') return stepper.persisted(before);
+    if (name !== 'Restart')
+      return stepper.step(before, actionEvents[name as keyof typeof actionEvents]);
+    return { server: stepper.restart(before.snapshot.context.id, before.durable), sends: [] };
   }
 }
 
-const events = {
+const actionEvents = {
   Timeout: { type: 'timer.election', atMs: 0 },
   HeartbeatTimer: { type: 'timer.heartbeat', atMs: 0 },
   CheckQuorum: { type: 'timer.heartbeat', atMs: lateMs },

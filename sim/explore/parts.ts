@@ -5,11 +5,11 @@
 import type { Fact } from './fact.js';
 import { type Fingerprints, signatureOf } from './fingerprint.js';
 
-export class Parts<T> {
+export class InternTable<T> {
   readonly values: T[] = [];
   /** For each value, a hash of its facts that does not depend on server names. */
   readonly signatures: number[] = [];
-  readonly #numbers = new Map<string, number>();
+  readonly #ids = new Map<string, number>();
   readonly #sums: Int32Array[] = [];
   readonly #fingerprints: Fingerprints;
   readonly #factsOf: (value: T) => readonly Fact[];
@@ -20,23 +20,23 @@ export class Parts<T> {
   }
 
   /** Returns the id of this value, or of an earlier one with the same facts. */
-  numberOf(value: T): number {
+  idOf(value: T): number {
     const facts = this.#factsOf(value);
     const key = facts
-      .map(({ says, of, and }) => `${says}|${of}|${and}`)
+      .map(({ text, subject, object }) => `${text}|${subject}|${object}`)
       .sort()
       .join('\n');
-    const known = this.#numbers.get(key);
-    if (known !== undefined) return known;
-    const number = this.values.push(value) - 1;
-    this.#numbers.set(key, number);
+    const existing = this.#ids.get(key);
+    if (existing !== undefined) return existing;
+    const id = this.values.push(value) - 1;
+    this.#ids.set(key, id);
     this.#sums.push(this.#fingerprints.sumsOf(facts));
     this.signatures.push(signatureOf(facts));
-    return number;
+    return id;
   }
 
   /** Returns the value's contribution to a fingerprint: two halves for each permutation. */
-  sumsOf(number: number): Int32Array {
-    return this.#sums[number]!;
+  sumsOf(id: number): Int32Array {
+    return this.#sums[id]!;
   }
 }

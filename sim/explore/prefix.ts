@@ -5,8 +5,8 @@
  * it. The extra action `DropMessages` drops all messages in flight. A `#` starts a comment, and a
  * leading number is ignored.
  */
-import { lineOf } from './trace.js';
-import type { World, Worlds } from './worlds.js';
+import { actionLine } from './trace.js';
+import type { ClusterState, StateSpace } from './worlds.js';
 
 /** A prefix line that matches no enabled action. The message lists the enabled ones. */
 export class PrefixError extends Error {
@@ -17,30 +17,44 @@ export class PrefixError extends Error {
 }
 
 /** Returns the state after these lines. Throws a {@link PrefixError} if one cannot be taken. */
-export function followPrefix(worlds: Worlds, first: World, lines: readonly string[]): World {
-  let world = first;
-  for (const [i, written] of lines.entries()) {
-    const line = written.replace(/#.*/u, '').trim().replace(/^\d+ /u, '');
+export function followPrefix(
+  stateSpace: StateSpace,
+  initial: ClusterState,
+  lines: readonly string[],
+): ClusterState {
+  let state = initial;
+  for (const [i, rawLine] of lines.entries()) {
+    const line = rawLine.replace(/#.*/u, '').trim().replace(/^\d+ /u, '');
     if (line === '') continue;
-    const place = `line ${i + 1} of the prefix, "${line}"`;
-    world = line === 'DropMessages' ? { ...world, letters: [] } : next(worlds, world, line, place);
+    const location = `line ${i + 1} of the prefix, "${line}"`;
+    state =
+      line === 'DropMessages'
+        ? { ...state, messages: [] }
+        : takeLine(stateSpace, state, line, location);
   }
-  return world;
+  return state;
 }
 
-function next(worlds: Worlds, world: World, line: string, place: string): World {
-  const offered = worlds.actionsOf(world);
-  const lines = offered.map((one) => lineOf(worlds, world, one));
-  const at = lines.includes(line)
+function takeLine(
+  stateSpace: StateSpace,
+  state: ClusterState,
+  line: string,
+  location: string,
+): ClusterState {
+  const enabled = stateSpace.actionsOf(state);
+  const lines = enabled.map((action) => actionLine(stateSpace, state, action));
+  const index = lines.includes(line)
     ? lines.indexOf(line)
-    : lines.findIndex((l) => l.startsWith(line));
-  if (at < 0) {
+    : lines.findIndex((candidate) => candidate.startsWith(line));
+  if (index < 0) {
     // Every `Receive` also has a duplicate and a drop variant, so those are not listed.
-    const can = lines.filter((other) => !/^(Duplicate|Drop)Message/u.test(other)).join('; ');
-    throw new PrefixError(`${place}: no such action is enabled; enabled: ${can}`);
+    const enabledText = lines
+      .filter((other) => !/^(Duplicate|Drop)Message/u.test(other))
+      .join('; ');
+    throw new PrefixError(`${location}: no such action is enabled; enabled: ${enabledText}`);
   }
-  const successor = worlds.successor(world, offered[at]!);
-  if ('world' in successor) return successor.world;
+  const successor = stateSpace.successor(state, enabled[index]!);
+  if ('world' in successor) return successor.state;
   const { detail } = 'broken' in successor ? successor.broken : { detail: successor.cut };
-  throw new PrefixError(`${place}: ${detail}`);
+  throw new PrefixError(`${location}: ${detail}`);
 }

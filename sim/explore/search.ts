@@ -2,58 +2,58 @@
  * Breadth-first search of the state space, which finds a shortest counterexample. States get ids in
  * the order of discovery, and each symmetry class is checked once.
  */
-import type { Bounds, CutName } from './bounds.js';
-import type { WorldLaw } from './figureThree.js';
+import type { Bounds, PruningBound } from './bounds.js';
+import type { StateInvariant } from './figureThree.js';
 import { Frontier } from './frontier.js';
 import { noState, StateTable } from './stateTable.js';
-import type { World, Worlds } from './worlds.js';
+import type { ClusterState, StateSpace } from './worlds.js';
 
 /** Why a search ended: it exhausted the states, found a violation, or reached the named bound. */
-export type End = 'exhausted' | 'broken' | 'depth' | 'states' | 'milliseconds';
+export type SearchEnd = 'exhausted' | 'broken' | 'depth' | 'states' | 'milliseconds';
 
 /** A violated invariant, and the actions that lead to it from the initial state. */
-export interface Broken {
+export interface Counterexample {
   readonly law: string;
   readonly detail: string;
   readonly path: readonly number[];
 }
 
 export interface SearchOptions {
-  readonly worlds: Worlds;
+  readonly stateSpace: StateSpace;
   readonly bounds: Bounds;
-  readonly laws: readonly WorldLaw[];
+  readonly laws: readonly StateInvariant[];
   /** A clock, in ms. */
   readonly nowMs: () => number;
-  readonly onDepth: (progress: Progress) => void;
+  readonly onDepth: (progress: SearchProgress) => void;
 }
 
 /** The progress of a search. */
-export interface Progress {
+export interface SearchProgress {
   readonly depth: number;
   readonly states: number;
 }
 
 /** The time limit is checked after every this many states. */
-const worldsPerGlance = 256;
+const clockCheckInterval = 256;
 
-export class Search {
+export class BreadthFirstSearch {
   readonly #options: SearchOptions;
-  readonly #states = new StateTable();
-  readonly #cuts: Record<CutName, number> = { newTerms: 0, newEntries: 0, messages: 0 };
-  readonly #untilMs: number;
-  #broken: Broken | undefined;
+  readonly #visited = new StateTable();
+  readonly #cuts: Record<PruningBound, number> = { newTerms: 0, newEntries: 0, messages: 0 };
+  readonly #deadlineMs: number;
+  #counterexample: Counterexample | undefined;
   #steps = 0;
   #depth = 0;
   #frontierBytes = 0;
 
   constructor(options: SearchOptions) {
     this.#options = options;
-    this.#untilMs = options.nowMs() + options.bounds.milliseconds;
+    this.#deadlineMs = options.nowMs() + options.bounds.milliseconds;
   }
 
   /** The number of distinct states visited. */
   get states(): number {
-    return this.#states.size;
+    return this.#visited.size;
   }
 
   /** The number of actions taken. */
@@ -67,17 +67,17 @@ export class Search {
   }
 
   /** The number of successors that each bound pruned. */
-  get cuts(): Readonly<Record<CutName, number>> {
+  get cuts(): Readonly<Record<PruningBound, number>> {
     return this.#cuts;
   }
 
-  get broken(): Broken | undefined {
-    return this.#broken;
+  get counterexample(): Counterexample | undefined {
+    return this.#counterexample;
   }
 
   /** Memory of the visited set, in bytes. */
   get tableBytes(): number {
-    return this.#states.bytes;
+    return this.#visited.bytes;
   }
 
   /** Peak memory of two consecutive frontiers, in bytes. */
@@ -85,76 +85,79 @@ export class Search {
     return this.#frontierBytes;
   }
 
-  run(first: World): End {
-    const { bounds, worlds } = this.#options;
-    let frontier = new Frontier(worlds.ids.length);
-    const found = this.#add(first, noState, 0);
-    this.#look(first, found);
-    frontier.push(found, first);
-    while (this.#broken === undefined) {
+  run(initial: ClusterState): SearchEnd {
+    const { bounds, stateSpace } = this.#options;
+    let frontier = new Frontier(stateSpace.ids.length);
+    const newId = this.#add(initial, noState, 0);
+    this.#checkInvariants(initial, newId);
+    frontier.push(newId, initial);
+    while (this.#counterexample === undefined) {
       if (this.#depth >= bounds.depth) return 'depth';
-      const next = new Frontier(worlds.ids.length);
+      const next = new Frontier(stateSpace.ids.length);
       const end = this.#expand(frontier, next);
       this.#frontierBytes = Math.max(this.#frontierBytes, frontier.bytes + next.bytes);
-      if (this.#broken !== undefined) break;
+      if (this.#counterexample !== undefined) break;
       if (next.size === 0) return end ?? 'exhausted';
       this.#depth++;
-      this.#options.onDepth({ depth: this.#depth, states: this.#states.size });
+      this.#options.onDepth({ depth: this.#depth, states: this.#visited.size });
       if (end !== undefined) return end;
       frontier = next;
     }
-    this.#depth = this.#broken.path.length;
+    this.#depth = this.#counterexample.path.length;
     return 'broken';
   }
 
-  #expand(frontier: Frontier, next: Frontier): End | undefined {
+  #expand(frontier: Frontier, next: Frontier): SearchEnd | undefined {
     const { bounds, nowMs } = this.#options;
-    let sinceGlance = 0;
-    for (const { state, world } of frontier.worlds()) {
-      this.#follow(world, state, next);
-      if (this.#broken !== undefined) return undefined;
-      if (this.#states.size >= bounds.states) return 'states';
-      if (++sinceGlance < worldsPerGlance) continue;
-      sinceGlance = 0;
-      if (nowMs() > this.#untilMs) return 'milliseconds';
+    let sinceClockCheck = 0;
+    for (const { stateId, state } of frontier.entries()) {
+      this.#expandState(state, stateId, next);
+      if (this.#counterexample !== undefined) return undefined;
+      if (this.#visited.size >= bounds.states) return 'states';
+      if (++sinceClockCheck < clockCheckInterval) continue;
+      sinceClockCheck = 0;
+      if (nowMs() > this.#deadlineMs) return 'milliseconds';
     }
     return undefined;
   }
 
   /** Takes every enabled action of `state`, and adds the new successors to `next`. */
-  #follow(world: World, state: number, next: Frontier): void {
-    const { worlds } = this.#options;
-    for (const action of worlds.actionsOf(world)) {
+  #expandState(state: ClusterState, stateId: number, next: Frontier): void {
+    const { stateSpace } = this.#options;
+    for (const action of stateSpace.actionsOf(state)) {
       this.#steps++;
-      const successor = worlds.successor(world, action);
+      const successor = stateSpace.successor(state, action);
       if ('cut' in successor) {
         this.#cuts[successor.cut]++;
         continue;
       }
       if ('broken' in successor) {
-        this.#broken = { ...successor.broken, path: [...this.#states.pathTo(state), action] };
+        this.#counterexample = {
+          ...successor.broken,
+          path: [...this.#visited.pathTo(stateId), action],
+        };
         return;
       }
-      const { world: after } = successor;
-      const found = this.#add(after, state, action);
-      if (found === noState) continue;
-      this.#look(after, found);
-      if (this.#broken !== undefined) return;
-      next.push(found, after);
+      const { state: after } = successor;
+      const newId = this.#add(after, stateId, action);
+      if (newId === noState) continue;
+      this.#checkInvariants(after, newId);
+      if (this.#counterexample !== undefined) return;
+      next.push(newId, after);
     }
   }
 
-  #add(world: World, parent: number, action: number): number {
-    const { high, low } = this.#options.worlds.fingerprintOf(world);
-    return this.#states.add(high, low, parent, action);
+  #add(state: ClusterState, parent: number, action: number): number {
+    const { high, low } = this.#options.stateSpace.fingerprintOf(state);
+    return this.#visited.add(high, low, parent, action);
   }
 
-  #look(world: World, state: number): void {
-    const view = this.#options.worlds.viewOf(world);
+  #checkInvariants(state: ClusterState, stateId: number): void {
+    const view = this.#options.stateSpace.viewOf(state);
     for (const law of this.#options.laws) {
       const detail = law.broken(view);
       if (detail === undefined) continue;
-      this.#broken = { law: law.name, detail, path: this.#states.pathTo(state) };
+      this.#counterexample = { law: law.name, detail, path: this.#visited.pathTo(stateId) };
       return;
     }
   }

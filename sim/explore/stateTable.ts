@@ -28,28 +28,32 @@ export class StateTable {
   add(high: number, low: number, parent: number, action: number): number {
     const mask = this.#slots.length - 1;
     let slot = (high ^ (low >>> 7)) & mask;
-    for (let found = this.#slots[slot]!; found !== 0; found = this.#slots[slot]!) {
-      const at = 4 * (found - 1);
-      if (this.#states[at] === high && this.#states[at + 1] === low) return noState;
+    for (let entry = this.#slots[slot]!; entry !== 0; entry = this.#slots[slot]!) {
+      const offset = 4 * (entry - 1);
+      if (this.#states[offset] === high && this.#states[offset + 1] === low) return noState;
       slot = (slot + 1) & mask;
     }
-    const state = this.#size++;
-    if (4 * this.#size > this.#states.length) this.#states = grown(this.#states);
-    this.#states.set([high, low, parent, action], 4 * state);
-    this.#slots[slot] = state + 1;
+    const stateId = this.#size++;
+    if (4 * this.#size > this.#states.length) this.#states = doubled(this.#states);
+    this.#states.set([high, low, parent, action], 4 * stateId);
+    this.#slots[slot] = stateId + 1;
     if (2 * this.#size > this.#slots.length) this.#rehash();
-    return state;
+    return stateId;
   }
 
-  parentOf(state: number): number {
-    return this.#states[4 * state + 2]!;
+  parentOf(stateId: number): number {
+    return this.#states[4 * stateId + 2]!;
   }
 
   /** Returns the actions that lead from the initial state to this one. */
-  pathTo(state: number): number[] {
+  pathTo(stateId: number): number[] {
     const actions: number[] = [];
-    for (let at = state; this.parentOf(at) !== noState; at = this.parentOf(at)) {
-      actions.push(this.#states[4 * at + 3]!);
+    for (
+      let ancestor = stateId;
+      this.parentOf(ancestor) !== noState;
+      ancestor = this.parentOf(ancestor)
+    ) {
+      actions.push(this.#states[4 * ancestor + 3]!);
     }
     return actions.toReversed();
   }
@@ -57,17 +61,17 @@ export class StateTable {
   #rehash(): void {
     const slots = new Int32Array(2 * this.#slots.length);
     const mask = slots.length - 1;
-    for (let state = 0; state < this.#size; state++) {
-      const [high, low] = [this.#states[4 * state]!, this.#states[4 * state + 1]!];
+    for (let stateId = 0; stateId < this.#size; stateId++) {
+      const [high, low] = [this.#states[4 * stateId]!, this.#states[4 * stateId + 1]!];
       let slot = (high ^ (low >>> 7)) & mask;
       while (slots[slot] !== 0) slot = (slot + 1) & mask;
-      slots[slot] = state + 1;
+      slots[slot] = stateId + 1;
     }
     this.#slots = slots;
   }
 }
 
-function grown(array: Int32Array): Int32Array {
+function doubled(array: Int32Array): Int32Array {
   const larger = new Int32Array(2 * array.length);
   larger.set(array);
   return larger;

@@ -3,17 +3,17 @@ import type { Leadership } from '../../machines/leadership.js';
 import type { ServerSnapshot } from '../../machines/server.js';
 
 /** Returns the snapshot with every recorded time set to 0. */
-export function timeless(snapshot: ServerSnapshot): ServerSnapshot {
+export function withoutTimes(snapshot: ServerSnapshot): ServerSnapshot {
   const { leaderContactMs, leadership } = snapshot.context;
   const context = {
     ...snapshot.context,
     leaderContactMs: Math.min(leaderContactMs, 0),
-    leadership: leadership && timelessOffice(leadership),
+    leadership: leadership && leadershipWithoutTimes(leadership),
   };
   return { ...snapshot, context } as ServerSnapshot;
 }
 
-function timelessOffice(leadership: Leadership): Leadership {
+function leadershipWithoutTimes(leadership: Leadership): Leadership {
   const followers = Object.entries(leadership.progress).map(([id, progress]) => {
     const { installing } = progress;
     const times = { movedMs: 0, contactMs: 0, answeredSentMs: 0 };

@@ -1,24 +1,32 @@
 /** Prints actions as trace lines. */
-import { isOfMessage, nameOf, placeOf } from './action.js';
-import { said } from './fact.js';
-import type { World, Worlds } from './worlds.js';
+import { actionIndexOf, actionNameOf, isMessageAction } from './action.js';
+import { describeMessage } from './fact.js';
+import type { ClusterState, StateSpace } from './worlds.js';
 
 /** Formats an action: its name, its servers, and the contents of its message. */
-export function lineOf(worlds: Worlds, { letters }: World, action: number): string {
-  const name = nameOf(action);
-  const place = placeOf(action);
-  if (!isOfMessage(name)) return `${name} ${worlds.ids[place]}`;
-  const { to, message } = worlds.steps.letters.values[letters[place]!]!;
-  return `${name} ${message.from} -> ${worlds.ids[to]} ${said(message)}`;
+export function actionLine(
+  stateSpace: StateSpace,
+  { messages }: ClusterState,
+  action: number,
+): string {
+  const name = actionNameOf(action);
+  const index = actionIndexOf(action);
+  if (!isMessageAction(name)) return `${name} ${stateSpace.ids[index]}`;
+  const { to, message } = stateSpace.steps.envelopes.values[messages[index]!]!;
+  return `${name} ${message.from} -> ${stateSpace.ids[to]} ${describeMessage(message)}`;
 }
 
 /** Formats a path of actions that starts at `initial`. */
-export function traceOf(worlds: Worlds, first: World, path: readonly number[]): string[] {
-  let world = first;
+export function traceOf(
+  stateSpace: StateSpace,
+  initial: ClusterState,
+  path: readonly number[],
+): string[] {
+  let state = initial;
   return path.map((action) => {
-    const line = lineOf(worlds, world, action);
-    const successor = worlds.successor(world, action);
-    if ('world' in successor) ({ world } = successor);
+    const line = actionLine(stateSpace, state, action);
+    const successor = stateSpace.successor(state, action);
+    if ('world' in successor) ({ state } = successor);
     return line;
   });
 }

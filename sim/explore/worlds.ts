@@ -7,22 +7,34 @@
  */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf } from '../../machines/server.js';
-import { type ActionName, actionAt, isOfMessage, nameOf, placeOf } from './action.js';
-import { type Bounds, type CutName, noBounds } from './bounds.js';
-import type { Reached, ServerSteps } from './exploredServer.js';
+import {
+  type ActionName,
+  actionIndexOf,
+  actionNameOf,
+  encodeAction,
+  isMessageAction,
+} from './action.js';
+import { type Bounds, noBounds, type PruningBound } from './bounds.js';
+import type { ServerStepper, ServerStepResult } from './exploredServer.js';
 import { factsOfHistory } from './fact.js';
-import type { WorldView } from './figureThree.js';
+import type { ClusterView } from './figureThree.js';
 import type { Fingerprints } from './fingerprint.js';
-import { type Deeds, type History, noHistory, withDeeds, withSpent } from './history.js';
-import { type BrokenInvariant, KnownSteps } from './knownSteps.js';
-import { Parts } from './parts.js';
+import {
+  type HistoryDelta,
+  type HistoryVariables,
+  noHistory,
+  withActionCounted,
+  withDelta,
+} from './history.js';
+import { type BrokenInvariant, StepCache } from './knownSteps.js';
+import { InternTable } from './parts.js';
 
 /** A cluster state, as the ids of its interned components. */
-export interface World {
+export interface ClusterState {
   /** In the order of the server ids. */
   readonly servers: readonly number[];
   /** The messages in flight, without duplicates, in the order sent. */
-  readonly letters: readonly number[];
+  readonly messages: readonly number[];
   readonly history: number;
 }
 
@@ -34,12 +46,12 @@ export interface Fingerprint {
 
 /** The result of an action: a state, the bound that pruned it, or a failed assertion. */
 export type Successor =
-  | { readonly world: World }
-  | { readonly cut: CutName }
+  | { readonly state: ClusterState }
+  | { readonly cut: PruningBound }
   | { readonly broken: BrokenInvariant };
 
 /** The counter of each bounded action. */
-const spends: Readonly<Partial<Record<ActionName, keyof History['spent']>>> = {
+const actionCounters: Readonly<Partial<Record<ActionName, keyof HistoryVariables['spent']>>> = {
   ClientRequest: 'requests',
   Restart: 'crashes',
   DuplicateMessage: 'duplicates',
@@ -47,106 +59,113 @@ const spends: Readonly<Partial<Record<ActionName, keyof History['spent']>>> = {
   CheckQuorum: 'stepDowns',
 };
 
-export class Worlds {
+export class StateSpace {
   readonly ids: readonly ServerId[];
-  readonly steps: KnownSteps;
-  readonly histories: Parts<History>;
+  readonly steps: StepCache;
+  readonly histories: InternTable<HistoryVariables>;
   readonly #fingerprints: Fingerprints;
   #bounds: Bounds = noBounds;
   #termMax = Number.POSITIVE_INFINITY;
   #indexMax = Number.POSITIVE_INFINITY;
 
-  constructor(ids: readonly ServerId[], serverSteps: ServerSteps, fingerprints: Fingerprints) {
+  constructor(ids: readonly ServerId[], stepper: ServerStepper, fingerprints: Fingerprints) {
     this.ids = ids;
     this.#fingerprints = fingerprints;
-    this.steps = new KnownSteps(ids, serverSteps, fingerprints);
-    this.histories = new Parts(fingerprints, factsOfHistory);
+    this.steps = new StepCache(ids, stepper, fingerprints);
+    this.histories = new InternTable(fingerprints, factsOfHistory);
   }
 
   /** Returns the state of these servers, with only the messages that they just sent in flight. */
-  worldOf(reached: readonly Reached[], history: History): World {
-    const servers = reached.map(({ server }) => this.steps.servers.numberOf(server));
-    const letters = new Set(reached.flatMap(({ sends }) => this.steps.lettersOf(sends)));
+  stateOf(results: readonly ServerStepResult[], history: HistoryVariables): ClusterState {
+    const servers = results.map(({ server }) => this.steps.servers.idOf(server));
+    const messages = new Set(results.flatMap(({ sends }) => this.steps.envelopeIdsOf(sends)));
     return {
       servers,
-      letters: [...letters],
-      history: this.histories.numberOf(history),
+      messages: [...messages],
+      history: this.histories.idOf(history),
     };
   }
 
   /** Sets the bounds relative to `state`, and returns that state with its action counts reset. */
-  bounded(world: World, bounds: Bounds): World {
-    const contexts = this.viewOf(world).servers;
+  bounded(state: ClusterState, bounds: Bounds): ClusterState {
+    const contexts = this.viewOf(state).servers;
     this.#bounds = bounds;
-    this.#termMax = Math.max(...contexts.map((c) => c.currentTerm)) + bounds.newTerms;
-    this.#indexMax = Math.max(...contexts.map((c) => c.log.lastIndex)) + bounds.newEntries;
-    const history = { ...this.histories.values[world.history]!, spent: noHistory.spent };
-    return { ...world, history: this.histories.numberOf(history) };
+    this.#termMax = Math.max(...contexts.map((context) => context.currentTerm)) + bounds.newTerms;
+    this.#indexMax =
+      Math.max(...contexts.map((context) => context.log.lastIndex)) + bounds.newEntries;
+    const history = { ...this.histories.values[state.history]!, spent: noHistory.spent };
+    return { ...state, history: this.histories.idOf(history) };
   }
 
   /** Returns the actions that are enabled within the bounds. */
-  actionsOf({ servers, letters, history }: World): number[] {
+  actionsOf({ servers, messages, history }: ClusterState): number[] {
     const { spent } = this.histories.values[history]!;
-    const may = (name: ActionName) => {
-      const what = spends[name]!;
-      return spent[what] < this.#bounds[what];
+    const isAllowed = (name: ActionName) => {
+      const counter = actionCounters[name]!;
+      return spent[counter] < this.#bounds[counter];
     };
     const actions: number[] = [];
     for (let i = 0; i < servers.length; i++) {
       const { snapshot, writes } = this.steps.servers.values[servers[i]!]!;
-      if (snapshot.context.leadership === undefined) actions.push(actionAt('Timeout', i));
+      if (snapshot.context.leadership === undefined) actions.push(encodeAction('Timeout', i));
       else {
-        actions.push(actionAt('HeartbeatTimer', i));
-        if (may('ClientRequest')) actions.push(actionAt('ClientRequest', i));
-        if (may('CheckQuorum')) actions.push(actionAt('CheckQuorum', i));
+        actions.push(encodeAction('HeartbeatTimer', i));
+        if (isAllowed('ClientRequest')) actions.push(encodeAction('ClientRequest', i));
+        if (isAllowed('CheckQuorum')) actions.push(encodeAction('CheckQuorum', i));
       }
-      if (writes.length > 0) actions.push(actionAt('Persisted', i));
-      if (may('Restart')) actions.push(actionAt('Restart', i));
+      if (writes.length > 0) actions.push(encodeAction('Persisted', i));
+      if (isAllowed('Restart')) actions.push(encodeAction('Restart', i));
     }
-    for (let i = 0; i < letters.length; i++) {
-      actions.push(actionAt('Receive', i));
-      if (may('DuplicateMessage')) actions.push(actionAt('DuplicateMessage', i));
-      if (may('DropMessage')) actions.push(actionAt('DropMessage', i));
+    for (let i = 0; i < messages.length; i++) {
+      actions.push(encodeAction('Receive', i));
+      if (isAllowed('DuplicateMessage')) actions.push(encodeAction('DuplicateMessage', i));
+      if (isAllowed('DropMessage')) actions.push(encodeAction('DropMessage', i));
     }
     return actions;
   }
 
   /** Takes an enabled action. */
-  successor(world: World, action: number): Successor {
-    const name = nameOf(action);
-    const place = placeOf(action);
+  successor(state: ClusterState, action: number): Successor {
+    const name = actionNameOf(action);
+    const index = actionIndexOf(action);
     if (name === 'DropMessage') {
-      const letters = world.letters.toSpliced(place, 1);
-      return { world: { ...world, letters, history: this.#history(world.history, name) } };
+      const messages = state.messages.toSpliced(index, 1);
+      return { state: { ...state, messages, history: this.#nextHistory(state.history, name) } };
     }
-    const letter = isOfMessage(name) ? world.letters[place]! : undefined;
-    const server = letter === undefined ? place : this.steps.letters.values[letter]!.to;
-    const step = this.steps.take(world.servers[server]!, name, letter);
+    const envelopeId = isMessageAction(name) ? state.messages[index]! : undefined;
+    const server = envelopeId === undefined ? index : this.steps.envelopes.values[envelopeId]!.to;
+    const step = this.steps.step(state.servers[server]!, name, envelopeId);
     if ('law' in step) return { broken: step };
-    const cut = this.#cutOf(step.after);
+    const cut = this.#exceededBound(step.after);
     if (cut !== undefined) return { cut };
-    const servers = world.servers.with(server, step.after);
-    const staying = name === 'Receive' ? world.letters.toSpliced(place, 1) : world.letters;
-    const fresh = step.sends.filter((sent) => !staying.includes(sent));
-    const letters = fresh.length === 0 ? staying : [...staying, ...fresh];
-    if (letters.length > this.#bounds.messages) return { cut: 'messages' };
-    return { world: { servers, letters, history: this.#history(world.history, name, step.deeds) } };
+    const servers = state.servers.with(server, step.after);
+    const remaining = name === 'Receive' ? state.messages.toSpliced(index, 1) : state.messages;
+    const added = step.sends.filter((sent) => !remaining.includes(sent));
+    const messages = added.length === 0 ? remaining : [...remaining, ...added];
+    if (messages.length > this.#bounds.messages) return { cut: 'messages' };
+    return {
+      state: {
+        servers,
+        messages,
+        history: this.#nextHistory(state.history, name, step.historyDelta),
+      },
+    };
   }
 
   /** Returns a fingerprint that is the same for all permutations of the servers. */
-  fingerprintOf({ servers, letters, history }: World): Fingerprint {
-    const { servers: serverParts, letters: letterParts } = this.steps;
-    const signatures = servers.map((server) => serverParts.signatures[server]!);
-    const sums = servers.map((server) => serverParts.sumsOf(server));
-    for (const letter of letters) sums.push(letterParts.sumsOf(letter));
+  fingerprintOf({ servers, messages, history }: ClusterState): Fingerprint {
+    const { servers: serverTable, envelopes: envelopeTable } = this.steps;
+    const signatures = servers.map((server) => serverTable.signatures[server]!);
+    const sums = servers.map((server) => serverTable.sumsOf(server));
+    for (const envelopeId of messages) sums.push(envelopeTable.sumsOf(envelopeId));
     sums.push(this.histories.sumsOf(history));
     let least: Fingerprint | undefined;
-    for (const renaming of this.#fingerprints.renamingsFor(signatures)) {
+    for (const permutation of this.#fingerprints.permutationsFor(signatures)) {
       let high = 0;
       let low = 0;
       for (const sum of sums) {
-        high = (high + sum[2 * renaming]!) | 0;
-        low = (low + sum[2 * renaming + 1]!) | 0;
+        high = (high + sum[2 * permutation]!) | 0;
+        low = (low + sum[2 * permutation + 1]!) | 0;
       }
       const isLess = least === undefined || high < least.high;
       if (isLess || (high === least!.high && low < least!.low)) least = { high, low };
@@ -155,7 +174,7 @@ export class Worlds {
   }
 
   /** Returns the view of a state that invariants inspect. */
-  viewOf({ servers, history }: World): WorldView {
+  viewOf({ servers, history }: ClusterState): ClusterView {
     const contexts = servers.map((server) => this.steps.servers.values[server]!.snapshot.context);
     return {
       servers: contexts,
@@ -164,20 +183,20 @@ export class Worlds {
     };
   }
 
-  #history(before: number, name: ActionName, deeds?: Deeds): number {
-    const what = spends[name];
-    if (what === undefined && deeds === undefined) return before;
+  #nextHistory(before: number, name: ActionName, delta?: HistoryDelta): number {
+    const counter = actionCounters[name];
+    if (counter === undefined && delta === undefined) return before;
     let history = this.histories.values[before]!;
-    if (what !== undefined) history = withSpent(history, what);
-    if (deeds !== undefined) history = withDeeds(history, deeds);
-    return this.histories.numberOf(history);
+    if (counter !== undefined) history = withActionCounted(history, counter);
+    if (delta !== undefined) history = withDelta(history, delta);
+    return this.histories.idOf(history);
   }
 
-  #cutOf(server: number): CutName | undefined {
+  #exceededBound(server: number): PruningBound | undefined {
     const { snapshot } = this.steps.servers.values[server]!;
     const { currentTerm, log } = snapshot.context;
-    const aim = roleOf(snapshot) === 'preCandidate' ? currentTerm + 1 : currentTerm;
-    if (aim > this.#termMax) return 'newTerms';
+    const targetTerm = roleOf(snapshot) === 'preCandidate' ? currentTerm + 1 : currentTerm;
+    if (targetTerm > this.#termMax) return 'newTerms';
     return log.lastIndex > this.#indexMax ? 'newEntries' : undefined;
   }
 }

@@ -12,21 +12,21 @@ export const deedSchema: Schema = {
 
 const roles = ['leader', 'follower', 'candidate', 'upToDate', 'onlyUpToDate'] as const;
 /** A server number. */
-const number: Schema = { type: 'integer', minimum: 0, maximum: 6 };
+const serverNumber: Schema = { type: 'integer', minimum: 0, maximum: 6 };
 
 /** The target of a fault. */
-const server: Schema = {
+const target: Schema = {
   description:
     'A server number from 0; a role, resolved when the fault starts; or a trigger, which ' +
     'starts the fault on the next server that fires it.',
-  anyOf: [number, { enum: [...roles, ...Object.keys(deeds)] }],
+  anyOf: [serverNumber, { enum: [...roles, ...Object.keys(deeds)] }],
 };
 
 const percent: Schema = { type: 'number', minimum: 0, maximum: 100 };
 /** A delay of up to ten minutes. */
-const ms: Schema = { type: 'number', minimum: 0, maximum: 600_000 };
+const delayMs: Schema = { type: 'number', minimum: 0, maximum: 600_000 };
 /** A period or the bound of a random delay. It must be positive, so that time advances. */
-const someMs: Schema = { ...ms, minimum: 1 };
+const positiveMs: Schema = { ...delayMs, minimum: 1 };
 /** A shift of the wall clock, in ms: at most ten years either way from the start in 2020. */
 const jumpMs: Schema = { type: 'integer', minimum: -315_360_000_000, maximum: 315_360_000_000 };
 
@@ -42,76 +42,78 @@ const messageTypes: Readonly<Record<MessageType, true>> = {
   TimeoutNowRequest: true,
 };
 
-type Fields<F extends Fault> = {
+type FieldSchemas<F extends Fault> = {
   readonly [N in keyof Omit<F, 'kind'>]-?: Schema;
 };
 
 /** The fields of each fault kind. */
-const fields: { readonly [K in FaultKind]: Fields<Extract<Fault, { kind: K }>> } = {
-  partition: { side: { type: 'array', maxItems: 7, items: number } },
-  isolate: { server },
-  mute: { server },
-  deafen: { server },
+const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { kind: K }>> } = {
+  partition: { side: { type: 'array', maxItems: 7, items: serverNumber } },
+  isolate: { server: target },
+  mute: { server: target },
+  deafen: { server: target },
   loss: { percent },
   duplication: { percent },
-  delay: { percent, maxMs: ms },
-  slowLink: { server, to: number, extraMs: ms },
-  latency: { meanMs: ms },
+  delay: { percent, maxMs: delayMs },
+  slowLink: { server: target, to: serverNumber, extraMs: delayMs },
+  latency: { meanMs: delayMs },
   throttle: { messages: { type: 'integer', minimum: 0 } },
-  bridge: { server },
+  bridge: { server: target },
   ring: {},
-  flap: { server, everyMs: someMs },
-  clog: { server },
+  flap: { server: target, everyMs: positiveMs },
+  clog: { server: target },
   lossOf: { type: { enum: Object.keys(messageTypes) }, percent },
-  replay: { percent, maxMs: someMs },
+  replay: { percent, maxMs: positiveMs },
   corruption: { percent },
-  crash: { server },
-  kill: { server },
-  pause: { server },
-  crashLoop: { server, everyMs: someMs },
-  crashAll: { everyMs: ms },
-  sluggish: { server, extraMs: ms },
-  stall: { server },
-  outOfMemory: { server },
-  slowDisk: { server, extraMs: ms },
-  stallDisk: { server },
-  failSync: { server },
-  failWrite: { server },
-  failRead: { server },
-  fullDisk: { server },
-  clockJump: { server, ms: jumpMs },
-  drift: { server, percent: { type: 'number', minimum: -50, maximum: 100 } },
-  strobe: { server, ms: jumpMs, everyMs: someMs },
-  impatient: { server },
-  transfer: { server },
-  change: { to: { type: 'array', minItems: 1, maxItems: 7, items: number } },
-  wipe: { server },
-  rejoin: { server },
-  swap: { server, with: number },
-  restoreCopy: { server },
-  bitRot: { server },
-  misdirected: { server },
-  loseFile: { server },
-  truncateFile: { server },
-  secondProcess: { server },
+  crash: { server: target },
+  kill: { server: target },
+  pause: { server: target },
+  crashLoop: { server: target, everyMs: positiveMs },
+  crashAll: { everyMs: delayMs },
+  sluggish: { server: target, extraMs: delayMs },
+  stall: { server: target },
+  outOfMemory: { server: target },
+  slowDisk: { server: target, extraMs: delayMs },
+  stallDisk: { server: target },
+  failSync: { server: target },
+  failWrite: { server: target },
+  failRead: { server: target },
+  fullDisk: { server: target },
+  clockJump: { server: target, ms: jumpMs },
+  drift: { server: target, percent: { type: 'number', minimum: -50, maximum: 100 } },
+  strobe: { server: target, ms: jumpMs, everyMs: positiveMs },
+  impatient: { server: target },
+  transfer: { server: target },
+  change: { to: { type: 'array', minItems: 1, maxItems: 7, items: serverNumber } },
+  wipe: { server: target },
+  rejoin: { server: target },
+  swap: { server: target, with: serverNumber },
+  restoreCopy: { server: target },
+  bitRot: { server: target },
+  misdirected: { server: target },
+  loseFile: { server: target },
+  truncateFile: { server: target },
+  secondProcess: { server: target },
 };
 
 /** The optional fields. */
-const optional = new Set(['with']);
+const optionalFields = new Set(['with']);
 
 export const faultSchema: Schema = {
   description: 'A fault. docs/faults.md lists all kinds.',
-  oneOf: Object.entries(fields).map(([kind, own]: [string, Readonly<Record<string, Schema>>]) => ({
-    type: 'object',
-    required: ['kind', ...Object.keys(own).filter((name) => !optional.has(name))],
-    additionalProperties: false,
-    properties: { kind: { const: kind }, ...own },
-  })),
+  oneOf: Object.entries(fieldsByKind).map(
+    ([kind, kindFields]: [string, Readonly<Record<string, Schema>>]) => ({
+      type: 'object',
+      required: ['kind', ...Object.keys(kindFields).filter((name) => !optionalFields.has(name))],
+      additionalProperties: false,
+      properties: { kind: { const: kind }, ...kindFields },
+    }),
+  ),
 };
 
 /** The subschemas that published schemas define once and reference by name. */
 export const definitions: Readonly<Record<string, Schema>> = {
   fault: faultSchema,
-  target: server,
+  target,
   deed: deedSchema,
 };

@@ -6,16 +6,16 @@ import { record } from '../recording.js';
 import { simulate } from '../simulation.js';
 import { parseJsonLines } from './parseJson.js';
 import { parseSchedule, scheduleText } from './scheduleFormat.js';
-import { flawIn } from './schema.js';
+import { validate } from './schema.js';
 import { traceSchema, traceText } from './traceFormat.js';
 
 describe('a schedule in a file', () => {
   it('round-trips for any schedule', () => {
     const property = fc.property(schedules(), fc.nat(), (schedule, seed) => {
-      const read = parseSchedule(scheduleText({ schedule, seed }), 'f');
-      const said = JSON.parse(JSON.stringify({ schedule, seed })) as typeof read;
-      const { settings = {}, slowDisksMs = [], ...rest } = read.schedule;
-      expect({ schedule: { ...rest, settings, slowDisksMs }, seed: read.seed }).toEqual(said);
+      const parsed = parseSchedule(scheduleText({ schedule, seed }), 'f');
+      const expected = JSON.parse(JSON.stringify({ schedule, seed })) as typeof parsed;
+      const { settings = {}, slowDisksMs = [], ...rest } = parsed.schedule;
+      expect({ schedule: { ...rest, settings, slowDisksMs }, seed: parsed.seed }).toEqual(expected);
     });
     fc.assert(property, { seed: 1, numRuns: 200 });
   });
@@ -25,9 +25,9 @@ describe('a schedule in a file', () => {
       schedule: { servers: 3, forMs: 3_000, windows: [], load: [], deviations: [] },
       seed: 0,
     });
-    const waits =
+    const withTrigger =
       '{"servers":1,"windows":[{"at":1,"when":"voter","dur":2,"fault":{"kind":"ring"}}]}';
-    expect(parseSchedule(waits, 'f').schedule.windows[0]!.when).toBe('voter');
+    expect(parseSchedule(withTrigger, 'f').schedule.windows[0]!.when).toBe('voter');
     const text = `{
       "servers": 3,
       "seed": 4,
@@ -43,9 +43,9 @@ describe('a schedule in a file', () => {
     ]);
   });
 
-  const flaws: readonly (readonly [string, string])[] = [
+  const invalidFiles: readonly (readonly [string, string])[] = [
     ['{}', 'f, line 1: servers is missing, and has to be a whole number from 1 up to 7'],
-    ['{"servers":3,\n"window":[]}', 'f, line 2: window is not known; known are version, servers'],
+    ['{"servers":3,\n"window":[]}', 'f, line 2: window is unknown; allowed: version, servers'],
     [
       '{"servers":3,"windows":[\n{"at":1,"dur":1,"fault":{"kind":"isolate","server":"leaders"}}]}',
       'f, line 2: windows[0].fault.server is "leaders", and has to be a whole number from 0 up to',
@@ -65,9 +65,9 @@ describe('a schedule in a file', () => {
       'f, line 2: settings.heartbeatMs: 500 is more than half of electionTimeoutMinMs',
     ],
   ];
-  for (const [text, said] of flaws) {
-    it(`is rejected in one line: ${said}`, () => {
-      expect(() => parseSchedule(text, 'f')).toThrow(said);
+  for (const [text, expected] of invalidFiles) {
+    it(`is rejected in one line: ${expected}`, () => {
+      expect(() => parseSchedule(text, 'f')).toThrow(expected);
     });
   }
 });
@@ -81,7 +81,7 @@ describe('a trace in a file', () => {
     const types = new Set(trace.map(({ type }) => type));
     expect([...types].sort()).toEqual(['asked', 'fault', 'healed', 'lost', 'settled', 'step']);
     expect(trace.some((event) => event.type === 'step' && event.guards !== undefined)).toBe(true);
-    expect(flawIn(traceSchema, { type: 'result' })).toMatchObject({ path: ['ok'] });
-    expect(flawIn(traceSchema, { type: 'step' })).toMatchObject({ path: ['number'] });
+    expect(validate(traceSchema, { type: 'result' })).toMatchObject({ path: ['ok'] });
+    expect(validate(traceSchema, { type: 'step' })).toMatchObject({ path: ['number'] });
   });
 });

@@ -13,7 +13,7 @@ const put = { type: 'put', key: 'x', value: '1' };
 const done = { client: 0, input: put, called: 1.5, returned: 2, outcome: 'done' };
 
 /** Returns the error message for a file with `value` as its second line; empty if it is valid. */
-function said(value: unknown, model: HistoryModel = 'kv'): string {
+function errorFor(value: unknown, model: HistoryModel = 'kv'): string {
   const line = typeof value === 'string' ? value : JSON.stringify(value);
   const write = { type: 'write', value: 1 };
   const first = {
@@ -65,7 +65,7 @@ describe('a history file', () => {
 
   const get = { ...done, input: { type: 'get', key: 'x' } };
   it.each([
-    ['{', 'f, line 2: this is no JSON: it ends where a name in quotes or } has to be'],
+    ['{', 'f, line 2: invalid JSON: expected a name in quotes or }, found the end'],
     [`\n${JSON.stringify(done)}`, 'f, line 2: the line is empty; remove it'],
     [[], 'f, line 2: the line is [], and has to be an object'],
     [{}, 'f, line 2: client is missing, and has to be a whole number from 0'],
@@ -92,18 +92,22 @@ describe('a history file', () => {
     [{ ...done, output: '1' }, 'output is present, but a put has no result: leave it out'],
     [get, 'output is missing, and has to be a string, or null, as the get is done'],
     [{ ...get, output: 1 }, 'output is 1, and has to be a string, or null'],
-  ])('is rejected for %j, with the location', (value, flaw) => {
-    expect(said(value)).toContain(flaw);
-    expect(said(value)).toMatch(/^f, line 2: \P{C}+$/u);
+  ])('is rejected for %j, with the location', (value, message) => {
+    expect(errorFor(value)).toContain(message);
+    expect(errorFor(value)).toMatch(/^f, line 2: \P{C}+$/u);
   });
 
   it('is rejected if a result has the type of another operation', () => {
     const cas = { ...done, input: { type: 'cas', expected: 1, value: 2 }, output: 1 };
-    const ofCas = 'f, line 2: output is 1, and has to be true or false for a cas';
-    expect(said(cas, 'register')).toBe(ofCas);
+    const casError = 'f, line 2: output is 1, and has to be true or false for a cas';
+    expect(errorFor(cas, 'register')).toBe(casError);
     const read = { ...done, input: { type: 'read' }, output: true };
-    expect(said(read, 'register')).toContain('output is true, and has to be a string, or a number');
-    expect(said({ ...read, output: '3' }, 'sum')).toContain('output is "3", and has to be a numb');
+    expect(errorFor(read, 'register')).toContain(
+      'output is true, and has to be a string, or a number',
+    );
+    expect(errorFor({ ...read, output: '3' }, 'sum')).toContain(
+      'output is "3", and has to be a numb',
+    );
   });
 
   it('is rejected if it is empty or a line is too long', () => {
@@ -111,16 +115,20 @@ describe('a history file', () => {
     for (const text of ['', '\n', ' \r\n'])
       expect(() => parseHistory(text, 'kv', 'f')).toThrow(empty);
     const long = `"${' '.repeat(lineLimits.length)}"`;
-    expect(said(long)).toContain('line 2: the line has 1048578 characters, and may have at most');
+    expect(errorFor(long)).toContain(
+      'line 2: the line has 1048578 characters, and may have at most',
+    );
   });
 
   it('is rejected cleanly if it is malicious', () => {
-    expect(said('{"__proto__":{},"client":0}')).not.toBe('');
-    expect(said({ ...done, input: { type: 'constructor' } })).toContain('input.type');
-    expect(said('['.repeat(100_000))).toContain('expected a value or ], found the end');
-    expect(said('['.repeat(100_000) + ']'.repeat(100_000))).toContain('has to be an object');
-    expect(said(`{"a\\n${'b'.repeat(2_000)}":1}`)).toContain('is missing');
-    expect(said({ ...done, ['a\n\u001b[31m'.repeat(1_000)]: 1 })).toMatch(/^f, line 2: \P{C}+$/u);
+    expect(errorFor('{"__proto__":{},"client":0}')).not.toBe('');
+    expect(errorFor({ ...done, input: { type: 'constructor' } })).toContain('input.type');
+    expect(errorFor('['.repeat(100_000))).toContain('expected a value or ], found the end');
+    expect(errorFor('['.repeat(100_000) + ']'.repeat(100_000))).toContain('has to be an object');
+    expect(errorFor(`{"a\\n${'b'.repeat(2_000)}":1}`)).toContain('is missing');
+    expect(errorFor({ ...done, ['a\n\u001b[31m'.repeat(1_000)]: 1 })).toMatch(
+      /^f, line 2: \P{C}+$/u,
+    );
   });
 });
 
@@ -128,12 +136,12 @@ describe('the history of a run', () => {
   it('round-trips in the format of the model sum, with the same verdict', () => {
     const reads = load.map(({ at, client }) => ({ at: at + 20, client: client + 4 }));
     const { history } = play({ ...benign(3, 2_000), load: [...load, ...reads], windows });
-    const read = parseHistory(sumHistoryText(history), 'sum', 'f');
-    expect(read.map(({ called, outcome }) => [called, outcome])).toEqual(
+    const parsed = parseHistory(sumHistoryText(history), 'sum', 'f');
+    expect(parsed.map(({ called, outcome }) => [called, outcome])).toEqual(
       history.map(({ called, outcome }) => [called, outcome]),
     );
-    expect(new Set(read.map(({ outcome }) => outcome))).toContain('done');
-    const { verdict } = checkLinearizable(read as Operation<SumInput, number>[], sum);
+    expect(new Set(parsed.map(({ outcome }) => outcome))).toContain('done');
+    const { verdict } = checkLinearizable(parsed as Operation<SumInput, number>[], sum);
     expect(verdict).toBe('linearizable');
     expect(checkLinearizable(history as never[], runningSum).verdict).toBe(verdict);
   });

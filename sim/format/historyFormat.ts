@@ -5,40 +5,42 @@
  */
 import type { Operation } from '../linearizability/operation.js';
 import type { SumInput } from '../linearizability/sum.js';
-import type { Operation as Request } from '../run.js';
+import type { Operation as RunOperation } from '../run.js';
 import type { Transaction } from '../transactions/transaction.js';
 import { type HistoryModel, historySchemas } from './historySchema.js';
 import { BadInput, parseJsonValues } from './parseJson.js';
-import type { Flaw } from './schema.js';
+import type { ValidationError } from './schema.js';
 
-type Line = Operation<{ readonly type: string }>;
+type HistoryLine = Operation<{ readonly type: string }>;
 
 /**
  * Returns the operations in file order. `source` names the file in error messages.
  * @throws BadInput if the file is invalid, or empty and so would pass vacuously
  */
 export function parseHistory(text: string, model: HistoryModel, source: string): Operation[] {
-  const isOfLists = model === 'transactions';
-  const further = (line: unknown) =>
-    timeFlaw(line as Line) ??
-    (isOfLists ? answerFlaw(line as Transaction) : outputFlaw(line as Line, model));
-  const lines = parseJsonValues(text, historySchemas[model], source, further) as Line[];
+  const isTransactional = model === 'transactions';
+  const validateLine = (line: unknown) =>
+    validateTimes(line as HistoryLine) ??
+    (isTransactional
+      ? validateStepResults(line as Transaction)
+      : validateOutput(line as HistoryLine, model));
+  const lines = parseJsonValues(text, historySchemas[model], source, validateLine) as HistoryLine[];
   if (lines.length === 0) {
     throw new BadInput(`${source}, line 1: the history is empty; write one operation a line`);
   }
-  if (isOfLists) return lines;
+  if (isTransactional) return lines;
   return lines.map((line) => {
-    const { output: _, ...silent } = line;
-    return answersOf(line, model) === undefined ? silent : line;
+    const { output: _, ...withoutOutput } = line;
+    return resultTypeOf(line, model) === undefined ? withoutOutput : line;
   });
 }
 
 /** Formats the history of a run of the running sum as a file for the model `sum`. */
-export function sumHistoryText(history: readonly Request[]): string {
+export function sumHistoryText(history: readonly RunOperation[]): string {
   const lines = history.map(({ client, kind, input, output, called, returned, outcome }) => {
-    const asked: SumInput =
+    const sumInput: SumInput =
       kind === 'command' ? { type: 'add', value: input as number } : { type: 'read' };
-    return `${JSON.stringify({ client, input: asked, output, called, returned, outcome })}\n`;
+    return `${JSON.stringify({ client, input: sumInput, output, called, returned, outcome })}\n`;
   });
   return lines.join('');
 }
@@ -46,55 +48,58 @@ export function sumHistoryText(history: readonly Request[]): string {
 /**
  * The result type of each operation. Unlisted operations have no result, which may be written null.
  */
-const answers: Readonly<Record<HistoryModel, Readonly<Record<string, string>>>> = {
+const resultTypes: Readonly<Record<HistoryModel, Readonly<Record<string, string>>>> = {
   register: { read: 'a string, or a number, or null', cas: 'true or false' },
   kv: { get: 'a string, or null' },
   sum: { read: 'a number', add: 'a number' },
   transactions: {},
 };
 
-function answersOf({ input: { type } }: Line, model: HistoryModel): string | undefined {
-  return Object.hasOwn(answers[model], type) ? answers[model][type] : undefined;
+function resultTypeOf({ input: { type } }: HistoryLine, model: HistoryModel): string | undefined {
+  return Object.hasOwn(resultTypes[model], type) ? resultTypes[model][type] : undefined;
 }
 
-function timeFlaw({ called, returned, outcome }: Line): Flaw | undefined {
+function validateTimes({ called, returned, outcome }: HistoryLine): ValidationError | undefined {
   const path = ['returned'];
   if (returned === undefined) {
     if (outcome !== 'done') return undefined;
-    const right = `a number from ${called} (called) on, as the operation is done`;
-    return { path, flaw: `is missing, and has to be ${right}` };
+    const expected = `a number from ${called} (called) on, as the operation is done`;
+    return { path, message: `is missing, and has to be ${expected}` };
   }
   if (returned >= called) return undefined;
-  return { path, flaw: `is ${returned}, and has to be ${called} (called) or more` };
+  return { path, message: `is ${returned}, and has to be ${called} (called) or more` };
 }
 
 /** Checks that a completed transaction has a result of the right type for each step. */
-function answerFlaw({ input, output, outcome }: Transaction): Flaw | undefined {
+function validateStepResults({ input, output, outcome }: Transaction): ValidationError | undefined {
   if (outcome !== 'done') return undefined;
   const { steps } = input;
   if (output?.length !== steps.length) {
-    const flaw = `has to have a result for each of the ${steps.length} steps, as the transaction is done`;
-    return { path: ['output'], flaw };
+    const message = `has to have a result for each of the ${steps.length} steps`;
+    return { path: ['output'], message };
   }
-  const place = steps.findIndex(({ type }, i) => (type === 'read') !== Array.isArray(output[i]));
-  if (place < 0) return undefined;
-  const right = steps[place]!.type === 'read' ? 'a list, for a read' : 'null, for an append';
-  return { path: ['output', place], flaw: `has to be ${right}` };
+  const index = steps.findIndex(({ type }, i) => (type === 'read') !== Array.isArray(output[i]));
+  if (index < 0) return undefined;
+  const expected = steps[index]!.type === 'read' ? 'a list, for a read' : 'null, for an append';
+  return { path: ['output', index], message: `has to be ${expected}` };
 }
 
-function outputFlaw(line: Line, model: HistoryModel): Flaw | undefined {
+function validateOutput(line: HistoryLine, model: HistoryModel): ValidationError | undefined {
   const { output, outcome, input } = line;
   const path = ['output'];
-  const right = answersOf(line, model);
-  if (right === undefined) {
+  const expected = resultTypeOf(line, model);
+  if (expected === undefined) {
     if (output === undefined || output === null) return undefined;
-    return { path, flaw: `is present, but a ${input.type} has no result: leave it out` };
+    return { path, message: `is present, but a ${input.type} has no result: leave it out` };
   }
   if (output === undefined) {
     // Not every system returns the sum after an addition.
     if (outcome !== 'done' || input.type === 'add') return undefined;
-    return { path, flaw: `is missing, and has to be ${right}, as the ${input.type} is done` };
+    return { path, message: `is missing, and has to be ${expected}, as the ${input.type} is done` };
   }
   if ((typeof output === 'boolean') === (input.type === 'cas')) return undefined;
-  return { path, flaw: `is ${JSON.stringify(output)}, and has to be ${right} for a ${input.type}` };
+  return {
+    path,
+    message: `is ${JSON.stringify(output)}, and has to be ${expected} for a ${input.type}`,
+  };
 }

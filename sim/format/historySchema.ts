@@ -8,7 +8,7 @@ import type { Schema } from './schema.js';
 export type HistoryModel = 'register' | 'kv' | 'sum' | 'transactions';
 
 const key: Schema = { type: 'string', description: 'The key. Each key is checked separately.' };
-const text: Schema = { type: 'string' };
+const stringSchema: Schema = { type: 'string' };
 const registerKey: Schema = {
   type: 'string',
   description: 'Which register, if there are several.',
@@ -18,7 +18,7 @@ const registerValue: Schema = { type: ['string', 'number', 'null'] };
 const listKey: Schema = { type: 'string' };
 const listValue: Schema = { type: ['string', 'number'] };
 
-function record(
+function objectSchema(
   properties: Readonly<Record<string, Schema>>,
   optional: readonly string[] = [],
 ): Schema {
@@ -47,7 +47,7 @@ function lineSchema(title: string, input: Schema, output: Schema): Schema {
     },
   };
   const $schema = 'https://json-schema.org/draft/2020-12/schema';
-  return { $schema, title, ...record(properties, ['output', 'returned']) };
+  return { $schema, title, ...objectSchema(properties, ['output', 'returned']) };
 }
 
 /** The schema of a line, by model. */
@@ -55,9 +55,9 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
   register: lineSchema(
     'An operation on a register, which holds null until it is written',
     oneOf(
-      record({ type: { const: 'read' }, key: registerKey }, ['key']),
-      record({ type: { const: 'write' }, key: registerKey, value: registerValue }, ['key']),
-      record(
+      objectSchema({ type: { const: 'read' }, key: registerKey }, ['key']),
+      objectSchema({ type: { const: 'write' }, key: registerKey, value: registerValue }, ['key']),
+      objectSchema(
         { type: { const: 'cas' }, key: registerKey, expected: registerValue, value: registerValue },
         ['key'],
       ),
@@ -72,9 +72,9 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
   kv: lineSchema(
     'An operation on a key-value store, which is initially empty',
     oneOf(
-      record({ type: { const: 'get' }, key }),
-      record({ type: { const: 'put' }, key, value: text }),
-      record({ type: { const: 'append' }, key, value: text }),
+      objectSchema({ type: { const: 'get' }, key }),
+      objectSchema({ type: { const: 'put' }, key, value: stringSchema }),
+      objectSchema({ type: { const: 'append' }, key, value: stringSchema }),
     ),
     {
       type: ['string', 'null'],
@@ -86,8 +86,8 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
   sum: lineSchema(
     'An operation on a sum that starts at 0, as in the histories that the simulator writes',
     oneOf(
-      record({ type: { const: 'add' }, value: { type: 'number' } }),
-      record({ type: { const: 'read' } }),
+      objectSchema({ type: { const: 'add' }, value: { type: 'number' } }),
+      objectSchema({ type: { const: 'read' } }),
     ),
     {
       type: 'number',
@@ -96,15 +96,15 @@ export const historySchemas: Readonly<Record<HistoryModel, Schema>> = {
   ),
   transactions: lineSchema(
     'A transaction on lists, which are initially empty',
-    record({
+    objectSchema({
       steps: {
         type: 'array',
         minItems: 1,
         description: 'The steps in order. No value may be appended to the same key twice.',
         items: {
           oneOf: [
-            record({ type: { const: 'append' }, key: listKey, value: listValue }),
-            record({ type: { const: 'read' }, key: listKey }),
+            objectSchema({ type: { const: 'append' }, key: listKey, value: listValue }),
+            objectSchema({ type: { const: 'read' }, key: listKey }),
           ],
         },
       },

@@ -44,35 +44,35 @@ describe('a file of JSON lines', () => {
     expect(parseJsonLines(' \n', item, 'h')).toEqual([]);
   });
 
-  const flaws: readonly (readonly [string, string])[] = [
+  const invalidFiles: readonly (readonly [string, string])[] = [
     ['{"at":1}\n{"at":"2"}', 'h, line 2: at is "2", and has to be a number'],
     ['{"at":1}\n4', 'h, line 2: the line is 4, and has to be an object'],
-    ['{"at":1}\n{\n', 'h, line 2: this is no JSON: it ends where a name in quotes or } has to be'],
+    ['{"at":1}\n{\n', 'h, line 2: invalid JSON: expected a name in quotes or }, found the end'],
     ['{"at":1}\n \n{"at":2}', 'h, line 2: the line is empty; remove it'],
     [
       `{"at":1}\n${'4'.repeat(lineLimits.length + 1)}`,
       'h, line 2: the line has 1048577 characters, and may have at most 1048576',
     ],
   ];
-  for (const [text, said] of flaws) {
-    it(`is rejected in one line: ${said}`, () => {
-      expect(() => parseJsonLines(text, item, 'h')).toThrow(new BadInput(said));
+  for (const [text, message] of invalidFiles) {
+    it(`is rejected in one line: ${message}`, () => {
+      expect(() => parseJsonLines(text, item, 'h')).toThrow(new BadInput(message));
     });
   }
 
   it('is accepted up to the line limit, and rejected beyond it', () => {
-    const most = '1\n'.repeat(lineLimits.lines);
-    expect(parseJsonLines(most, {}, 'h')).toHaveLength(lineLimits.lines);
-    expect(() => parseJsonLines(`${most}1`, {}, 'h')).toThrow(
+    const longest = '1\n'.repeat(lineLimits.lines);
+    expect(parseJsonLines(longest, {}, 'h')).toHaveLength(lineLimits.lines);
+    expect(() => parseJsonLines(`${longest}1`, {}, 'h')).toThrow(
       'h, line 1000001: there may be at most 1000000 lines; split the file',
     );
   });
 
   it('can be checked by an extra validator', () => {
-    const even = (value: unknown) =>
+    const validateEven = (value: unknown) =>
       (value as { at: number }).at % 2 === 0 ? undefined : { path: ['at'], flaw: 'is odd' };
-    expect(parseJsonLines('{"at":2}', item, 'h', even)).toHaveLength(1);
-    expect(() => parseJsonLines('{"at":2}\n{"at":3}', item, 'h', even)).toThrow(
+    expect(parseJsonLines('{"at":2}', item, 'h', validateEven)).toHaveLength(1);
+    expect(() => parseJsonLines('{"at":2}\n{"at":3}', item, 'h', validateEven)).toThrow(
       new BadInput('h, line 2: at is odd'),
     );
   });

@@ -2,9 +2,9 @@
  * Parses and validates JSON and JSON lines, with one-line error messages that give the location.
  */
 import { oneLine } from '../../actors/oneLine.js';
-import { lineOf } from './placeOf.js';
-import { type Flaw, flawIn, pathText, type Schema } from './schema.js';
-import { syntaxFlaw } from './syntaxFlaw.js';
+import { lineOfPath } from './placeOf.js';
+import { pathText, type Schema, type ValidationError, validate } from './schema.js';
+import { findSyntaxError } from './syntaxFlaw.js';
 
 /** Longer error messages are truncated. */
 const messageLengthMax = 900;
@@ -22,19 +22,19 @@ export class BadInput extends Error {
 /** Limits on a file of JSON lines: the number of lines, and the characters in each. */
 export const lineLimits = { lines: 1_000_000, length: 1_048_576 } as const;
 
-const tooMany = `there may be at most ${lineLimits.lines} lines; split the file`;
+const tooManyLinesMessage = `there may be at most ${lineLimits.lines} lines; split the file`;
 
-type FurtherFlaw = (value: unknown) => Flaw | undefined;
+type ExtraValidator = (value: unknown) => ValidationError | undefined;
 
 /**
  * Parses a JSON document and validates it against `schema`. `source` names the file in errors.
  * @throws BadInput
  */
 export function parseJson(text: string, schema: Schema, source: string): unknown {
-  const value = parsed(text, source, 1);
-  const flaw = flawIn(schema, value);
-  if (flaw === undefined) return value;
-  throw flawed(source, lineOf(text, flaw.path), 'the file', flaw);
+  const value = parseOrThrow(text, source, 1);
+  const error = validate(schema, value);
+  if (error === undefined) return value;
+  throw toBadInput(source, lineOfPath(text, error.path), 'the file', error);
 }
 
 /** Whether the text is one JSON array rather than JSON lines. */
@@ -51,16 +51,16 @@ export function parseJsonValues(
   text: string,
   schema: Schema,
   source: string,
-  furtherFlaw: FurtherFlaw = () => undefined,
+  validateExtra: ExtraValidator = () => undefined,
 ): unknown[] {
-  if (!isJsonList(text)) return parseJsonLines(text, schema, source, furtherFlaw);
-  const values = parsed(text, source, 1) as unknown[];
-  if (values.length > lineLimits.lines) throw new BadInput(`${source}: ${tooMany}`);
-  values.forEach((value, at) => {
-    const flaw = flawIn(schema, value) ?? furtherFlaw(value);
-    if (flaw === undefined) return;
-    const path = [at, ...flaw.path];
-    throw flawed(source, lineOf(text, path), 'the list', { ...flaw, path });
+  if (!isJsonList(text)) return parseJsonLines(text, schema, source, validateExtra);
+  const values = parseOrThrow(text, source, 1) as unknown[];
+  if (values.length > lineLimits.lines) throw new BadInput(`${source}: ${tooManyLinesMessage}`);
+  values.forEach((value, index) => {
+    const error = validate(schema, value) ?? validateExtra(value);
+    if (error === undefined) return;
+    const path = [index, ...error.path];
+    throw toBadInput(source, lineOfPath(text, path), 'the list', { ...error, path });
   });
   return values;
 }
@@ -74,49 +74,54 @@ export function parseJsonLines(
   text: string,
   schema: Schema,
   source: string,
-  furtherFlaw: FurtherFlaw = () => undefined,
+  validateExtra: ExtraValidator = () => undefined,
 ): unknown[] {
   const lines = text.trimEnd();
   const values: unknown[] = [];
-  for (let from = 0; from < lines.length; ) {
-    const next = lines.indexOf('\n', from);
-    const end = next < 0 ? lines.length : next;
-    const number = values.length + 1;
-    assertWithinLimits(source, number, end - from);
-    const line = lines.slice(from, end);
+  for (let start = 0; start < lines.length; ) {
+    const newline = lines.indexOf('\n', start);
+    const end = newline < 0 ? lines.length : newline;
+    const lineNumber = values.length + 1;
+    assertWithinLimits(source, lineNumber, end - start);
+    const line = lines.slice(start, end);
     if (line.trim() === '') {
-      throw new BadInput(`${source}, line ${number}: the line is empty; remove it`);
+      throw new BadInput(`${source}, line ${lineNumber}: the line is empty; remove it`);
     }
-    const value = parsed(line, source, number);
-    const flaw = flawIn(schema, value) ?? furtherFlaw(value);
-    if (flaw !== undefined) throw flawed(source, number, 'the line', flaw);
+    const value = parseOrThrow(line, source, lineNumber);
+    const error = validate(schema, value) ?? validateExtra(value);
+    if (error !== undefined) throw toBadInput(source, lineNumber, 'the line', error);
     values.push(value);
-    from = end + 1;
+    start = end + 1;
   }
   return values;
 }
 
-function assertWithinLimits(source: string, number: number, length: number): void {
-  const where = `${source}, line ${number}`;
-  if (number > lineLimits.lines) {
-    throw new BadInput(`${where}: ${tooMany}`);
+function assertWithinLimits(source: string, lineNumber: number, length: number): void {
+  const location = `${source}, line ${lineNumber}`;
+  if (lineNumber > lineLimits.lines) {
+    throw new BadInput(`${location}: ${tooManyLinesMessage}`);
   }
   if (length > lineLimits.length) {
-    const most = `may have at most ${lineLimits.length}`;
-    throw new BadInput(`${where}: the line has ${length} characters, and ${most}`);
+    const limit = `may have at most ${lineLimits.length}`;
+    throw new BadInput(`${location}: the line has ${length} characters, and ${limit}`);
   }
 }
 
-function parsed(text: string, source: string, firstLine: number): unknown {
+function parseOrThrow(text: string, source: string, firstLine: number): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    const { line, flaw } = syntaxFlaw(text);
-    throw new BadInput(`${source}, line ${firstLine + line - 1}: ${flaw}`);
+    const { line, message } = findSyntaxError(text);
+    throw new BadInput(`${source}, line ${firstLine + line - 1}: ${message}`);
   }
 }
 
-function flawed(source: string, line: number, whole: string, { path, flaw }: Flaw): BadInput {
-  const where = path.length === 0 ? whole : pathText(path);
-  return new BadInput(`${source}, line ${line}: ${where} ${flaw}`);
+function toBadInput(
+  source: string,
+  line: number,
+  rootName: string,
+  { path, message }: ValidationError,
+): BadInput {
+  const location = path.length === 0 ? rootName : pathText(path);
+  return new BadInput(`${source}, line ${line}: ${location} ${message}`);
 }

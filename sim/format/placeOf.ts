@@ -4,50 +4,53 @@
 type Path = readonly (string | number)[];
 
 /** Returns the 1-based line of the value at `path`, or of its deepest existing ancestor. */
-export function lineOf(json: string, path: Path): number {
-  return json.slice(0, placeOf(json, path)).split('\n').length;
+export function lineOfPath(json: string, path: Path): number {
+  return json.slice(0, offsetOfPath(json, path)).split('\n').length;
 }
 
 /** Returns the offset of the value at `path`, or of its deepest ancestor. `json` must be valid. */
-export function placeOf(json: string, path: Path): number {
-  let at = skipSpace(json, 0);
-  for (const part of path) {
-    const next = json[at] === '{' ? member(json, at, part) : item(json, at, part);
-    if (next === undefined) return at;
-    at = next;
+export function offsetOfPath(json: string, path: Path): number {
+  let offset = skipSpace(json, 0);
+  for (const segment of path) {
+    const next =
+      json[offset] === '{'
+        ? propertyOffset(json, offset, segment)
+        : elementOffset(json, offset, segment);
+    if (next === undefined) return offset;
+    offset = next;
   }
-  return at;
+  return offset;
 }
 
 /** Returns the offset of a property's value in the object that starts at `start`. */
-function member(json: string, at: number, name: string | number): number | undefined {
-  let next = skipSpace(json, at + 1);
+function propertyOffset(json: string, start: number, name: string | number): number | undefined {
+  let next = skipSpace(json, start + 1);
   while (json[next] === '"') {
-    const end = endOf(json, next);
+    const end = endOfValue(json, next);
     const value = skipSpace(json, skipSpace(json, end) + 1);
     if (JSON.parse(json.slice(next, end)) === name) return value;
-    next = afterComma(json, endOf(json, value));
+    next = afterComma(json, endOfValue(json, value));
   }
   return undefined;
 }
 
 /** Returns the offset of an element in the array that starts at `start`. */
-function item(json: string, at: number, number: string | number): number | undefined {
-  if (json[at] !== '[' || typeof number !== 'number') return undefined;
-  let next = skipSpace(json, at + 1);
-  for (let passed = 0; passed < number; passed++) {
+function elementOffset(json: string, start: number, index: string | number): number | undefined {
+  if (json[start] !== '[' || typeof index !== 'number') return undefined;
+  let next = skipSpace(json, start + 1);
+  for (let skipped = 0; skipped < index; skipped++) {
     if (json[next] === ']') return undefined;
-    next = afterComma(json, endOf(json, next));
+    next = afterComma(json, endOfValue(json, next));
   }
   return json[next] === ']' ? undefined : next;
 }
 
 /** Returns the offset just after the value that begins at `start`. */
-function endOf(json: string, at: number): number {
+function endOfValue(json: string, start: number): number {
   let depth = 0;
-  let next = at;
+  let next = start;
   do {
-    if (json[next] === '"') next = endOfText(json, next);
+    if (json[next] === '"') next = endOfString(json, next);
     else {
       if (json[next] === '{' || json[next] === '[') depth++;
       else if (json[next] === '}' || json[next] === ']') depth--;
@@ -57,19 +60,19 @@ function endOf(json: string, at: number): number {
   return next;
 }
 
-function endOfText(json: string, at: number): number {
-  let next = at + 1;
+function endOfString(json: string, start: number): number {
+  let next = start + 1;
   while (next < json.length && json[next] !== '"') next += json[next] === '\\' ? 2 : 1;
   return next + 1;
 }
 
-function skipSpace(json: string, at: number): number {
-  let next = at;
+function skipSpace(json: string, start: number): number {
+  let next = start;
   while (/\s/u.test(json[next] ?? '')) next++;
   return next;
 }
 
-function afterComma(json: string, at: number): number {
-  const next = skipSpace(json, at);
+function afterComma(json: string, start: number): number {
+  const next = skipSpace(json, start);
   return json[next] === ',' ? skipSpace(json, next + 1) : next;
 }

@@ -39,7 +39,7 @@ const scope: Schema = {
 };
 
 /** The fields of a violation. */
-const violation: Readonly<Record<string, Schema>> = {
+const violationFields: Readonly<Record<string, Schema>> = {
   law: { type: 'string' },
   sentence: { type: 'string' },
   detail: { type: 'string' },
@@ -48,7 +48,7 @@ const violation: Readonly<Record<string, Schema>> = {
 };
 
 /** The fields that a campaign and a single run share. */
-const common: Readonly<Record<string, Schema>> = {
+const commonFields: Readonly<Record<string, Schema>> = {
   events: { ...count, description: 'Messages, timers and disk completions delivered to servers.' },
   faults: {
     type: 'object',
@@ -63,7 +63,7 @@ const common: Readonly<Record<string, Schema>> = {
   sometimes: { ...counts, description: 'Coverage counters of the invariants.' },
 };
 
-function all(properties: Readonly<Record<string, Schema>>): Schema {
+function strictObject(properties: Readonly<Record<string, Schema>>): Schema {
   const required = Object.keys(properties);
   return { type: 'object', additionalProperties: false, required, properties };
 }
@@ -71,24 +71,24 @@ function all(properties: Readonly<Record<string, Schema>>): Schema {
 /** The last line of `replay --json`: the result of the traced run. */
 export const runResultSchema: Schema = {
   description: 'The last line of replay --json: the result of the run.',
-  ...all({
+  ...strictObject({
     type: { const: 'result' },
     ok: { type: 'boolean', description: 'Whether all invariants held.' },
     seed: count,
     virtualMs: { type: 'number', minimum: 0 },
     digest: { type: 'string', description: 'Equal for identical runs.' },
-    violations: { type: 'array', items: all(violation) },
+    violations: { type: 'array', items: strictObject(violationFields) },
     detected: {
       type: 'array',
       description: 'Faults that a server correctly detected.',
-      items: all({
+      items: strictObject({
         server: { type: 'string' },
         code: { type: 'string' },
         message: { type: 'string' },
         at: { type: 'number', description: 'Virtual ms.' },
       }),
     },
-    ...common,
+    ...commonFields,
   }),
 };
 
@@ -120,7 +120,7 @@ export const resultSchema: Schema = {
     scope,
     virtualMs: { type: 'number', minimum: 0, description: 'The total over all runs.' },
     wallMs: { ...count, description: 'Elapsed real time, summed over shards.' },
-    events: common.events!,
+    events: commonFields.events!,
     digest: { type: 'string', description: 'Equal for identical campaigns.' },
     violations: {
       type: 'array',
@@ -131,15 +131,15 @@ export const resultSchema: Schema = {
         required: ['run', 'law', 'sentence', 'detail', 'at', 'server', 'seed', 'schedule'],
         properties: {
           run: { ...count, description: 'The number of the run in the campaign, from 0.' },
-          ...violation,
+          ...violationFields,
           seed: count,
           schedule,
         },
       },
     },
     broken: { ...counts, description: 'How many runs violated each invariant.' },
-    faults: common.faults!,
-    sometimes: common.sometimes!,
+    faults: commonFields.faults!,
+    sometimes: commonFields.sometimes!,
     missed: {
       type: 'array',
       description: 'Required coverage counters that stayed at 0.',

@@ -5,7 +5,7 @@ import { simulatedClients } from '../clients/sessionClients.js';
 import type { Schedule } from '../schedule.js';
 import { deedSchema, faultSchema } from './faultSchema.js';
 import { BadInput, parseJson } from './parseJson.js';
-import { lineOf } from './placeOf.js';
+import { lineOfPath } from './placeOf.js';
 import type { Schema } from './schema.js';
 
 /** A test case: a schedule and a seed. */
@@ -15,7 +15,7 @@ export interface Case<C = number> {
 }
 
 /** By default a run lasts this long after the last event of its schedule, in ms. */
-const afterwardsMs = 3_000;
+const defaultTailMs = 3_000;
 
 /** The latest allowed time, in virtual ms: about eleven days. */
 const timeMaxMs = 1_000_000_000;
@@ -26,7 +26,7 @@ const duration: Schema = {
   maximum: timeMaxMs,
   description: 'Virtual ms.',
 };
-const at: Schema = { ...duration, description: 'Virtual ms since the start.' };
+const instant: Schema = { ...duration, description: 'Virtual ms since the start.' };
 const server: Schema = { type: 'integer', minimum: 0, maximum: 6 };
 
 const settings = Object.fromEntries(
@@ -46,7 +46,7 @@ const clientSettings = Object.fromEntries(
   ]),
 );
 
-function turnBound(description: string, name: keyof TurnLimits): Schema {
+function turnLimitSchema(description: string, name: keyof TurnLimits): Schema {
   return { type: 'integer', minimum: 1, description, default: turnLimits[name] };
 }
 
@@ -89,7 +89,7 @@ export const scheduleSchema: Schema = {
         type: 'object',
         additionalProperties: false,
         required: ['at', 'dur', 'fault'],
-        properties: { at, when: deedSchema, dur: duration, fault: faultSchema },
+        properties: { at: instant, when: deedSchema, dur: duration, fault: faultSchema },
       },
     },
     load: {
@@ -104,7 +104,7 @@ export const scheduleSchema: Schema = {
         additionalProperties: false,
         required: ['at', 'client'],
         properties: {
-          at,
+          at: instant,
           client: { type: 'integer', minimum: 0, maximum: 99 },
           command: { type: 'number', minimum: -1e9, maximum: 1e9 },
           abortAfterMs: {
@@ -167,8 +167,11 @@ export const scheduleSchema: Schema = {
         'Limits on the work of a server per event-loop tick, and the delay between ticks.',
       additionalProperties: false,
       properties: {
-        entriesPerTurnMax: turnBound('Committed entries that are applied.', 'entriesPerTurnMax'),
-        restoredBytesPerTurnMax: turnBound(
+        entriesPerTurnMax: turnLimitSchema(
+          'Committed entries that are applied.',
+          'entriesPerTurnMax',
+        ),
+        restoredBytesPerTurnMax: turnLimitSchema(
           'Bytes of a snapshot that are restored.',
           'restoredBytesPerTurnMax',
         ),
@@ -190,7 +193,7 @@ export const scheduleSchema: Schema = {
   },
 };
 
-type Written = Partial<Schedule<number>> & {
+type ScheduleFile = Partial<Schedule<number>> & {
   readonly servers: number;
   readonly seed?: number;
   readonly version?: 1;
@@ -201,45 +204,45 @@ type Written = Partial<Schedule<number>> & {
  * @throws BadInput
  */
 export function parseSchedule(text: string, source: string): Case {
-  const { seed = 0, version: _, ...written } = parseJson(text, scheduleSchema, source) as Written;
-  const { windows = [], load = [], deviations = [] } = written;
-  const flaw = settingsFlaw({ ...defaultSettings, ...written.settings });
-  if (flaw !== undefined) {
-    const line = lineOf(text, ['settings', flaw.slice(0, flaw.indexOf(':'))]);
-    throw new BadInput(`${source}, line ${line}: settings.${flaw}`);
+  const { seed = 0, version: _, ...file } = parseJson(text, scheduleSchema, source) as ScheduleFile;
+  const { windows = [], load = [], deviations = [] } = file;
+  const settingsError = settingsFlaw({ ...defaultSettings, ...file.settings });
+  if (settingsError !== undefined) {
+    const line = lineOfPath(text, ['settings', settingsError.slice(0, settingsError.indexOf(':'))]);
+    throw new BadInput(`${source}, line ${line}: settings.${settingsError}`);
   }
-  const { servers, founders = servers } = written;
+  const { servers, founders = servers } = file;
   if (founders > servers) {
-    const found = `founders is ${founders}, but there are only ${servers} servers`;
-    throw new BadInput(`${source}, line ${lineOf(text, ['founders'])}: ${found}`);
+    const message = `founders is ${founders}, but there are only ${servers} servers`;
+    throw new BadInput(`${source}, line ${lineOfPath(text, ['founders'])}: ${message}`);
   }
-  const ends = [...windows.map((one) => one.at + one.dur), ...load.map((one) => one.at)];
+  const ends = [...windows.map((item) => item.at + item.dur), ...load.map((item) => item.at)];
   const last = ends.reduce((latest, end) => Math.max(latest, end), 0);
-  const forMs = written.forMs ?? last + afterwardsMs;
-  return { schedule: { ...written, forMs, windows, load, deviations }, seed };
+  const forMs = file.forMs ?? last + defaultTailMs;
+  return { schedule: { ...file, forMs, windows, load, deviations }, seed };
 }
 
 /** Formats a schedule as a file, with one fault or request per line. */
 export function scheduleText({ schedule, seed }: Case): string {
   const { servers, forMs, windows, load, deviations, ...rest } = schedule;
-  const lines = (list: readonly unknown[]) =>
+  const listText = (list: readonly unknown[]) =>
     list.length === 0
       ? '[]'
-      : `[\n${list.map((one) => `    ${JSON.stringify(one)}`).join(',\n')}\n  ]`;
-  const plain = { version: 1, seed, servers, forMs, ...rest };
+      : `[\n${list.map((item) => `    ${JSON.stringify(item)}`).join(',\n')}\n  ]`;
+  const scalarFields = { version: 1, seed, servers, forMs, ...rest };
   const parts = [
-    ...Object.entries(plain).flatMap(([name, value]) =>
-      isSaid(value) ? [`  "${name}": ${JSON.stringify(value)}`] : [],
+    ...Object.entries(scalarFields).flatMap(([name, value]) =>
+      isNonEmpty(value) ? [`  "${name}": ${JSON.stringify(value)}`] : [],
     ),
-    `  "windows": ${lines(windows)}`,
-    `  "load": ${lines(load)}`,
-    ...(deviations.length === 0 ? [] : [`  "deviations": ${lines(deviations)}`]),
+    `  "windows": ${listText(windows)}`,
+    `  "load": ${listText(load)}`,
+    ...(deviations.length === 0 ? [] : [`  "deviations": ${listText(deviations)}`]),
   ];
   return `{\n${parts.join(',\n')}\n}\n`;
 }
 
 /** Whether a value is worth writing: not undefined, and not an empty list or object. */
-function isSaid(value: unknown): boolean {
+function isNonEmpty(value: unknown): boolean {
   if (value === undefined) return false;
   return typeof value !== 'object' || value === null || Object.keys(value).length > 0;
 }

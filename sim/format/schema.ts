@@ -3,7 +3,7 @@
  * with the same schemas that are published.
  */
 
-type Plain = string | number | boolean;
+type Primitive = string | number | boolean;
 
 type TypeName = 'object' | 'array' | 'number' | 'integer' | 'string' | 'boolean' | 'null';
 
@@ -13,7 +13,7 @@ export interface Schema {
   readonly title?: string;
   readonly description?: string;
   /** Documents the default. The validator does not apply it. */
-  readonly default?: Plain;
+  readonly default?: Primitive;
   /** A list allows any of its types. */
   readonly type?: TypeName | readonly TypeName[];
   readonly properties?: Readonly<Record<string, Schema>>;
@@ -25,8 +25,8 @@ export interface Schema {
   readonly maxItems?: number;
   readonly minimum?: number;
   readonly maximum?: number;
-  readonly enum?: readonly Plain[];
-  readonly const?: Plain;
+  readonly enum?: readonly Primitive[];
+  readonly const?: Primitive;
   /** A discriminated union of objects. The tag is the first property that is `const` in all. */
   readonly oneOf?: readonly Schema[];
   /** Any other union. */
@@ -34,44 +34,47 @@ export interface Schema {
 }
 
 /** A validation error and its location. */
-export interface Flaw {
+export interface ValidationError {
   readonly path: readonly (string | number)[];
   /** The actual and the expected value, such as `is 140, and has to be a number up to 100`. */
-  readonly flaw: string;
+  readonly message: string;
 }
 
 /** Returns the first validation error, or undefined if the value is valid. */
-export function flawIn(schema: Schema, value: unknown): Flaw | undefined {
-  if (schema.oneOf !== undefined) return flawInOneOf(schema.oneOf, value);
-  const isRight =
+export function validate(schema: Schema, value: unknown): ValidationError | undefined {
+  if (schema.oneOf !== undefined) return validateOneOf(schema.oneOf, value);
+  const isValid =
     schema.anyOf === undefined
-      ? isAsItself(schema, value)
-      : schema.anyOf.some((form) => flawIn(form, value) === undefined);
-  if (!isRight) return { path: [], flaw: `is ${shown(value)}, and has to be ${expected(schema)}` };
-  if (Array.isArray(value)) return flawInItems(schema, value);
+      ? isValidShallow(schema, value)
+      : schema.anyOf.some((variant) => validate(variant, value) === undefined);
+  if (!isValid)
+    return { path: [], message: `is ${excerptOf(value)}, and has to be ${describeSchema(schema)}` };
+  if (Array.isArray(value)) return validateItems(schema, value);
   if (typeof value === 'object' && value !== null) {
-    return flawInProperties(schema, value as Readonly<Record<string, unknown>>);
+    return validateProperties(schema, value as Readonly<Record<string, unknown>>);
   }
   return undefined;
 }
 
 /** Formats a path, such as `windows[2].fault.percent`. */
-export function pathText(path: Flaw['path']): string {
-  const parts = path.map((part) => (typeof part === 'number' ? `[${part}]` : `.${cut(part)}`));
+export function pathText(path: ValidationError['path']): string {
+  const parts = path.map((segment) =>
+    typeof segment === 'number' ? `[${segment}]` : `.${truncate(segment)}`,
+  );
   return parts.join('').replace(/^\./u, '');
 }
 
 /** Validates the value itself, not its children. */
-function isAsItself({ type, ...schema }: Schema, value: unknown): boolean {
+function isValidShallow({ type, ...schema }: Schema, value: unknown): boolean {
   if (schema.const !== undefined) return value === schema.const;
-  if (schema.enum !== undefined) return schema.enum.includes(value as Plain);
+  if (schema.enum !== undefined) return schema.enum.includes(value as Primitive);
   if (type === undefined) return true;
   return typeof type === 'string'
-    ? isOf(type, schema, value)
-    : type.some((one) => isOf(one, schema, value));
+    ? hasType(type, schema, value)
+    : type.some((typeName) => hasType(typeName, schema, value));
 }
 
-function isOf(type: TypeName, schema: Schema, value: unknown): boolean {
+function hasType(type: TypeName, schema: Schema, value: unknown): boolean {
   const { minimum = Number.NEGATIVE_INFINITY, maximum = Number.POSITIVE_INFINITY } = schema;
   switch (type) {
     case 'object':
@@ -83,7 +86,7 @@ function isOf(type: TypeName, schema: Schema, value: unknown): boolean {
     case 'number':
       return Number.isFinite(value) && (value as number) >= minimum && (value as number) <= maximum;
     case 'integer':
-      return Number.isSafeInteger(value) && isOf('number', schema, value);
+      return Number.isSafeInteger(value) && hasType('number', schema, value);
     case 'null':
       return value === null;
     default:
@@ -91,60 +94,64 @@ function isOf(type: TypeName, schema: Schema, value: unknown): boolean {
   }
 }
 
-function flawInItems({ items }: Schema, value: readonly unknown[]): Flaw | undefined {
+function validateItems({ items }: Schema, value: readonly unknown[]): ValidationError | undefined {
   if (items === undefined) return undefined;
-  for (const [at, item] of value.entries()) {
-    const flaw = flawIn(items, item);
-    if (flaw !== undefined) return below(at, flaw);
+  for (const [index, item] of value.entries()) {
+    const error = validate(items, item);
+    if (error !== undefined) return withParent(index, error);
   }
   return undefined;
 }
 
-function flawInProperties(
+function validateProperties(
   { properties = {}, required = [], additionalProperties }: Schema,
   value: Readonly<Record<string, unknown>>,
-): Flaw | undefined {
+): ValidationError | undefined {
   for (const name of required) {
     if (Object.hasOwn(value, name)) continue;
-    const right = expected(properties[name] ?? {});
-    return { path: [name], flaw: `is missing, and has to be ${right}` };
+    const expectedText = describeSchema(properties[name] ?? {});
+    return { path: [name], message: `is missing, and has to be ${expectedText}` };
   }
-  for (const [name, part] of Object.entries(value)) {
-    const known = Object.hasOwn(properties, name) ? properties[name] : additionalProperties;
-    if (known === false) {
+  for (const [name, child] of Object.entries(value)) {
+    const propertySchema = Object.hasOwn(properties, name)
+      ? properties[name]
+      : additionalProperties;
+    if (propertySchema === false) {
       const names = Object.keys(properties).join(', ');
-      return { path: [name], flaw: `is unknown; allowed: ${names}` };
+      return { path: [name], message: `is unknown; allowed: ${names}` };
     }
-    const flaw = known === undefined ? undefined : flawIn(known, part);
-    if (flaw !== undefined) return below(name, flaw);
+    const error = propertySchema === undefined ? undefined : validate(propertySchema, child);
+    if (error !== undefined) return withParent(name, error);
   }
   return undefined;
 }
 
-function flawInOneOf(forms: readonly Schema[], value: unknown): Flaw | undefined {
-  if (!isOf('object', {}, value)) {
-    return { path: [], flaw: `is ${shown(value)}, and has to be an object` };
+function validateOneOf(variants: readonly Schema[], value: unknown): ValidationError | undefined {
+  if (!hasType('object', {}, value)) {
+    return { path: [], message: `is ${excerptOf(value)}, and has to be an object` };
   }
-  const names = Object.keys(forms[0]?.properties ?? {});
-  const name = names.find((one) => forms.every(({ properties }) => properties?.[one]?.const))!;
-  const given = (value as Readonly<Record<string, unknown>>)[name];
-  const form = forms.find(({ properties }) => properties?.[name]?.const === given);
-  if (form !== undefined) return flawIn(form, value);
-  const known = forms.map(({ properties }) => properties?.[name]?.const).join(', ');
-  const what = given === undefined ? 'is missing' : `is ${shown(given)}`;
-  return { path: [name], flaw: `${what}, and has to be one of ${known}` };
+  const names = Object.keys(variants[0]?.properties ?? {});
+  const name = names.find((candidate) =>
+    variants.every(({ properties }) => properties?.[candidate]?.const),
+  )!;
+  const tag = (value as Readonly<Record<string, unknown>>)[name];
+  const variant = variants.find(({ properties }) => properties?.[name]?.const === tag);
+  if (variant !== undefined) return validate(variant, value);
+  const allowedTags = variants.map(({ properties }) => properties?.[name]?.const).join(', ');
+  const actual = tag === undefined ? 'is missing' : `is ${excerptOf(tag)}`;
+  return { path: [name], message: `${actual}, and has to be one of ${allowedTags}` };
 }
 
-function below(part: string | number, { path, flaw }: Flaw): Flaw {
-  return { path: [part, ...path], flaw };
+function withParent(segment: string | number, { path, message }: ValidationError): ValidationError {
+  return { path: [segment, ...path], message };
 }
 
 /** Describes the values that a schema allows. */
-function expected(schema: Schema): string {
+function describeSchema(schema: Schema): string {
   const { type = [] } = schema;
   if (schema.const !== undefined) return String(schema.const);
   if (schema.enum !== undefined) return `one of ${schema.enum.join(', ')}`;
-  if (schema.anyOf !== undefined) return schema.anyOf.map(expected).join(', or ');
+  if (schema.anyOf !== undefined) return schema.anyOf.map(describeSchema).join(', or ');
   if (schema.oneOf !== undefined) return 'an object';
   const nouns: Readonly<Record<TypeName, string>> = {
     object: 'an object',
@@ -156,7 +163,7 @@ function expected(schema: Schema): string {
     null: 'null',
   };
   const types = typeof type === 'string' ? [type] : type;
-  return types.length === 0 ? 'anything' : types.map((one) => nouns[one]).join(', or ');
+  return types.length === 0 ? 'anything' : types.map((typeName) => nouns[typeName]).join(', or ');
 }
 
 function rangeText({ minimum, maximum }: Schema): string {
@@ -170,16 +177,16 @@ function itemsText({ minItems, maxItems }: Schema): string {
 }
 
 /** Maximum length of a value or name in an error message. */
-const shownMax = 40;
+const excerptLengthMax = 40;
 
 /** Returns the start of a value, as JSON. */
-function shown(value: unknown): string {
+function excerptOf(value: unknown): string {
   if (typeof value === 'number') return String(value);
-  return cut(jsonOf(value));
+  return truncate(jsonOf(value));
 }
 
-function cut(text: string): string {
-  return text.length > shownMax ? `${text.slice(0, shownMax - 3)}...` : text;
+function truncate(text: string): string {
+  return text.length > excerptLengthMax ? `${text.slice(0, excerptLengthMax - 3)}...` : text;
 }
 
 function jsonOf(value: unknown): string {

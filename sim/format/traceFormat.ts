@@ -13,7 +13,7 @@ export interface TraceHeader {
   readonly servers: readonly ServerId[];
 }
 
-const happened: Readonly<Record<string, Schema>> = {
+const eventFields: Readonly<Record<string, Schema>> = {
   number: { type: 'integer', minimum: 1, description: 'Sequence number, starting at 1.' },
   cause: {
     type: 'integer',
@@ -25,22 +25,22 @@ const happened: Readonly<Record<string, Schema>> = {
 const count: Schema = { type: 'integer', minimum: 0 };
 const server: Schema = { type: 'string', description: 's1, s2, ...' };
 
-function event(
+function eventSchema(
   type: string,
   properties: Readonly<Record<string, Schema>>,
   optional: readonly string[] = [],
 ): Schema {
-  const all: Readonly<Record<string, Schema>> = {
+  const allFields: Readonly<Record<string, Schema>> = {
     type: { const: type },
-    ...happened,
+    ...eventFields,
     ...properties,
   };
-  const required = Object.keys(all).filter((name) => !optional.includes(name));
-  return { type: 'object', additionalProperties: false, required, properties: all };
+  const required = Object.keys(allFields).filter((name) => !optional.includes(name));
+  return { type: 'object', additionalProperties: false, required, properties: allFields };
 }
 
-const fault = { count: { type: 'integer', minimum: 1 }, fault: faultSchema, server } as const;
-const request = { client: count, operation: count } as const;
+const faultFields = { count: { type: 'integer', minimum: 1 }, fault: faultSchema, server } as const;
+const requestFields = { client: count, operation: count } as const;
 
 export const traceSchema: Schema = {
   $schema: 'https://json-schema.org/draft/2020-12/schema',
@@ -58,7 +58,7 @@ export const traceSchema: Schema = {
         servers: { type: 'array', items: server },
       },
     },
-    event(
+    eventSchema(
       'step',
       {
         server,
@@ -82,13 +82,13 @@ export const traceSchema: Schema = {
       },
       ['from', 'votedFor', 'guards'],
     ),
-    event('lost', { from: server, to: server, event: { type: 'string' } }),
-    event('fault', fault, ['server']),
-    event('healed', fault, ['server']),
-    event('asked', { ...request, input: {} }, ['input']),
-    event(
+    eventSchema('lost', { from: server, to: server, event: { type: 'string' } }),
+    eventSchema('fault', faultFields, ['server']),
+    eventSchema('healed', faultFields, ['server']),
+    eventSchema('asked', { ...requestFields, input: {} }, ['input']),
+    eventSchema(
       'settled',
-      { ...request, outcome: { enum: ['done', 'notDone', 'unknown'] }, output: {} },
+      { ...requestFields, outcome: { enum: ['done', 'notDone', 'unknown'] }, output: {} },
       ['output'],
     ),
     runResultSchema,

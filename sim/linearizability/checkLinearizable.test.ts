@@ -9,63 +9,71 @@ import { type RegisterInput, type RegisterOutput, register } from './register.js
 import { runningSum } from './runningSum.js';
 
 /** Whether `first` returned before `second` was called, and so must precede it. */
-function isBefore(one: Operation, other: Operation): boolean {
-  return isDone(one) && one.returned! < other.called;
+function isBefore(first: Operation, second: Operation): boolean {
+  return isDone(first) && first.returned! < second.called;
 }
 
 /** Decides linearizability by trying every order. */
 function bruteForce<S, I, O>(history: readonly Operation<I, O>[], model: Model<S, I, O>): boolean {
-  const tried = history.filter(({ outcome }) => outcome !== 'notDone');
-  function goOn(state: S, left: readonly Operation<I, O>[]): boolean {
-    if (!left.some(isDone)) return true;
-    return left.some((one) => {
-      const rest = left.filter((other) => other !== one);
-      if (rest.some((other) => isBefore(other, one))) return false;
-      const next = model.step(state, one.input, isDone(one) ? one.output : undefined);
-      return next !== false && goOn(next, rest);
+  const effective = history.filter(({ outcome }) => outcome !== 'notDone');
+  function canComplete(state: S, remaining: readonly Operation<I, O>[]): boolean {
+    if (!remaining.some(isDone)) return true;
+    return remaining.some((operation) => {
+      const rest = remaining.filter((other) => other !== operation);
+      if (rest.some((other) => isBefore(other, operation))) return false;
+      const next = model.step(
+        state,
+        operation.input,
+        isDone(operation) ? operation.output : undefined,
+      );
+      return next !== false && canComplete(next, rest);
     });
   }
   const parts = new Map<string | undefined, Operation<I, O>[]>();
-  const isWhole = tried.some(({ input }) => model.key?.(input) === undefined);
-  for (const one of tried) {
-    const key = isWhole ? undefined : model.key?.(one.input);
-    parts.set(key, [...(parts.get(key) ?? []), one]);
+  const isUnpartitioned = effective.some(({ input }) => model.key?.(input) === undefined);
+  for (const operation of effective) {
+    const key = isUnpartitioned ? undefined : model.key?.(operation.input);
+    parts.set(key, [...(parts.get(key) ?? []), operation]);
   }
-  return [...parts.values()].every((part) => goOn(model.initial, part));
+  return [...parts.values()].every((part) => canComplete(model.initial, part));
 }
 
 /** Whether `order` is a valid linearization that includes every completed operation. */
-function explains<S, I, O>(
+function isCompleteOrder<S, I, O>(
   order: readonly number[],
   history: readonly Operation<I, O>[],
   model: Model<S, I, O>,
 ): boolean {
-  const done = [...history.keys()].filter((place) => isDone(history[place]!));
-  return done.every((place) => order.includes(place)) && mayBe(order, history, model);
+  const done = [...history.keys()].filter((index) => isDone(history[index]!));
+  return done.every((index) => order.includes(index)) && isValidOrder(order, history, model);
 }
 
 /** Whether `order` has no duplicates, respects real time, and yields every observed result. */
-function mayBe<S, I, O>(
+function isValidOrder<S, I, O>(
   order: readonly number[],
   history: readonly Operation<I, O>[],
   model: Model<S, I, O>,
 ): boolean {
   const states = new Map<string | undefined, S>();
-  const isWhole = history.some(
+  const isUnpartitioned = history.some(
     ({ input, outcome }) => outcome !== 'notDone' && model.key?.(input) === undefined,
   );
-  const answersFit = order.every((place) => {
-    const one = history[place]!;
-    const key = isWhole ? undefined : model.key?.(one.input);
+  const resultsMatch = order.every((index) => {
+    const operation = history[index]!;
+    const key = isUnpartitioned ? undefined : model.key?.(operation.input);
     const state = states.has(key) ? states.get(key)! : model.initial;
-    const next = model.step(state, one.input, isDone(one) ? one.output : undefined);
+    const next = model.step(
+      state,
+      operation.input,
+      isDone(operation) ? operation.output : undefined,
+    );
     if (next !== false) states.set(key, next);
-    return next !== false && one.outcome !== 'notDone';
+    return next !== false && operation.outcome !== 'notDone';
   });
-  const inTime = order.every((place, i) =>
-    order.slice(0, i).every((earlier) => !isBefore(history[place]!, history[earlier]!)),
+  const respectsRealTime = order.every((index, i) =>
+    order.slice(0, i).every((earlier) => !isBefore(history[index]!, history[earlier]!)),
   );
-  return answersFit && inTime && new Set(order).size === order.length;
+  return resultsMatch && respectsRealTime && new Set(order).size === order.length;
 }
 
 /** Generates short histories with many equal times and many wrong results. */
@@ -83,15 +91,15 @@ function histories<I, O>(
       outcome: fc.constantFrom('done', 'done', 'done', 'unknown', 'notDone' as const),
       ends: fc.constantFrom('returns', 'returns', 'returns', 'is open' as const),
     })
-    .map(({ took, ends, outcome, called, ...asked }): Operation<I, O> => {
-      const returned = ends === 'returns' ? { returned: called + took } : {};
-      return { ...asked, called, ...returned, outcome: outcome as Operation['outcome'] };
+    .map(({ took: durationMs, ends, outcome, called, ...fields }): Operation<I, O> => {
+      const returned = ends === 'returns' ? { returned: called + durationMs } : {};
+      return { ...fields, called, ...returned, outcome: outcome as Operation['outcome'] };
     });
   return fc.array(operation, { minLength: 1, maxLength: 6 });
 }
 
 /** Checks the verdicts against brute force, and that both verdicts occur often. */
-function agree<S, I, O>(
+function expectAgreement<S, I, O>(
   name: string,
   model: Model<S, I, O>,
   input: fc.Arbitrary<I>,
@@ -99,16 +107,16 @@ function agree<S, I, O>(
   numRuns = 1000,
 ): void {
   const counts = { linearizable: 0, violated: 0, undecided: 0 };
-  const holds = fc.property(histories(input, output), (history) => {
-    const found = checkLinearizable(history, model);
-    counts[found.verdict]++;
-    const { verdict } = found;
+  const property = fc.property(histories(input, output), (history) => {
+    const result = checkLinearizable(history, model);
+    counts[result.verdict]++;
+    const { verdict } = result;
     if (verdict !== (bruteForce(history, model) ? 'linearizable' : 'violated')) return false;
-    if (verdict === 'linearizable') return explains(found.order, history, model);
-    const isStuck = found.verdict === 'violated' && found.stuckAt.length > 0;
-    return isStuck && mayBe(found.longest, history, model);
+    if (verdict === 'linearizable') return isCompleteOrder(result.order, history, model);
+    const isStuck = result.verdict === 'violated' && result.stuckAt.length > 0;
+    return isStuck && isValidOrder(result.longest, history, model);
   });
-  fc.assert(holds, { seed: 1, numRuns });
+  fc.assert(property, { seed: 1, numRuns });
   expect(Math.min(counts.linearizable, counts.violated), name).toBeGreaterThan(numRuns / 10);
 }
 
@@ -130,24 +138,24 @@ const kvOutput: fc.Arbitrary<KvValue> = fc.constantFrom('a', 'b', 'ab', 'ba', 'a
 describe('the checker agrees with brute force', () => {
   it('on registers', () => {
     const output = fc.oneof(registerOutput, fc.constant(undefined));
-    const one = registerInput.map((input) => ({ ...input, key: 'x' }));
-    agree('one', register, one, output as fc.Arbitrary<RegisterOutput>);
-    agree('many', register, registerInput, output as fc.Arbitrary<RegisterOutput>);
+    const singleKeyInput = registerInput.map((input) => ({ ...input, key: 'x' }));
+    expectAgreement('one', register, singleKeyInput, output as fc.Arbitrary<RegisterOutput>);
+    expectAgreement('many', register, registerInput, output as fc.Arbitrary<RegisterOutput>);
   });
 
   it('on a key-value store', () => {
-    agree(
+    expectAgreement(
       'one',
       kv,
       kvInput.map((input) => ({ ...input, key: 'x' })),
       kvOutput,
     );
-    agree('many', kv, kvInput, kvOutput);
+    expectAgreement('many', kv, kvInput, kvOutput);
   });
 
   it('on a running sum that can also decrease', () => {
     const input = fc.option(fc.integer({ min: -2, max: 3 }), { nil: undefined });
-    agree('sum', runningSum, input, fc.integer({ min: -1, max: 4 }));
+    expectAgreement('sum', runningSum, input, fc.integer({ min: -1, max: 4 }));
   });
 
   it('on an unpartitioned object whose states are records', () => {
@@ -157,13 +165,13 @@ describe('the checker agrees with brute force', () => {
       fc.record({ type: fc.constant('both' as const) }),
     );
     const output = fc.constantFrom('ab', 'ba', 'aa', '-a', '-b', 'b-', '--');
-    agree('by their content', pair, input, output);
+    expectAgreement('by their content', pair, input, output);
     const plain: typeof pair = {
       initial: pair.initial,
-      step: (state, asked, answered) => pair.step(state, asked, answered),
+      step: (state, input, output) => pair.step(state, input, output),
     };
-    agree('each by itself', plain, input, output, 500);
-    agree('in parts where it can', { ...pair, key: pairKey }, input, output, 500);
+    expectAgreement('each by itself', plain, input, output, 500);
+    expectAgreement('in parts where it can', { ...pair, key: pairKey }, input, output, 500);
   });
 
   it('on correct and defective stores with lost responses', () => {
@@ -212,9 +220,10 @@ describe('a history of 50 clients and 1,700 operations', () => {
 
   it.each([0, 5, 20])('is decided with %i percent of its operations unknown', (unknownPercent) => {
     const history = kvHistory({ seed: 1, ...size, unknownPercent });
-    const found = checkLinearizable(history, kv);
-    expect(found.verdict).toBe('linearizable');
-    if (found.verdict === 'linearizable') expect(explains(found.order, history, kv)).toBe(true);
+    const result = checkLinearizable(history, kv);
+    expect(result.verdict).toBe('linearizable');
+    if (result.verdict === 'linearizable')
+      expect(isCompleteOrder(result.order, history, kv)).toBe(true);
   });
 
   it.each(['staleRead', 'lostAppend', 'duplicatedAppend'] as const)(
@@ -238,7 +247,7 @@ describe('a history of 50 clients and 1,700 operations', () => {
     });
     const last = { client: 0, called: 99, returned: 99, outcome: 'done' } as const;
     const get = { ...last, input: { type: 'get', key: 'x' } as const, output: '0;' };
-    const found = checkLinearizable([...unseen, ...done, get], kv, { states: 10_000 });
-    expect(found.verdict).toBe('violated');
+    const result = checkLinearizable([...unseen, ...done, get], kv, { states: 10_000 });
+    expect(result.verdict).toBe('violated');
   });
 });

@@ -20,7 +20,7 @@
 import { explanationOf } from './explanation.js';
 import type { Model } from './model.js';
 import { isDone, type Operation } from './operation.js';
-import { type Found, Search } from './search.js';
+import { LinearizationSearch, type SearchResult } from './search.js';
 import type { Verdict, Violated } from './verdict.js';
 
 /** Resource limits of a check. */
@@ -36,7 +36,7 @@ export interface Limits {
 export const defaultLimits: Limits = { states: 1_000_000 };
 
 /** The linearization of one partition, as indexes into the history. */
-interface PartOrder {
+interface PartitionOrder {
   readonly order: readonly number[];
 }
 
@@ -49,104 +49,108 @@ export function checkLinearizable<S, I, O>(
   model: Model<S, I, O>,
   limits: Limits = defaultLimits,
 ): Verdict {
-  for (const [i, operation] of history.entries()) assertForward(operation, i);
-  const orders: PartOrder[] = [];
+  for (const [i, operation] of history.entries()) assertReturnsAfterCall(operation, i);
+  const orders: PartitionOrder[] = [];
   let undecided: number | undefined;
-  for (const [key, places] of partsOf(history, model)) {
-    const part = new Part(history, places, model);
-    const found = part.search(limits.states);
-    if (found.type === 'order') orders.push({ order: part.placesOf(found.order) });
-    else if (found.type === 'none') return part.violated(found, key);
-    else undecided ??= found.states;
+  for (const [key, indexes] of partitionsOf(history, model)) {
+    const partition = new Partition(history, indexes, model);
+    const result = partition.search(limits.states);
+    if (result.type === 'order') orders.push({ order: partition.historyIndexesOf(result.order) });
+    else if (result.type === 'none') return partition.violated(result, key);
+    else undecided ??= result.states;
   }
   if (undecided !== undefined) return { verdict: 'undecided', states: undecided };
-  return { verdict: 'linearizable', order: merged(history, orders) };
+  return { verdict: 'linearizable', order: mergeOrders(history, orders) };
 }
 
-function assertForward({ called, returned = called }: Operation, i: number): void {
+function assertReturnsAfterCall({ called, returned = called }: Operation, i: number): void {
   if (called <= returned) return;
-  const what = `operation ${i} of the history returned at ${returned}`;
+  const prefix = `operation ${i} of the history returned at ${returned}`;
   throw new RangeError(
-    `${what}, but was called at ${called}: all times must be in ms of the same clock`,
+    `${prefix}, but was called at ${called}: all times must be in ms of the same clock`,
   );
 }
 
-function partsOf<S, I, O>(
+function partitionsOf<S, I, O>(
   history: readonly Operation<I, O>[],
   model: Model<S, I, O>,
 ): Map<string | undefined, number[]> {
-  const all = [...history.keys()].filter((i) => history[i]!.outcome !== 'notDone');
-  const parts = new Map<string | undefined, number[]>();
-  for (const i of all) {
+  const indexes = [...history.keys()].filter((i) => history[i]!.outcome !== 'notDone');
+  const partitions = new Map<string | undefined, number[]>();
+  for (const i of indexes) {
     const key = model.key?.(history[i]!.input);
-    if (key === undefined) return new Map([[undefined, all]]);
-    const part = parts.get(key);
-    if (part === undefined) parts.set(key, [i]);
-    else part.push(i);
+    if (key === undefined) return new Map([[undefined, indexes]]);
+    const partition = partitions.get(key);
+    if (partition === undefined) partitions.set(key, [i]);
+    else partition.push(i);
   }
-  return parts;
+  return partitions;
 }
 
 /** The operations on one key, which are checked together. */
-class Part<S, I, O> {
+class Partition<S, I, O> {
   readonly #history: readonly Operation<I, O>[];
   readonly #model: Model<S, I, O>;
   /** Indexes into the history: completed operations first, then unknown ones. */
-  readonly #places: readonly number[];
-  readonly #done: readonly number[];
+  readonly #indexes: readonly number[];
+  readonly #completed: readonly number[];
   readonly #unknown: readonly number[];
 
   constructor(
     history: readonly Operation<I, O>[],
-    places: readonly number[],
+    indexes: readonly number[],
     model: Model<S, I, O>,
   ) {
     this.#history = history;
     this.#model = model;
-    const inOrder = [...places].sort((a, b) => history[a]!.called - history[b]!.called || a - b);
-    this.#done = inOrder.filter((place) => isDone(history[place]!));
-    const unknown = inOrder.filter((place) => !isDone(history[place]!));
-    this.#unknown = unknown.filter((place) => this.#isShown(place, places));
-    this.#places = [...this.#done, ...this.#unknown];
+    const byCallTime = [...indexes].sort(
+      (a, b) => history[a]!.called - history[b]!.called || a - b,
+    );
+    this.#completed = byCallTime.filter((index) => isDone(history[index]!));
+    const unknown = byCallTime.filter((index) => !isDone(history[index]!));
+    this.#unknown = unknown.filter((index) => this.#isObservable(index, indexes));
+    this.#indexes = [...this.#completed, ...this.#unknown];
   }
 
   /** Whether an operation that may follow this unknown one could reveal that it took effect. */
-  #isShown(place: number, others: readonly number[]): boolean {
-    const { input, called } = this.#history[place]!;
+  #isObservable(index: number, others: readonly number[]): boolean {
+    const { input, called } = this.#history[index]!;
     return others.some((other) => {
-      const by = this.#history[other]!;
-      if (other === place || (isDone(by) && by.returned! < called)) return false;
-      return this.#model.isShownBy?.(input, by) ?? true;
+      const observer = this.#history[other]!;
+      if (other === index || (isDone(observer) && observer.returned! < called)) return false;
+      return this.#model.isShownBy?.(input, observer) ?? true;
     });
   }
 
-  search(statesMax: number): Found<S> {
-    const done = this.#done.map((place) => {
-      const { input, output, called, returned } = this.#history[place]!;
+  search(statesMax: number): SearchResult<S> {
+    const completed = this.#completed.map((index) => {
+      const { input, output, called, returned } = this.#history[index]!;
       return { input, output, called, returned: returned! };
     });
-    const unknown = this.#unknown.map((place) => this.#history[place]!);
-    return new Search(this.#model, done, unknown, statesMax).run();
+    const unknown = this.#unknown.map((index) => this.#history[index]!);
+    return new LinearizationSearch(this.#model, completed, unknown, statesMax).run();
   }
 
-  placesOf(operations: readonly number[]): number[] {
-    return operations.map((operation) => this.#places[operation]!);
+  historyIndexesOf(operations: readonly number[]): number[] {
+    return operations.map((operation) => this.#indexes[operation]!);
   }
 
   violated(
-    { order, ends }: Extract<Found<S>, { type: 'none' }>,
+    { order, deadEnds }: Extract<SearchResult<S>, { type: 'none' }>,
     key: string | undefined,
   ): Violated {
-    const [end] = ends;
-    const stuckAt = this.placesOf(end!.stuck);
-    const longest = this.placesOf(order);
-    const all = this.#places.length;
+    const [deadEnd] = deadEnds;
+    const stuckAt = this.historyIndexesOf(deadEnd!.stuck);
+    const longest = this.historyIndexesOf(order);
+    const total = this.#indexes.length;
     const explanation = explanationOf(this.#history, this.#model, {
-      place: stuckAt[0]!,
+      index: stuckAt[0]!,
       key,
-      taken: longest.length,
-      all,
-      states: ends.filter(({ stuck }) => stuck[0] === end!.stuck[0]).map(({ state }) => state),
+      orderLength: longest.length,
+      total,
+      states: deadEnds
+        .filter(({ stuck }) => stuck[0] === deadEnd!.stuck[0])
+        .map(({ state }) => state),
     });
     return {
       verdict: 'violated',
@@ -162,13 +166,16 @@ class Part<S, I, O> {
  * Merges the linearizations of the partitions. Each operation is placed at the earliest time that
  * its partition allows, which is never after its return.
  */
-function merged(history: readonly Operation[], parts: readonly PartOrder[]): number[] {
-  const moments = parts.flatMap(({ order }) => {
+function mergeOrders(
+  history: readonly Operation[],
+  partitions: readonly PartitionOrder[],
+): number[] {
+  const points = partitions.flatMap(({ order }) => {
     let at = Number.NEGATIVE_INFINITY;
-    return order.map((place) => {
-      at = Math.max(at, history[place]!.called);
-      return { place, at };
+    return order.map((index) => {
+      at = Math.max(at, history[index]!.called);
+      return { place: index, at };
     });
   });
-  return moments.sort((a, b) => a.at - b.at).map(({ place }) => place);
+  return points.sort((a, b) => a.at - b.at).map(({ place: index }) => index);
 }

@@ -1,7 +1,7 @@
 /** The operations of a history, as the search sees them. */
 
 /** An operation that took effect and returned. */
-export interface Done<I, O> {
+export interface CompletedOperation<I, O> {
   readonly input: I;
   readonly output: O | undefined;
   readonly called: number;
@@ -9,7 +9,7 @@ export interface Done<I, O> {
 }
 
 /** An operation that may or may not have taken effect. */
-export interface Unknown<I> {
+export interface UnknownOperation<I> {
   readonly input: I;
   readonly called: number;
 }

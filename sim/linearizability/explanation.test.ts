@@ -3,7 +3,7 @@ import { explanationOf } from './explanation.js';
 import { type KvInput, type KvValue, kv } from './kv.js';
 import type { Operation } from './operation.js';
 
-function explained(output: KvValue, states: readonly KvValue[], key = 'x'): string {
+function explain(output: KvValue, states: readonly KvValue[], key = 'x'): string {
   const input: KvInput = { type: 'get', key };
   const get: Operation<KvInput, KvValue> = {
     client: 3,
@@ -13,12 +13,12 @@ function explained(output: KvValue, states: readonly KvValue[], key = 'x'): stri
     returned: 2,
     outcome: 'done',
   };
-  return explanationOf([get], kv, { place: 0, key, taken: 4, all: 9, states });
+  return explanationOf([get], kv, { index: 0, key, orderLength: 4, total: 9, states });
 }
 
 describe('an explanation', () => {
   it('names the key, the operation, its result, and the expected result in each state', () => {
-    expect(explained('a', ['b', null])).toBe(
+    expect(explain('a', ['b', null])).toBe(
       'Key "x": {"type":"get","key":"x"} of client 3 from 1.5 to 2 ms returned "a". After ' +
         'the longest valid order (4 of 9 operations), it would be "b" or null, and no ' +
         'operation that could still precede it explains its result.',
@@ -26,15 +26,15 @@ describe('an explanation', () => {
   });
 
   it('shows long results around their first difference', () => {
-    const alike = 'abcdefghij'.repeat(20);
-    const sentence = explained(`${alike}LEFT`, [`${alike}RIGHT`]);
+    const commonPrefix = 'abcdefghij'.repeat(20);
+    const sentence = explain(`${commonPrefix}LEFT`, [`${commonPrefix}RIGHT`]);
     expect(sentence).toContain('returned ...ijabcdefghijLEFT"');
     expect(sentence).toContain('it would be ...ijabcdefghijRIGHT"');
   });
 
   it('stays short for long keys and values', () => {
     const long = 'x'.repeat(10_000);
-    expect(explained(long, [`y${long}`, `z${long}`], long).length).toBeLessThan(700);
+    expect(explain(long, [`y${long}`, `z${long}`], long).length).toBeLessThan(700);
   });
 
   it('shows the state itself if the model cannot compute the expected result', () => {
@@ -47,7 +47,7 @@ describe('an explanation', () => {
       outcome: 'done',
     };
     const model = { initial: kv.initial, step: () => false as const };
-    const obstacle = { place: 0, key: undefined, taken: 0, all: 1, states: ['b'] };
-    expect(explanationOf([get], model, obstacle)).toContain('the state is "b"');
+    const stuck = { place: 0, key: undefined, taken: 0, all: 1, states: ['b'] };
+    expect(explanationOf([get], model, stuck)).toContain('the state is "b"');
   });
 });

@@ -4,57 +4,57 @@ import type { Model } from './model.js';
 import type { Operation } from './operation.js';
 
 /** The operation that cannot follow the longest valid order. */
-export interface Obstacle<S> {
-  readonly place: number;
+export interface StuckOperation<S> {
+  readonly index: number;
   readonly key: string | undefined;
   /** The length of that order, out of `total` operations. */
-  readonly taken: number;
-  readonly all: number;
+  readonly orderLength: number;
+  readonly total: number;
   /** The states in which the operation was tried. */
   readonly states: readonly S[];
 }
 
 /** Maximum length of a displayed value. Longer values are cut around their first difference. */
-const shownMax = 60;
+const valueLengthMax = 60;
 /** The number of characters shown before the first difference. */
-const alikeMax = 12;
+const contextLength = 12;
 
 export function explanationOf<S, I, O>(
   history: readonly Operation<I, O>[],
   model: Model<S, I, O>,
-  { place, key, taken, all, states }: Obstacle<S>,
+  { index, key, orderLength, total, states }: StuckOperation<S>,
 ): string {
-  const { client, input, output, called, returned } = history[place]!;
-  const where = key === undefined || key === '' ? '' : `Key ${cut(JSON.stringify(key))}: `;
-  const asked = `${cut(text(input))} of client ${client} from ${called} to ${returned} ms`;
-  const expected = states.map((state) => text(model.answer?.(state, input) ?? state));
-  const from = Math.min(...expected.map((other) => alike(text(output), other)));
-  const shown = [...new Set(expected.map((value) => excerpt(value, from)))].join(' or ');
-  const would = model.answer === undefined ? 'the state is' : 'it would be';
+  const { client, input, output, called, returned } = history[index]!;
+  const keyPrefix = key === undefined || key === '' ? '' : `Key ${truncate(JSON.stringify(key))}: `;
+  const operationText = `${truncate(toText(input))} of client ${client} from ${called} to ${returned} ms`;
+  const expected = states.map((state) => toText(model.answer?.(state, input) ?? state));
+  const offset = Math.min(...expected.map((other) => commonPrefixLength(toText(output), other)));
+  const expectedText = [...new Set(expected.map((value) => excerpt(value, offset)))].join(' or ');
+  const expectedLabel = model.answer === undefined ? 'the state is' : 'it would be';
   return (
-    `${where}${asked} returned ${excerpt(text(output), from)}. After the longest valid ` +
-    `order (${taken} of ${all} operations), ${would} ${shown}, and no operation that ` +
+    `${keyPrefix}${operationText} returned ${excerpt(toText(output), offset)}. After the longest valid ` +
+    `order (${orderLength} of ${total} operations), ${expectedLabel} ${expectedText}, and no operation that ` +
     'could still precede it explains its result.'
   );
 }
 
-function text(value: unknown): string {
+function toText(value: unknown): string {
   return valueText(value) ?? String(value);
 }
 
-function cut(value: string): string {
-  return value.length <= shownMax ? value : `${value.slice(0, shownMax)}...`;
+function truncate(value: string): string {
+  return value.length <= valueLengthMax ? value : `${value.slice(0, valueLengthMax)}...`;
 }
 
 /** Returns the length of the common prefix. */
-function alike(one: string, other: string): number {
+function commonPrefixLength(first: string, other: string): number {
   let i = 0;
-  while (i < one.length && one[i] === other[i]) i++;
+  while (i < first.length && first[i] === other[i]) i++;
   return i;
 }
 
 /** Returns a short excerpt that starts just before the offset `difference`. */
 function excerpt(value: string, difference: number): string {
-  const from = value.length <= shownMax ? 0 : Math.max(0, difference - alikeMax);
-  return `${from > 0 ? '...' : ''}${cut(value.slice(from))}`;
+  const offset = value.length <= valueLengthMax ? 0 : Math.max(0, difference - contextLength);
+  return `${offset > 0 ? '...' : ''}${truncate(value.slice(offset))}`;
 }

@@ -28,9 +28,12 @@ describe('the model of a key-value store', () => {
         fc.array(write, { maxLength: 5 }),
         fc.array(write, { maxLength: 2 }),
         (state, writes, others) => {
-          const inputs = [...writes, ...others].map((one) => ({ ...one, key: 'x' }) as KvInput);
+          const inputs = [...writes, ...others].map((input) => ({ ...input, key: 'x' }) as KvInput);
           const taken = inputs.slice(0, writes.length);
-          const after = taken.reduce<KvValue>((s, one) => kv.step(s, one) as KvValue, state);
+          const after = taken.reduce<KvValue>(
+            (current, input) => kv.step(current, input) as KvValue,
+            state,
+          );
           return kv.mayAnswer!(state, get, after, [get, ...inputs.toReversed()]);
         },
       ),

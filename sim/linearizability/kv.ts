@@ -26,10 +26,10 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
   },
   mayAnswer(state, input, output, between) {
     if (input.type !== 'get' || output === state) return true;
-    return output !== null && isWithinReach(state ?? '', output, between);
+    return output !== null && isReachable(state ?? '', output, between);
   },
-  isShownBy(input, { input: by, output }) {
-    if (input.type === 'get' || by.type !== 'get') return false;
+  isShownBy(input, { input: observer, output }) {
+    if (input.type === 'get' || observer.type !== 'get') return false;
     return typeof output === 'string' && output.includes(input.value);
   },
 };
@@ -38,19 +38,19 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
  * Whether `wanted` can be built from `state` or the value of a put, followed by appends. Each
  * append may be used any number of times, which over-approximates but is fast.
  */
-function isWithinReach(state: string, wanted: string, between: readonly KvInput[]): boolean {
+function isReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
   const starts = wanted.startsWith(state) ? [state.length] : [];
-  const values: string[] = [];
+  const appendedValues: string[] = [];
   for (const input of between) {
-    if (input.type === 'append' && input.value !== '') values.push(input.value);
+    if (input.type === 'append' && input.value !== '') appendedValues.push(input.value);
     if (input.type === 'put' && wanted.startsWith(input.value)) starts.push(input.value.length);
   }
   const reached = new Set(starts);
   // Iterating over a Set also visits the elements that are added meanwhile.
-  for (const from of reached) {
-    if (from === wanted.length) return true;
-    for (const value of values) {
-      if (wanted.startsWith(value, from)) reached.add(from + value.length);
+  for (const offset of reached) {
+    if (offset === wanted.length) return true;
+    for (const value of appendedValues) {
+      if (wanted.startsWith(value, offset)) reached.add(offset + value.length);
     }
   }
   return false;

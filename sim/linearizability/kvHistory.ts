@@ -22,29 +22,29 @@ export interface KvHistoryOptions {
 
 type KvOperation = Operation<KvInput, KvValue>;
 
-interface Planned {
+interface PlannedOperation {
   readonly client: number;
   readonly input: KvInput;
   readonly called: number;
-  readonly takesEffect: number;
+  readonly effectMs: number;
   readonly returned: number;
   readonly isUnknown: boolean;
   readonly isLost: boolean;
 }
 
 /** A draw purpose that nothing else uses. */
-const purpose = 100;
+const drawPurpose = 100;
 /** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;
 const pauseMsMax = 5;
 
 /** Returns a history sorted by call time. Deterministic for the same options. */
 export function kvHistory(options: KvHistoryOptions): KvOperation[] {
-  const planned = plan(options).sort((a, b) => a.takesEffect - b.takesEffect);
+  const planned = planOperations(options).sort((a, b) => a.effectMs - b.effectMs);
   const store = new Map<string, { value: KvValue; earlier: KvValue }>();
-  const defectAt = defectPlace(planned, options.defect);
-  const operations = planned.map((one, i): KvOperation => {
-    const { input, client, called, returned, isUnknown, isLost } = one;
+  const defectAt = defectIndex(planned, options.defect);
+  const operations = planned.map((operation, i): KvOperation => {
+    const { input, client, called, returned, isUnknown, isLost } = operation;
     const defect = i === defectAt ? options.defect : undefined;
     const entry = store.get(input.key) ?? { value: null, earlier: null };
     store.set(input.key, entry);
@@ -60,29 +60,29 @@ export function kvHistory(options: KvHistoryOptions): KvOperation[] {
 function apply(
   entry: { value: KvValue; earlier: KvValue },
   input: KvInput,
-  isTwice: boolean,
+  isDuplicated: boolean,
 ): void {
   if (input.type === 'get') return;
   entry.earlier = entry.value;
   const before = input.type === 'append' ? (entry.value ?? '') : '';
-  entry.value = before + input.value + (isTwice ? input.value : '');
+  entry.value = before + input.value + (isDuplicated ? input.value : '');
 }
 
-function plan({
+function planOperations({
   seed,
   clients,
   operations,
   keys,
   unknownPercent = 0,
-}: KvHistoryOptions): Planned[] {
-  const freeAt = Array.from({ length: clients }, () => 0);
-  return Array.from({ length: operations }, (_, i): Planned => {
-    const drawn = (what: number, below: number) => draw(seed, purpose, i, what) % below;
+}: KvHistoryOptions): PlannedOperation[] {
+  const freeAtMs = Array.from({ length: clients }, () => 0);
+  return Array.from({ length: operations }, (_, i): PlannedOperation => {
+    const drawn = (salt: number, below: number) => draw(seed, drawPurpose, i, salt) % below;
     const client = i % clients;
-    const called = freeAt[client]! + drawn(0, pauseMsMax);
+    const called = freeAtMs[client]! + drawn(0, pauseMsMax);
     const returned = called + 1 + drawn(1, durationMsMax);
-    freeAt[client] = returned;
-    const takesEffect = called + drawn(2, returned - called + 1);
+    freeAtMs[client] = returned;
+    const effectMs = called + drawn(2, returned - called + 1);
     const input = kvInput(
       `${drawn(3, keys)}`,
       drawn(4, 10),
@@ -90,7 +90,7 @@ function plan({
     );
     const isUnknown = drawn(5, 100) < unknownPercent;
     const isLost = isUnknown && drawn(6, 2) === 0;
-    return { client, input, called, takesEffect, returned, isUnknown, isLost };
+    return { client, input, called, effectMs, returned, isUnknown, isLost };
   });
 }
 
@@ -101,28 +101,36 @@ function kvInput(key: string, drawn: number, value: string): KvInput {
 }
 
 /** Returns the first operation after the middle at which the defect is observable, or -1. */
-function defectPlace(planned: readonly Planned[], defect: KvDefect | undefined): number {
+function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | undefined): number {
   if (defect === undefined) return -1;
-  const isFit = defect === 'staleRead' ? isAfterAppend : isAppendThatIsRead;
+  const revealsDefect = defect === 'staleRead' ? isAfterAppend : isAppendThatIsRead;
   const middle = Math.floor(planned.length / 2);
-  return planned.findIndex((one, i) => {
-    if (i < middle || one.isUnknown) return false;
-    const ofKey = (other: Planned) => other.input.key === one.input.key && !other.isUnknown;
-    return isFit(one, planned.slice(0, i).filter(ofKey), planned.slice(i + 1).filter(ofKey));
+  return planned.findIndex((operation, i) => {
+    if (i < middle || operation.isUnknown) return false;
+    const isSameKey = (other: PlannedOperation) =>
+      other.input.key === operation.input.key && !other.isUnknown;
+    return revealsDefect(
+      operation,
+      planned.slice(0, i).filter(isSameKey),
+      planned.slice(i + 1).filter(isSameKey),
+    );
   });
 }
 
 /** Whether this is a get whose preceding write is an append that returned before the get began. */
-function isAfterAppend({ called, input }: Planned, before: readonly Planned[]): boolean {
+function isAfterAppend(
+  { called, input }: PlannedOperation,
+  before: readonly PlannedOperation[],
+): boolean {
   const last = before.findLast((other) => other.input.type !== 'get');
   return input.type === 'get' && last?.input.type === 'append' && last.returned < called;
 }
 
 /** Whether this is an append that a later get observes before the next put. */
 function isAppendThatIsRead(
-  { returned, input }: Planned,
-  _before: readonly Planned[],
-  after: readonly Planned[],
+  { returned, input }: PlannedOperation,
+  _before: readonly PlannedOperation[],
+  after: readonly PlannedOperation[],
 ): boolean {
   const next = after.find(
     (other) =>

@@ -4,33 +4,33 @@
  * order of the operations in between before it backtracks far enough.
  */
 
-import type { Done, Unknown } from './doneOrUnknown.js';
+import type { CompletedOperation, UnknownOperation } from './doneOrUnknown.js';
 import type { Model } from './model.js';
 import type { Timeline } from './timeline.js';
-import type { Visited } from './visited.js';
+import type { VisitedConfigurations } from './visited.js';
 
 /** The next 8 operations that return a result are all checked. */
-const nearMax = 8;
+const denseCheckCount = 8;
 /** After those, only the 16th, 32nd and 64th are checked. A lasting error shows there too. */
-const farMax = 64;
+const lookAheadMax = 64;
 
 export class LookAhead<S, I, O> {
   readonly #model: Model<S, I, O>;
-  readonly #done: readonly Done<I, O>[];
-  readonly #unknown: readonly Unknown<I>[];
+  readonly #completed: readonly CompletedOperation<I, O>[];
+  readonly #unknown: readonly UnknownOperation<I>[];
   readonly #timeline: Timeline;
-  readonly #visited: Visited;
+  readonly #visited: VisitedConfigurations;
 
   /** `timeline` and `visited` are shared with the search, and reflect its current position. */
   constructor(
     model: Model<S, I, O>,
-    done: readonly Done<I, O>[],
-    unknown: readonly Unknown<I>[],
+    completed: readonly CompletedOperation<I, O>[],
+    unknown: readonly UnknownOperation<I>[],
     timeline: Timeline,
-    visited: Visited,
+    visited: VisitedConfigurations,
   ) {
     this.#model = model;
-    this.#done = done;
+    this.#completed = completed;
     this.#unknown = unknown;
     this.#timeline = timeline;
     this.#visited = visited;
@@ -39,18 +39,22 @@ export class LookAhead<S, I, O> {
   /**
    * Returns a completed operation whose result is unreachable from `state`, or -1 if none is found.
    */
-  hopeless(state: S): number {
+  findUnreachable(state: S): number {
     if (this.#model.mayAnswer === undefined) return -1;
     const between: I[] = [];
-    let unknown = 0;
-    let answered = 0;
-    let place = this.#timeline.first;
-    for (; answered < farMax && place < this.#timeline.end; place = this.#timeline.next(place)) {
-      const operation = this.#timeline.operationAt(place);
-      const { input, output } = this.#done[operation]!;
-      if (!this.#timeline.isReturn(place)) between.push(input);
-      else if (output !== undefined && isAsked(++answered)) {
-        unknown = this.#addUnknown(between, unknown, place);
+    let nextUnknown = 0;
+    let resultCount = 0;
+    let position = this.#timeline.first;
+    for (
+      ;
+      resultCount < lookAheadMax && position < this.#timeline.end;
+      position = this.#timeline.next(position)
+    ) {
+      const operation = this.#timeline.operationAt(position);
+      const { input, output } = this.#completed[operation]!;
+      if (!this.#timeline.isReturn(position)) between.push(input);
+      else if (output !== undefined && isChecked(++resultCount)) {
+        nextUnknown = this.#addUnknown(between, nextUnknown, position);
         if (!this.#model.mayAnswer(state, input, output, between)) return operation;
       }
     }
@@ -61,16 +65,16 @@ export class LookAhead<S, I, O> {
    * Adds the unknown operations from index `from` that may precede `position`. Returns the next
    * index.
    */
-  #addUnknown(between: I[], from: number, place: number): number {
+  #addUnknown(between: I[], from: number, position: number): number {
     for (let i = from; i < this.#unknown.length; i++) {
       const { input, called } = this.#unknown[i]!;
-      if (!this.#timeline.isCalledBefore(called, place)) return i;
+      if (!this.#timeline.isCalledBefore(called, position)) return i;
       if (!this.#visited.hasUnknown(i)) between.push(input);
     }
     return this.#unknown.length;
   }
 }
 
-function isAsked(number: number): boolean {
-  return number <= nearMax || (number & (number - 1)) === 0;
+function isChecked(ordinal: number): boolean {
+  return ordinal <= denseCheckCount || (ordinal & (ordinal - 1)) === 0;
 }

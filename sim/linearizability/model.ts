@@ -33,5 +33,5 @@ export interface Model<S, I, O> {
    * Pruning hint for an operation with an unknown outcome. Returns false only if `observer` would
    * behave the same had the operation never taken effect. Unobserved operations are ignored.
    */
-  isShownBy?(input: I, by: Operation<I, O>): boolean;
+  isShownBy?(input: I, observer: Operation<I, O>): boolean;
 }

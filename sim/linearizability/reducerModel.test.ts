@@ -12,14 +12,14 @@ const bank = reducerModel({
   },
 });
 
-const called = { client: 0, outcome: 'done' } as const;
+const completed = { client: 0, outcome: 'done' } as const;
 
 describe('the model of a reducer', () => {
   it('accepts the results and states that the reducer produces', () => {
     const history = [
-      { ...called, input: { to: 'ann', amount: 5 }, output: 5, called: 0, returned: 1 },
-      { ...called, input: { to: 'ann', amount: 2 }, output: 7, called: 2, returned: 3 },
-      { ...called, input: undefined, output: { ann: 7 }, called: 4, returned: 5 },
+      { ...completed, input: { to: 'ann', amount: 5 }, output: 5, called: 0, returned: 1 },
+      { ...completed, input: { to: 'ann', amount: 2 }, output: 7, called: 2, returned: 3 },
+      { ...completed, input: undefined, output: { ann: 7 }, called: 4, returned: 5 },
     ];
     expect(checkLinearizable(history, bank)).toEqual({ verdict: 'linearizable', order: [0, 1, 2] });
   });
@@ -33,8 +33,8 @@ describe('the model of a reducer', () => {
       },
     });
     const history = [
-      { ...called, input: 'a', output: 2, called: 0, returned: 9 },
-      { ...called, client: 1, input: 'b', output: 1, called: 0, returned: 9 },
+      { ...completed, input: 'a', output: 2, called: 0, returned: 9 },
+      { ...completed, client: 1, input: 'b', output: 1, called: 0, returned: 9 },
     ];
     for (let time = 0; time < 2; time++)
       expect(checkLinearizable(history, list)).toMatchObject({ order: [1, 0] });
@@ -42,8 +42,8 @@ describe('the model of a reducer', () => {
 
   it('rejects any other result', () => {
     const history = [
-      { ...called, input: { to: 'ann', amount: 5 }, output: 5, called: 0, returned: 1 },
-      { ...called, input: { to: 'ann', amount: 2 }, output: 2, called: 2, returned: 3 },
+      { ...completed, input: { to: 'ann', amount: 5 }, output: 5, called: 0, returned: 1 },
+      { ...completed, input: { to: 'ann', amount: 2 }, output: 2, called: 2, returned: 3 },
     ];
     expect(checkLinearizable(history, bank)).toMatchObject({ verdict: 'violated', stuckAt: [1] });
   });

@@ -13,19 +13,19 @@ export interface Reducer<S, C, R> {
  * are compared as JSON. The reducer receives a copy of the state, which it may mutate.
  */
 export function reducerModel<S, C, R>(reducer: Reducer<S, C, R>): Model<S, C | undefined, R | S> {
-  const after = (state: S, command: C | undefined) =>
+  const applyCommand = (state: S, command: C | undefined) =>
     command === undefined ? { state, result: state } : reducer.apply(ownCopy(state), command);
   return {
     initial: reducer.initial,
     step(state, command, output) {
-      const { state: next, result } = after(state, command);
-      return output === undefined || isSame(result, output) ? next : false;
+      const { state: next, result } = applyCommand(state, command);
+      return output === undefined || isSameJson(result, output) ? next : false;
     },
     canonical: (state) => JSON.stringify(state),
-    answer: (state, command) => after(state, command).result,
+    answer: (state, command) => applyCommand(state, command).result,
   };
 }
 
-function isSame(one: unknown, other: unknown): boolean {
-  return JSON.stringify(one) === JSON.stringify(other);
+function isSameJson(first: unknown, second: unknown): boolean {
+  return JSON.stringify(first) === JSON.stringify(second);
 }

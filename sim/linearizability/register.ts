@@ -25,17 +25,17 @@ export const register: Model<RegisterValue, RegisterInput, RegisterOutput> = {
   initial: null,
   key: ({ key = '' }) => key,
   step(state, input, output) {
-    const isAnswer = output === undefined || input.type === 'write';
-    return isAnswer || output === answer(state, input) ? stateAfter(state, input) : false;
+    const matchesAnyState = output === undefined || input.type === 'write';
+    return matchesAnyState || output === resultOf(state, input) ? stateAfter(state, input) : false;
   },
-  answer,
+  answer: resultOf,
   mayAnswer(state, input, output, between) {
-    const needed = stateNeeded(input, output);
-    if (needed === undefined || state === needed) return true;
-    return between.some((other) => other.type !== 'read' && other.value === needed);
+    const required = requiredState(input, output);
+    if (required === undefined || state === required) return true;
+    return between.some((other) => other.type !== 'read' && other.value === required);
   },
-  isShownBy(input, by) {
-    return input.type !== 'read' && isShown(input.value, by);
+  isShownBy(input, observer) {
+    return input.type !== 'read' && isObservedBy(input.value, observer);
   },
 };
 
@@ -44,19 +44,19 @@ function stateAfter(state: RegisterValue, input: RegisterInput): RegisterValue {
   return isWritten ? input.value : state;
 }
 
-function answer(state: RegisterValue, input: RegisterInput): RegisterOutput | undefined {
+function resultOf(state: RegisterValue, input: RegisterInput): RegisterOutput | undefined {
   if (input.type === 'read') return state;
   return input.type === 'cas' ? state === input.expected : undefined;
 }
 
 /** Returns the only state in which `input` returns `output`; undefined if there are several. */
-function stateNeeded(input: RegisterInput, output: RegisterOutput): RegisterValue | undefined {
+function requiredState(input: RegisterInput, output: RegisterOutput): RegisterValue | undefined {
   if (input.type === 'read') return output as RegisterValue;
   return input.type === 'cas' && output === true ? input.expected : undefined;
 }
 
 /** A write can be observed by an operation that sees its value, and by a failed cas. */
-function isShown(
+function isObservedBy(
   value: RegisterValue,
   { input, output }: Operation<RegisterInput, RegisterOutput>,
 ): boolean {

@@ -10,12 +10,12 @@ import { type RegisterInput, type RegisterOutput, register } from './register.js
  */
 function registerHistory(...lines: string[]): Operation<RegisterInput, RegisterOutput>[] {
   return lines.map((line) => {
-    const [type, given, called, returned] = line.split(' ') as [string, string, string, string];
-    const input = type === 'read' ? { type } : { type: 'write' as const, value: given };
+    const [type, value, called, returned] = line.split(' ') as [string, string, string, string];
+    const input = type === 'read' ? { type } : { type: 'write' as const, value };
     const times = { client: 0, input: input as RegisterInput, called: Number(called) };
     if (returned === '?') return { ...times, outcome: 'unknown' };
     if (returned === '-') return { ...times, outcome: 'notDone' };
-    const output = type === 'read' ? { output: given } : {};
+    const output = type === 'read' ? { output: value } : {};
     return { ...times, ...output, returned: Number(returned), outcome: 'done' };
   });
 }
@@ -69,10 +69,10 @@ describe('a history', () => {
 
   it('reports the stuck operation, the longest order and the expected result', () => {
     const history = registerHistory('write a 0 1', 'write b 2 3', 'read a 4 5', 'read b 6 7');
-    const found = checkLinearizable(history, register);
-    expect(found).toMatchObject({ verdict: 'violated', key: '', longest: [0, 1], stuckAt: [2] });
-    expect(found).toHaveProperty('explanation', expect.stringContaining('returned "a"'));
-    expect(found).toHaveProperty('explanation', expect.stringContaining('it would be "b"'));
+    const verdict = checkLinearizable(history, register);
+    expect(verdict).toMatchObject({ verdict: 'violated', key: '', longest: [0, 1], stuckAt: [2] });
+    expect(verdict).toHaveProperty('explanation', expect.stringContaining('returned "a"'));
+    expect(verdict).toHaveProperty('explanation', expect.stringContaining('it would be "b"'));
   });
 
   it('is rejected if an operation returned before it was called', () => {

@@ -8,12 +8,12 @@
  * - it overwrites the effect of the unknown operation just before it; or
  * - the same configuration was reached with a subset of the unknown operations (`visited.ts`).
  */
-import type { Done, Unknown } from './doneOrUnknown.js';
+import type { CompletedOperation, UnknownOperation } from './doneOrUnknown.js';
 import { LookAhead } from './lookAhead.js';
 import type { Model } from './model.js';
-import { States } from './states.js';
+import { StateIds } from './states.js';
 import { Timeline } from './timeline.js';
-import { Visited } from './visited.js';
+import { VisitedConfigurations } from './visited.js';
 
 /** A configuration from which the search cannot continue. */
 export interface DeadEnd<S> {
@@ -23,71 +23,71 @@ export interface DeadEnd<S> {
 }
 
 /** The result of a search. Completed operations are numbered from 0, followed by unknown ones. */
-export type Found<S> =
+export type SearchResult<S> =
   | { readonly type: 'order'; readonly order: readonly number[] }
   /** No linearization exists. `order` leads to the first of the deepest dead ends. */
   | {
       readonly type: 'none';
       readonly order: readonly number[];
-      readonly ends: readonly DeadEnd<S>[];
+      readonly deadEnds: readonly DeadEnd<S>[];
     }
   /** The search gave up after `states` configurations. */
   | { readonly type: 'full'; readonly states: number };
 
 /** Maximum number of dead ends kept for the explanation. */
-const endsMax = 8;
+const deadEndsMax = 8;
 
-export class Search<S, I, O> {
-  readonly #done: readonly Done<I, O>[];
-  readonly #unknown: readonly Unknown<I>[];
+export class LinearizationSearch<S, I, O> {
+  readonly #completed: readonly CompletedOperation<I, O>[];
+  readonly #unknown: readonly UnknownOperation<I>[];
   readonly #timeline: Timeline;
-  readonly #visited: Visited;
+  readonly #visited: VisitedConfigurations;
   readonly #lookAhead: LookAhead<S, I, O>;
-  readonly #states: States<S, I, O>;
+  readonly #states: StateIds<S, I, O>;
   /** The operations linearized so far, and the state before each. */
   readonly #order: number[] = [];
-  readonly #before: number[] = [];
+  readonly #statesBefore: number[] = [];
   #state: number;
-  #doneCount = 0;
-  #furthest = -1;
-  #ends: DeadEnd<S>[] = [];
+  #completedCount = 0;
+  #deepestCount = -1;
+  #deadEnds: DeadEnd<S>[] = [];
   /** The order that leads to the first dead end, and its common prefix with the current order. */
   readonly #longest: number[] = [];
-  #inCommon = 0;
+  #commonPrefixLength = 0;
 
   /** `unknown` must be sorted by call time. */
   constructor(
     model: Model<S, I, O>,
-    done: readonly Done<I, O>[],
-    unknown: readonly Unknown<I>[],
+    completed: readonly CompletedOperation<I, O>[],
+    unknown: readonly UnknownOperation<I>[],
     statesMax: number,
   ) {
-    this.#done = done;
+    this.#completed = completed;
     this.#unknown = unknown;
-    this.#timeline = new Timeline(done);
-    this.#visited = new Visited(done.length, unknown.length, statesMax);
-    this.#lookAhead = new LookAhead(model, done, unknown, this.#timeline, this.#visited);
-    this.#states = new States(model);
-    this.#state = this.#states.numberOf(model.initial);
+    this.#timeline = new Timeline(completed);
+    this.#visited = new VisitedConfigurations(completed.length, unknown.length, statesMax);
+    this.#lookAhead = new LookAhead(model, completed, unknown, this.#timeline, this.#visited);
+    this.#states = new StateIds(model);
+    this.#state = this.#states.idOf(model.initial);
   }
 
-  run(): Found<S> {
+  run(): SearchResult<S> {
     let from = this.#timeline.first;
-    let hopeless = -1;
+    let unreachable = -1;
     this.#visited.add(this.#state);
-    while (this.#doneCount < this.#done.length) {
+    while (this.#completedCount < this.#completed.length) {
       if (this.#visited.isFull) return { type: 'full', states: this.#visited.count };
-      if (hopeless < 0 && this.#takeNext(from)) {
+      if (unreachable < 0 && this.#takeNext(from)) {
         from = this.#timeline.first;
-        hopeless = this.#lookAhead.hopeless(this.#states.of(this.#state));
+        unreachable = this.#lookAhead.findUnreachable(this.#states.stateOf(this.#state));
         continue;
       }
-      if (this.#doneCount >= this.#furthest) this.#noteEnd(hopeless);
+      if (this.#completedCount >= this.#deepestCount) this.#recordDeadEnd(unreachable);
       if (this.#order.length === 0) {
-        return { type: 'none', order: this.#longest, ends: this.#ends };
+        return { type: 'none', order: this.#longest, deadEnds: this.#deadEnds };
       }
-      from = this.#takeBack();
-      hopeless = -1;
+      from = this.#backtrack();
+      unreachable = -1;
     }
     return { type: 'order', order: this.#order };
   }
@@ -97,10 +97,10 @@ export class Search<S, I, O> {
    * `from` is a timeline position, or `timeline.end` plus the index of an unknown operation.
    */
   #takeNext(from: number): boolean {
-    let place = from;
-    while (place < this.#timeline.end && !this.#timeline.isReturn(place)) {
-      if (this.#takeDone(this.#timeline.operationAt(place))) return true;
-      place = this.#timeline.next(place);
+    let position = from;
+    while (position < this.#timeline.end && !this.#timeline.isReturn(position)) {
+      if (this.#takeCompleted(this.#timeline.operationAt(position))) return true;
+      position = this.#timeline.next(position);
     }
     if (this.#unknown.length === 0) return false;
     const firstReturn = this.#timeline.firstReturn();
@@ -112,18 +112,18 @@ export class Search<S, I, O> {
     return false;
   }
 
-  #takeDone(operation: number): boolean {
-    const { input, output } = this.#done[operation]!;
+  #takeCompleted(operation: number): boolean {
+    const { input, output } = this.#completed[operation]!;
     const next = this.#states.after(this.#state, input, output);
     if (next < 0) return false;
-    this.#visited.toggleDone(operation);
+    this.#visited.toggleCompleted(operation);
     if (!this.#visited.add(next)) {
-      this.#visited.toggleDone(operation);
+      this.#visited.toggleCompleted(operation);
       return false;
     }
     this.#timeline.take(operation);
-    this.#doneCount++;
-    this.#follow(operation, next);
+    this.#completedCount++;
+    this.#push(operation, next);
     return true;
   }
 
@@ -131,70 +131,75 @@ export class Search<S, I, O> {
     if (this.#visited.hasUnknown(i)) return false;
     const { input } = this.#unknown[i]!;
     const next = this.#states.after(this.#state, input, undefined);
-    if (next < 0 || next === this.#state || this.#makesPointless(input, next)) return false;
+    if (next < 0 || next === this.#state || this.#overwritesLastUnknown(input, next)) return false;
     this.#visited.toggleUnknown(i);
     if (!this.#visited.add(next)) {
       this.#visited.toggleUnknown(i);
       return false;
     }
-    this.#follow(this.#done.length + i, next);
+    this.#push(this.#completed.length + i, next);
     return true;
   }
 
-  #makesPointless(input: I, next: number): boolean {
+  #overwritesLastUnknown(input: I, next: number): boolean {
     const last = this.#order.at(-1);
-    if (last === undefined || last < this.#done.length) return false;
-    return this.#states.after(this.#before.at(-1)!, input, undefined) === next;
+    if (last === undefined || last < this.#completed.length) return false;
+    return this.#states.after(this.#statesBefore.at(-1)!, input, undefined) === next;
   }
 
-  #follow(operation: number, state: number): void {
+  #push(operation: number, state: number): void {
     this.#order.push(operation);
-    this.#before.push(this.#state);
+    this.#statesBefore.push(this.#state);
     this.#state = state;
   }
 
   /** Undoes the last operation, and returns the position from which to try alternatives. */
-  #takeBack(): number {
+  #backtrack(): number {
     const operation = this.#order.pop()!;
-    this.#inCommon = Math.min(this.#inCommon, this.#order.length);
-    this.#state = this.#before.pop()!;
-    const unknown = operation - this.#done.length;
+    this.#commonPrefixLength = Math.min(this.#commonPrefixLength, this.#order.length);
+    this.#state = this.#statesBefore.pop()!;
+    const unknown = operation - this.#completed.length;
     if (unknown >= 0) {
       this.#visited.toggleUnknown(unknown);
       return this.#timeline.end + unknown + 1;
     }
-    this.#visited.toggleDone(operation);
+    this.#visited.toggleCompleted(operation);
     this.#timeline.putBack(operation);
-    this.#doneCount--;
-    return this.#timeline.next(this.#timeline.placeOfCall(operation));
+    this.#completedCount--;
+    return this.#timeline.next(this.#timeline.positionOfCall(operation));
   }
 
   /** Records the current dead end, which is at least as deep as all earlier ones. */
-  #noteEnd(hopeless: number): void {
-    if (this.#doneCount > this.#furthest) {
-      this.#furthest = this.#doneCount;
-      this.#ends = [];
-      this.#longest.length = this.#inCommon;
-      for (let i = this.#inCommon; i < this.#order.length; i++) this.#longest.push(this.#order[i]!);
-      this.#inCommon = this.#order.length;
+  #recordDeadEnd(unreachable: number): void {
+    if (this.#completedCount > this.#deepestCount) {
+      this.#deepestCount = this.#completedCount;
+      this.#deadEnds = [];
+      this.#longest.length = this.#commonPrefixLength;
+      for (let i = this.#commonPrefixLength; i < this.#order.length; i++)
+        this.#longest.push(this.#order[i]!);
+      this.#commonPrefixLength = this.#order.length;
     }
-    const state = this.#states.of(this.#state);
-    if (this.#ends.length === endsMax || this.#ends.some((end) => end.state === state)) return;
-    const stuck = hopeless < 0 ? this.#stuckNow() : [hopeless];
-    this.#ends.push({ state, stuck });
+    const state = this.#states.stateOf(this.#state);
+    if (
+      this.#deadEnds.length === deadEndsMax ||
+      this.#deadEnds.some((deadEnd) => deadEnd.state === state)
+    )
+      return;
+    const stuck = unreachable < 0 ? this.#stuckOperations() : [unreachable];
+    this.#deadEnds.push({ state, stuck });
   }
 
   /**
    * Returns the operation that returns first, then the other candidates with impossible results.
    */
-  #stuckNow(): number[] {
-    const deadline = this.#timeline.operationAt(this.#timeline.firstReturn());
-    const stuck = [deadline];
-    let place = this.#timeline.first;
-    for (; !this.#timeline.isReturn(place); place = this.#timeline.next(place)) {
-      const operation = this.#timeline.operationAt(place);
-      const { input, output } = this.#done[operation]!;
-      if (operation === deadline) continue;
+  #stuckOperations(): number[] {
+    const firstToReturn = this.#timeline.operationAt(this.#timeline.firstReturn());
+    const stuck = [firstToReturn];
+    let position = this.#timeline.first;
+    for (; !this.#timeline.isReturn(position); position = this.#timeline.next(position)) {
+      const operation = this.#timeline.operationAt(position);
+      const { input, output } = this.#completed[operation]!;
+      if (operation === firstToReturn) continue;
       if (this.#states.after(this.#state, input, output) < 0) stuck.push(operation);
     }
     return stuck;

@@ -4,7 +4,7 @@
  */
 
 /** The call and return times of an operation, in ms. */
-export interface Span {
+export interface OperationInterval {
   readonly called: number;
   readonly returned: number;
 }
@@ -23,31 +23,31 @@ export class Timeline {
   readonly #returns: Int32Array;
   readonly #times: Float64Array;
 
-  constructor(spans: readonly Span[]) {
-    const size = 2 * spans.length + 2;
+  constructor(intervals: readonly OperationInterval[]) {
+    const size = 2 * intervals.length + 2;
     this.#operations = new Int32Array(size).fill(-1);
     this.#isReturn = new Uint8Array(size).fill(1, size - 1);
-    this.#next = new Int32Array(size).map((_, place) => place + 1);
-    this.#previous = new Int32Array(size).map((_, place) => place - 1);
-    this.#calls = new Int32Array(spans.length);
-    this.#returns = new Int32Array(spans.length);
+    this.#next = new Int32Array(size).map((_, position) => position + 1);
+    this.#previous = new Int32Array(size).map((_, position) => position - 1);
+    this.#calls = new Int32Array(intervals.length);
+    this.#returns = new Int32Array(intervals.length);
     this.#times = new Float64Array(size).fill(Number.POSITIVE_INFINITY, size - 1);
-    const times = (place: number) => {
-      const { called, returned } = spans[place >>> 1]!;
-      return place & 1 ? returned : called;
+    const timeOf = (position: number) => {
+      const { called, returned } = intervals[position >>> 1]!;
+      return position & 1 ? returned : called;
     };
     // At equal times calls come first, so that operations that share an instant overlap.
-    const events = Int32Array.from({ length: 2 * spans.length }, (_, event) => event);
-    events.sort((a, b) => times(a) - times(b) || (a & 1) - (b & 1) || a - b);
-    for (const [i, event] of events.entries()) this.#put(i + 1, event, times(event));
+    const events = Int32Array.from({ length: 2 * intervals.length }, (_, event) => event);
+    events.sort((a, b) => timeOf(a) - timeOf(b) || (a & 1) - (b & 1) || a - b);
+    for (const [i, event] of events.entries()) this.#put(i + 1, event, timeOf(event));
   }
 
-  #put(place: number, event: number, time: number): void {
+  #put(position: number, event: number, time: number): void {
     const operation = event >>> 1;
-    this.#operations[place] = operation;
-    this.#isReturn[place] = event & 1;
-    this.#times[place] = time;
-    (event & 1 ? this.#returns : this.#calls)[operation] = place;
+    this.#operations[position] = operation;
+    this.#isReturn[position] = event & 1;
+    this.#times[position] = time;
+    (event & 1 ? this.#returns : this.#calls)[operation] = position;
   }
 
   /** The sentinel after all positions. It counts as a return at infinity. */
@@ -60,33 +60,33 @@ export class Timeline {
     return this.#next[0]!;
   }
 
-  next(place: number): number {
-    return this.#next[place]!;
+  next(position: number): number {
+    return this.#next[position]!;
   }
 
-  isReturn(place: number): boolean {
-    return this.#isReturn[place] === 1;
+  isReturn(position: number): boolean {
+    return this.#isReturn[position] === 1;
   }
 
   /** Returns the operation that is called or returns at a position; -1 for `end`. */
-  operationAt(place: number): number {
-    return this.#operations[place]!;
+  operationAt(position: number): number {
+    return this.#operations[position]!;
   }
 
-  placeOfCall(operation: number): number {
+  positionOfCall(operation: number): number {
     return this.#calls[operation]!;
   }
 
   /** Returns the position of the first remaining return. Later calls cannot be linearized yet. */
   firstReturn(): number {
-    let place = this.first;
-    while (!this.isReturn(place)) place = this.#next[place]!;
-    return place;
+    let position = this.first;
+    while (!this.isReturn(position)) position = this.#next[position]!;
+    return position;
   }
 
   /** Whether the time `called` is no later than the event at `position`. */
-  isCalledBefore(called: number, place: number): boolean {
-    return called <= this.#times[place]!;
+  isCalledBefore(called: number, position: number): boolean {
+    return called <= this.#times[position]!;
   }
 
   take(operation: number): void {
@@ -100,13 +100,13 @@ export class Timeline {
     this.#link(this.#calls[operation]!);
   }
 
-  #unlink(place: number): void {
-    this.#next[this.#previous[place]!] = this.#next[place]!;
-    this.#previous[this.#next[place]!] = this.#previous[place]!;
+  #unlink(position: number): void {
+    this.#next[this.#previous[position]!] = this.#next[position]!;
+    this.#previous[this.#next[position]!] = this.#previous[position]!;
   }
 
-  #link(place: number): void {
-    this.#next[this.#previous[place]!] = place;
-    this.#previous[this.#next[place]!] = place;
+  #link(position: number): void {
+    this.#next[this.#previous[position]!] = position;
+    this.#previous[this.#next[position]!] = position;
   }
 }

@@ -22,10 +22,10 @@ function zobrist(i: number): number {
   return draw(1, 0, i, 0);
 }
 
-export class Visited {
+export class VisitedConfigurations {
   readonly #limit: number;
   /** Bitsets of the completed and the unknown operations that are currently linearized. */
-  readonly #done: Uint32Array;
+  readonly #completed: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
    * Words of `#completed` before `#first` are all ones, and those from `#last` on are zero. Only
@@ -38,7 +38,7 @@ export class Visited {
   #hashLow = 0;
   #hashHigh = 0;
   #entries = new Uint32Array(1024);
-  #used = 0;
+  #usedWords = 0;
   /** For each hash bucket, the offset of its newest entry plus one; 0 if empty. */
   #buckets = new Uint32Array(1024);
   #count = 0;
@@ -47,12 +47,12 @@ export class Visited {
    * Takes the numbers of operations of each kind, and the maximum number of configurations.
    * `randomWord` supplies the Zobrist keys, which affect only speed.
    */
-  constructor(done: number, unknown: number, limit: number, drawn = zobrist) {
+  constructor(completedCount: number, unknownCount: number, limit: number, randomWord = zobrist) {
     this.#limit = limit;
-    this.#done = new Uint32Array(Math.ceil(done / wordBits));
-    this.#unknown = new Uint32Array(Math.ceil(unknown / wordBits));
+    this.#completed = new Uint32Array(Math.ceil(completedCount / wordBits));
+    this.#unknown = new Uint32Array(Math.ceil(unknownCount / wordBits));
     // Unknown operations are not hashed, so entries that differ only in them share a bucket.
-    this.#zobrist = new Uint32Array(2 * done).map((_, i) => drawn(i));
+    this.#zobrist = new Uint32Array(2 * completedCount).map((_, i) => randomWord(i));
   }
 
   /** The number of stored configurations. */
@@ -62,20 +62,20 @@ export class Visited {
 
   /** Whether the limit on configurations or on memory is reached. */
   get isFull(): boolean {
-    const wordsNext = headerWords + this.#done.length + this.#unknown.length;
-    return this.#count >= this.#limit || this.#used + wordsNext > wordsMax;
+    const entryWordsMax = headerWords + this.#completed.length + this.#unknown.length;
+    return this.#count >= this.#limit || this.#usedWords + entryWordsMax > wordsMax;
   }
 
   /** Adds a completed operation to the current configuration, or removes it. */
-  toggleDone(operation: number): void {
+  toggleCompleted(operation: number): void {
     const word = operation >>> 5;
-    this.#done[word]! ^= 1 << (operation & 31);
+    this.#completed[word]! ^= 1 << (operation & 31);
     this.#hashLow ^= this.#zobrist[2 * operation]!;
     this.#hashHigh ^= this.#zobrist[2 * operation + 1]!;
     this.#first = Math.min(this.#first, word);
-    while (this.#done[this.#first] === fullWord) this.#first++;
+    while (this.#completed[this.#first] === fullWord) this.#first++;
     this.#last = Math.max(this.#last, word + 1, this.#first);
-    while (this.#last > this.#first && this.#done[this.#last - 1] === 0) this.#last--;
+    while (this.#last > this.#first && this.#completed[this.#last - 1] === 0) this.#last--;
   }
 
   /** Adds or removes an unknown operation. These are numbered from 0. */
@@ -94,54 +94,56 @@ export class Visited {
     const high = (this.#hashHigh ^ Math.imul(state + 1, 0x85ebca6b)) >>> 0;
     const bucket = low & (this.#buckets.length - 1);
     for (let entry = this.#buckets[bucket]!; entry !== 0; entry = this.#entries[entry + 2]!) {
-      const at = entry - 1;
-      const isSameHash = this.#entries[at] === low && this.#entries[at + 1] === high;
-      if (isSameHash && this.#covers(at, state)) return false;
+      const offset = entry - 1;
+      const isSameHash = this.#entries[offset] === low && this.#entries[offset + 1] === high;
+      if (isSameHash && this.#subsumes(offset, state)) return false;
     }
     this.#append(low, high, state, bucket);
     return true;
   }
 
   /** Whether the entry at `offset` subsumes the current configuration, by exact comparison. */
-  #covers(at: number, state: number): boolean {
+  #subsumes(offset: number, state: number): boolean {
     const entries = this.#entries;
     const length = this.#last - this.#first;
-    if (entries[at + 2] !== state || entries[at + 4] !== this.#first) return false;
-    if (entries[at + 5] !== length) return false;
-    const words = at + headerWords;
+    if (entries[offset + 2] !== state || entries[offset + 4] !== this.#first) return false;
+    if (entries[offset + 5] !== length) return false;
+    const bitsOffset = offset + headerWords;
     for (let i = 0; i < length; i++) {
-      if (entries[words + i] !== this.#done[this.#first + i]) return false;
+      if (entries[bitsOffset + i] !== this.#completed[this.#first + i]) return false;
     }
-    return this.#unknown.every((current, i) => (entries[words + length + i]! & ~current) === 0);
+    return this.#unknown.every(
+      (current, i) => (entries[bitsOffset + length + i]! & ~current) === 0,
+    );
   }
 
   #append(low: number, high: number, state: number, bucket: number): void {
-    const at = this.#used;
+    const offset = this.#usedWords;
     const length = this.#last - this.#first;
-    this.#used += headerWords + length + this.#unknown.length;
-    while (this.#used > this.#entries.length) this.#widen();
+    this.#usedWords += headerWords + length + this.#unknown.length;
+    while (this.#usedWords > this.#entries.length) this.#growEntries();
     const header = [low, high, state, this.#buckets[bucket]!, this.#first, length];
-    this.#entries.set(header, at);
-    this.#entries.set(this.#done.subarray(this.#first, this.#last), at + headerWords);
-    this.#entries.set(this.#unknown, at + headerWords + length);
-    this.#buckets[bucket] = at + 1;
-    if (++this.#count > this.#buckets.length) this.#spread();
+    this.#entries.set(header, offset);
+    this.#entries.set(this.#completed.subarray(this.#first, this.#last), offset + headerWords);
+    this.#entries.set(this.#unknown, offset + headerWords + length);
+    this.#buckets[bucket] = offset + 1;
+    if (++this.#count > this.#buckets.length) this.#rehash();
   }
 
-  #widen(): void {
+  #growEntries(): void {
     const wider = new Uint32Array(this.#entries.length * 2);
     wider.set(this.#entries);
     this.#entries = wider;
   }
 
-  #spread(): void {
+  #rehash(): void {
     this.#buckets = new Uint32Array(this.#buckets.length * 4);
     const entries = this.#entries;
-    for (let at = 0; at < this.#used; ) {
-      const bucket = entries[at]! & (this.#buckets.length - 1);
-      entries[at + 3] = this.#buckets[bucket]!;
-      this.#buckets[bucket] = at + 1;
-      at += headerWords + entries[at + 5]! + this.#unknown.length;
+    for (let offset = 0; offset < this.#usedWords; ) {
+      const bucket = entries[offset]! & (this.#buckets.length - 1);
+      entries[offset + 3] = this.#buckets[bucket]!;
+      this.#buckets[bucket] = offset + 1;
+      offset += headerWords + entries[offset + 5]! + this.#unknown.length;
     }
   }
 }

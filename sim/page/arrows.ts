@@ -1,20 +1,20 @@
-/** The messages of a run, as arrows from who sent them to whom they reached, or not. */
+/** The messages of a run, as arrows from sender to receiver. */
 import type { ServerId } from '../../machines/entry.js';
 import type { TraceEvent } from '../trace.js';
 
 export interface Arrow {
-  /** Place of the event: its arrival, or its loss. */
+  /** The index of the event in which the message arrived or was lost. */
   readonly event: number;
   readonly from: number;
   readonly to: number;
-  /** When it was sent and when it arrived or was lost, virtual ms. */
+  /** The times at which it was sent, and arrived or was lost, in virtual ms. */
   readonly sentAt: number;
   readonly at: number;
   readonly about: 'election' | 'entries' | 'snapshot';
   readonly isLost?: true;
 }
 
-/** In the order of arrival. */
+/** Returns the arrows in order of arrival. */
 export function arrowsOf(servers: readonly ServerId[], trace: readonly TraceEvent[]): Arrow[] {
   return trace.flatMap((one, event): Arrow[] => {
     if (one.type === 'lost') {
@@ -30,7 +30,7 @@ export function arrowsOf(servers: readonly ServerId[], trace: readonly TraceEven
   });
 }
 
-/** When the step was that the message came of, if its sender took it. */
+/** Returns the time of the causing event, if that is a step of the sender. */
 function sentMs(trace: readonly TraceEvent[], cause: number, sender: ServerId): number | undefined {
   const step = trace[cause - 1];
   return step?.type === 'step' && step.server === sender ? step.at : undefined;

@@ -1,4 +1,4 @@
-/** The faults of a run, as bands: from when to when, and across which lanes. */
+/** The faults of a run, as bands with a time range and the lanes that they affect. */
 import type { ServerId } from '../../machines/entry.js';
 import type { FaultEvent, TraceEvent } from '../trace.js';
 import { faultWords } from './words.js';
@@ -6,16 +6,16 @@ import { faultWords } from './words.js';
 export interface Band {
   readonly name: string;
   readonly kind: string;
-  /** Virtual ms; `to` is the end of the run where the fault outlasts it. */
+  /** In virtual ms. `to` is the end of the run if the fault never healed. */
   readonly from: number;
   readonly to: number;
-  /** Whom it is about: lanes, from 0 on; all of them, if it is about the network. */
+  /** The affected lanes, from 0. A fault without a target affects all. */
   readonly lanes: readonly number[];
-  /** The place of the event with which it began. */
+  /** The index of the event that started the fault. */
   readonly event: number;
 }
 
-/** In the order in which they began. */
+/** Returns the bands in order of their start. */
 export function bandsOf(
   servers: readonly ServerId[],
   trace: readonly TraceEvent[],

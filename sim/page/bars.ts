@@ -1,25 +1,25 @@
-/** What clients asked for, as bars from call to return, with the moment when each took effect. */
+/** The client operations of a run, as bars from call to return with their linearization points. */
 import type { Operation } from '../run.js';
 import type { Film } from './film.js';
 import { inputWords, textOf } from './words.js';
 
 export interface Bar {
   readonly client: number;
-  /** Below each other: one for each client, and more for those that ask again meanwhile. */
+  /** The display row. Each client has one, or more if its operations overlap. */
   readonly row: number;
   readonly title: string;
   readonly output?: string;
   readonly from: number;
-  /** Left out where the client still waits. */
+  /** Omitted if the operation is still pending. */
   readonly to?: number;
   readonly outcome: 'done' | 'notDone' | 'unknown';
-  /** A moment at which it took effect, in the order that explains the answers. */
+  /** The linearization point, in virtual ms. */
   readonly moment?: number;
-  /** No order explains its answer. */
+  /** Set if no linearization explains the result. */
   readonly isStuck?: true;
 }
 
-/** At the places of the operations in the history. */
+/** Returns one bar for each operation, in history order. */
 export function barsOf({ run: { history }, linearization }: Film): Bar[] {
   const rows = rowsOf(history);
   return history.map((operation, place) => {
@@ -39,7 +39,7 @@ export function barsOf({ run: { history }, linearization }: Film): Bar[] {
   });
 }
 
-/** For each operation the first row of its client that is free; clients in order of number. */
+/** Assigns each operation the first free row of its client. Clients are sorted by number. */
 function rowsOf(history: readonly Operation[]): number[] {
   const free = new Map<number, number[]>();
   const inner = history.map(({ client, called, returned = Number.POSITIVE_INFINITY }) => {

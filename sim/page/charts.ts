@@ -1,4 +1,4 @@
-/** The states of the server's chart, one in another, for pages that show which is active. */
+/** The state hierarchy of the server statechart, in which the page highlights the active state. */
 import { server } from '../../machines/server.js';
 
 export interface ChartNode {
@@ -6,13 +6,13 @@ export interface ChartNode {
   readonly inner: readonly ChartNode[];
 }
 
-/** A state with those in it, as far as is told here. */
+/** The part of XState's state node that is needed here. */
 interface StateNode {
   readonly key: string;
   readonly states: Readonly<Record<string, StateNode>>;
 }
 
-/** The roles, and what is inside of them. */
+/** Returns the top-level states, which are the roles, with their substates. */
 export function chartNodes(): readonly ChartNode[] {
   return innerOf(server.root);
 }

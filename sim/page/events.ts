@@ -1,4 +1,4 @@
-/** The events of a run as a page tells them, one by one. */
+/** The events of a run, with the descriptions that the page shows. */
 import type { ServerId } from '../../machines/entry.js';
 import type { GuardAnswer, StepEvent, TraceEvent } from '../trace.js';
 import type { Film } from './film.js';
@@ -7,17 +7,17 @@ import { changeWords, titleOf } from './words.js';
 
 export interface PageEvent {
   readonly at: number;
-  /** The number of the event that it came of; 0: of the beginning. */
+  /** The number of the event that caused this one; 0 if there is none. */
   readonly cause: number;
   readonly type: TraceEvent['type'];
-  /** Where it happened, from 0 on; -1: at no server. */
+  /** The lane of the server, from 0; -1 if the event has no server. */
   readonly lane: number;
   readonly title: string;
-  /** What it changed, in words; left out where all is as it was. */
+  /** A summary of what the event changed; omitted if nothing. */
   readonly says?: string;
-  /** Whether leadership came or went, or a fault did. */
+  /** Set for a milestone: leadership was won or lost, or a fault started or healed. */
   readonly isTurn?: true;
-  /** Of a step: what the server is then. */
+  /** For a step, the server's state afterwards. */
   readonly role?: string;
   readonly state?: string;
   readonly term?: number;
@@ -25,7 +25,7 @@ export interface PageEvent {
   readonly commitIndex?: number;
   readonly changes?: readonly StateChange[];
   readonly guards?: readonly GuardAnswer[];
-  /** Of a client's: the place in the history. */
+  /** For a client event, the index of the operation in the history. */
   readonly operation?: number;
 }
 
@@ -60,7 +60,7 @@ export function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent
   });
 }
 
-/** Where it happened: a loss where the message came from. */
+/** Returns the server of an event. A loss belongs to the sender. */
 function serverOf(one: TraceEvent): ServerId | undefined {
   if (one.type === 'lost') return one.from;
   return 'server' in one ? one.server : undefined;

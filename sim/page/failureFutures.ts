@@ -1,2 +1,2 @@
-/** From each moment of a failure so many futures are tried, unless somebody says otherwise. */
+/** The default number of forks ("futures") to run from each point in time of a failing run. */
 export const failureFutures = 5;

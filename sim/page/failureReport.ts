@@ -1,4 +1,4 @@
-/** All that is written down of a failure, as files for people and for programs. */
+/** The files that make up the report of a failure. */
 import { sumHistoryText } from '../format/historyFormat.js';
 import { scheduleText } from '../format/scheduleFormat.js';
 import { traceText } from '../format/traceFormat.js';
@@ -8,15 +8,15 @@ import { toHtml } from './toHtml.js';
 import { toSvg } from './toSvg.js';
 
 export interface ReportOptions {
-  /** What plays it again: it stands on the page. */
+  /** The replay command to show on the page. */
   readonly command?: string | undefined;
-  /** From when on it was bound to fail. */
+  /** The failure rates of forks, which show when the failure became inevitable. */
   readonly futures?: Futures | undefined;
-  /** Whether its commands are numbers that are added up: then its history is one that is known. */
+  /** Whether the state machine is the running sum. Only then is a history file written. */
   readonly isSum: boolean;
 }
 
-/** By name, the text of each file. */
+/** Returns the contents of each file, by name. */
 export function failureReport(
   film: Film,
   { command, futures, isSum }: ReportOptions,
@@ -32,7 +32,7 @@ export function failureReport(
   return files;
 }
 
-/** The name of a folder for it: the law, and which run it was. */
+/** Returns the name of the report's folder: the invariant, the seed and the run number. */
 export function reportName(law: string, seed: number, run: number): string {
   return `${law.toLowerCase().replaceAll(/[^a-z]+/gu, '-')}-${seed}-${run}`;
 }

@@ -7,14 +7,14 @@ import { stateName } from './stateChanges.js';
 const broken = brokenFilm();
 
 describe('a film', () => {
-  it('is the run that simulate plays, event by event', () => {
+  it('records the same run and trace as a plain simulation', () => {
     const { run, trace, servers } = playForTrace({ schedule: forgetful, seed: 1 });
     expect(broken.run).toEqual(run);
     expect(broken.trace).toEqual(trace);
     expect(broken.servers).toEqual(servers);
   });
 
-  it('knows the state after every step, and what changed in it', () => {
+  it('has the state and the changes of every step', () => {
     const steps = broken.trace.filter(({ type }) => type === 'step');
     for (const { number } of steps) expect(broken.frames.has(number), String(number)).toBe(true);
     expect(broken.frames.size).toBe(steps.length);
@@ -24,7 +24,7 @@ describe('a film', () => {
     expect(changes.find(([name]) => name === 'noOpIndex')).toEqual(['noOpIndex', '', '2']);
   });
 
-  it('knows when a process ended', () => {
+  it('records when a process died', () => {
     const [end, ...others] = broken.ends;
     expect(others).toEqual([]);
     expect(end!.server).toBe('s2');
@@ -32,13 +32,13 @@ describe('a film', () => {
     expect(end!.at).toBeGreaterThan(1_150);
   });
 
-  it('ends early when it is told to', () => {
+  it('stops at the time given by until', () => {
     const { run, trace } = filmCase({ schedule: forgetful, seed: 1 }, { until: 300 });
     expect(run.virtualMs).toBe(300);
     expect(trace).toEqual(broken.trace.filter(({ at }) => at <= 300));
   });
 
-  it('says where the answers cannot be explained, and of all before when they took effect', () => {
+  it('has the stuck operations, and linearization points for those before them', () => {
     const load = [...forgetful.load, { at: 1_400, client: 1 }];
     const { linearization, run } = filmCase(
       { schedule: { ...forgetful, load }, seed: 1 },
@@ -54,8 +54,8 @@ describe('a film', () => {
   });
 });
 
-describe('the name of a state', () => {
-  it('has all states around it', () => {
+describe('stateName', () => {
+  it('joins the names of all enclosing states', () => {
     expect(stateName({ value: 'follower' } as never)).toBe('follower');
     expect(stateName({ value: { leader: { serving: 'well' } } } as never)).toBe(
       'leader.serving.well',

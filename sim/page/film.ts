@@ -1,6 +1,6 @@
 /**
- * A run, kept with all that a page or a picture of it shows: its trace, what each step changed in
- * the server, and what of its history can be linearized.
+ * A detailed recording ("film") of a run, with everything that its page and diagram show: the
+ * trace, the state changes of each step, and the linearization of the history.
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Law } from '../law.js';
@@ -13,32 +13,33 @@ import { type Linearization, linearizationOf } from './linearization.js';
 import { type StateChange, stateChanges, stateName } from './stateChanges.js';
 
 export interface FilmOptions<C, R> extends Omit<SimulationOptions<C, R>, 'onEvent'> {
-  /** Stop at this virtual time, ms; else at the end of the schedule. */
+  /** Stops at this virtual time, in ms. Default: the end of the schedule. */
   readonly until?: number | undefined;
-  /** What clients take the state machine for: its history is checked then. */
+  /** If set, the history is checked for linearizability against this model. */
   readonly model?: Model<any, any, any> | undefined;
 }
 
-/** What a server became by a step. */
+/** The state of a server after a step, and what the step changed. */
 export interface Frame {
-  /** As in its chart: `leader.serving`. */
+  /** The path of the active state, such as `leader.serving`. */
   readonly state: string;
   readonly changes: readonly StateChange[];
 }
 
+/** A detailed recording of a run, for `toHtml` and `toSvg`. */
 export interface Film extends Recording {
   readonly schedule: Schedule<any>;
   readonly seed: number;
   readonly servers: readonly ServerId[];
-  /** By the number of the event that was the step. */
+  /** The frame of each step, by event number. */
   readonly frames: ReadonlyMap<number, Frame>;
-  /** When processes ended, in the order of time. */
+  /** The times at which processes died, in order. */
   readonly ends: readonly { readonly server: ServerId; readonly at: number }[];
-  /** What became of the check of its history, if there was one. */
+  /** The result of the linearizability check, if a model was given. */
   readonly linearization?: Linearization;
 }
 
-/** Plays a run as `simulate` does, or up to `until`, and keeps all of it. */
+/** Runs a schedule like `simulate`, or up to `until`, and records it in detail. */
 export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Film {
   const trace: TraceEvent[] = [];
   const frames = new Map<number, Frame>();
@@ -46,7 +47,7 @@ export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Fil
   const up = new Set<ServerId>();
   let simulation: Simulation<C, R> | undefined;
   const onEvent = (event: TraceEvent) => {
-    // A process that is gone ended just after what was told last.
+    // A process that is now down died just after the previous event.
     const at = trace.at(-1)?.at ?? 0;
     for (const { id, isUp } of simulation?.view() ?? []) {
       const isAnew = event.type === 'step' && event.event === 'Restart' && event.server === id;
@@ -66,7 +67,7 @@ export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Fil
   return { schedule, seed, servers, run, trace, frames, ends, ...checked };
 }
 
-/** Breaks never, and sees what the trace does not say: the state after each step. */
+/** Returns an invariant that never fails, and records the state after each step. */
 function witness(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law {
   const seen: NonNullable<ReturnType<Law['watch']>['step']> = (_, { before, after }) => {
     const changes = stateChanges(before?.context, after.context);

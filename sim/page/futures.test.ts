@@ -4,7 +4,7 @@ import type { Law } from '../law.js';
 import { Simulation } from '../simulation.js';
 import { futuresOf } from './futures.js';
 
-/** Broken by whom chance elects, in the end: nothing decides that in the beginning. */
+/** An invariant whose violation depends only on which server happens to be elected. */
 const neverThird: Law = {
   name: 'Never the third',
   sentence: 'The third server is never elected.',
@@ -17,7 +17,7 @@ const neverThird: Law = {
 const schedule = { servers: 3, forMs: 600, windows: [], load: [], deviations: [] };
 const stateMachine = runningSum;
 
-/** A seed with which the third server is elected, and when. */
+/** Finds a seed for which the third server is elected, and the time of that election. */
 function unlucky() {
   for (let seed = 1; ; seed++) {
     const run = new Simulation<number, number>({
@@ -31,11 +31,11 @@ function unlucky() {
   }
 }
 
-describe('other futures', () => {
+describe('forks of a failing run', () => {
   const { seed, until } = unlucky();
   const options = { schedule, seed, stateMachine, laws: [neverThird] };
 
-  it('fail now and then from the beginning on, and all of them just before the end', () => {
+  it('fail only sometimes from the start, and more often just before the end', () => {
     const all = [...futuresOf(options, { of: 8, moments: 10, until })];
     const { moments } = all.at(-1)!;
     expect(moments).toHaveLength(10);
@@ -48,13 +48,13 @@ describe('other futures', () => {
     expect(late).toBeGreaterThan(early!);
   });
 
-  it('are the same each time', () => {
+  it('are deterministic', () => {
     const [one, other] = [1, 2].map(() => [...futuresOf(options, { of: 3, moments: 4, until })]);
     expect(one).toEqual(other);
   });
 });
 
-describe('a fork with a future of its own', () => {
+describe('a fork with its own future', () => {
   const run = new Simulation<number, number>({ schedule, seed: 1, stateMachine });
   run.runUntil(150);
   const digestOf = (fork: Simulation<number, number>) => {
@@ -62,7 +62,7 @@ describe('a fork with a future of its own', () => {
     return fork.result().digest;
   };
 
-  it('has the past of its run, and goes on otherwise; the same future goes on the same', () => {
+  it('shares the past of its run, then diverges, deterministically for each future', () => {
     const fork = run.fork({ future: 1 });
     expect(fork.result()).toEqual(run.result());
     const digests = [fork, run.fork({ future: 1 }), run.fork({ future: 2 }), run.fork()].map(

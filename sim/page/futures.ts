@@ -1,33 +1,34 @@
 /**
- * From when on a run was bound to fail: at many moments it is forked, and goes on as chance would
- * have it with other seeds. Where almost all futures break a law, the cause lies before; where none
- * does, it lies behind.
+ * Finds when a failure became inevitable, by forking the run at many points in time and continuing
+ * each fork ("future") with different random draws. If nearly all forks from a point fail, the
+ * cause lies before it; if none does, after it.
  */
 import { Simulation, type SimulationOptions } from '../simulation.js';
 
+/** The failure rates of forks of a run, by fork time. */
 export interface Futures {
-  /** How many futures each moment was given. */
+  /** The number of forks at each point in time. */
   readonly of: number;
   readonly moments: readonly {
-    /** Virtual ms. */
+    /** The time of the fork, in virtual ms. */
     readonly at: number;
-    /** How many of its futures broke a law. */
+    /** The number of forks that violated an invariant. */
     readonly broken: number;
   }[];
 }
 
 export interface FuturesOptions {
-  /** So many futures at each moment. */
+  /** The number of forks at each point in time. */
   readonly of: number;
-  /** So many moments, evenly spread (60). */
+  /** The number of evenly spaced points in time. Default 60. */
   readonly moments?: number;
-  /** Up to this virtual time, ms: where the run ended. */
+  /** The virtual time at which the original run ended, in ms. */
   readonly until: number;
 }
 
 /**
- * Tries futures, moment by moment; yields what is known after each. It plays the run once for every
- * moment and every future.
+ * Runs the forks, and yields the results so far after each point in time. Every fork replays the
+ * run from its start.
  */
 export function* futuresOf<C, R>(
   options: SimulationOptions<C, R>,

@@ -1,24 +1,24 @@
-/** What stands above the picture of a run: the law that is broken, and what the shapes mean. */
+/** The heading of the diagram of a run: the verdict and the legend. */
 import type { PageRun } from './pageRun.js';
 import { text, textWidth, wrapped } from './svgText.js';
 
-/** Where it is, px. */
+/** The horizontal extent of the heading, in px. */
 export interface HeadlinePlaces {
   readonly left: number;
   readonly right: number;
 }
 
 const lineHeight = 18;
-/** What broke a law may be as long as a value of somebody's: so many lines of it are shown. */
+/** The detail of a violation may contain user values of any length, so it is cut to two lines. */
 const saidLinesMax = 2;
 
-/** In a few words, how a run went. */
+/** Summarizes the result of a run. */
 export function summary({ violation, seed, endMs }: PageRun): string {
-  const what = violation === undefined ? 'Every law held' : `Broken: ${violation.law}`;
+  const what = violation === undefined ? 'All invariants held' : `Violated: ${violation.law}`;
   return `${what}; seed ${seed}, ${Math.round(endMs)} virtual ms`;
 }
 
-/** The law first, then its sentence, and how it was broken. */
+/** Draws the verdict and, for a violation, the invariant's statement and the detail. */
 export function headline(run: PageRun, { left, right }: HeadlinePlaces) {
   const { violation } = run;
   const said = (kind: string, line: string, place: number) =>
@@ -27,7 +27,7 @@ export function headline(run: PageRun, { left, right }: HeadlinePlaces) {
     const title = `<text class="title held" x="${left}" y="28">${text(summary(run))}</text>`;
     return { shapes: [title], bottom: 36 };
   }
-  const verdict = `${violation.law} is broken`;
+  const verdict = `${violation.law} is violated`;
   const sentence = wrapped(violation.sentence, right - left);
   const how = shortened(wrapped(where(violation), right - left));
   return {
@@ -49,7 +49,7 @@ function shortened(lines: readonly string[]): readonly string[] {
   return [...lines.slice(0, saidLinesMax - 1), `${lines[saidLinesMax - 1]} ...`];
 }
 
-/** What lanes, logs and messages of these kinds look like, in a row. */
+/** Draws the legend of roles, logs and the given kinds of messages, in one row. */
 export function legend(kinds: ReadonlySet<string>, { left }: HeadlinePlaces, y: number): string[] {
   const roles = ['follower', 'preCandidate', 'candidate', 'leader'];
   const entries: (readonly [said: string, sign: (x: number) => string])[] = [

@@ -1,6 +1,6 @@
-/** Where a label has room in the picture of a run: beside the messages that pass. */
+/** Positions labels in the diagram of a run so that no message arrow crosses them. */
 
-/** From one point to another, px. */
+/** A line segment, in px. */
 export interface Line {
   readonly x1: number;
   readonly y1: number;
@@ -8,7 +8,7 @@ export interface Line {
   readonly y2: number;
 }
 
-/** Where a label would stand, px. */
+/** The preferred position and the size of a label, in px. */
 export interface LabelPlace {
   readonly x: number;
   readonly width: number;
@@ -16,11 +16,14 @@ export interface LabelPlace {
   readonly bottom: number;
 }
 
-/** So far a label may stand from what it is about, and so near to a line, px. */
+/** The maximum shift of a label, and its minimum distance from a line, in px. */
 const farthest = 90;
 const nearest = 4;
 
-/** The first x from the wanted one on where no line crosses the label; that one if all is full. */
+/**
+ * Returns the first x from the preferred one where no line crosses the label, or else the preferred
+ * x.
+ */
 export function labelRoom(lines: readonly Line[], { x, width, top, bottom }: LabelPlace): number {
   const taken = lines.flatMap((line) => spanWithin(line, top, bottom)).sort((a, b) => a[0] - b[0]);
   let free = x;
@@ -30,7 +33,7 @@ export function labelRoom(lines: readonly Line[], { x, width, top, bottom }: Lab
   return free - x > farthest ? x : Math.round(free * 10) / 10;
 }
 
-/** From where to where a line crosses a strip; nothing if it does not. */
+/** Returns the x range in which a line crosses a horizontal strip; empty if it does not. */
 function spanWithin({ x1, y1, x2, y2 }: Line, top: number, bottom: number): [number, number][] {
   const [upper, lower] = [Math.max(Math.min(y1, y2), top), Math.min(Math.max(y1, y2), bottom)];
   if (upper > lower) return [];

@@ -1,9 +1,9 @@
-/** The servers of a run, as lanes: what each was from when to when, and how its log went. */
+/** The servers of a run, as lanes that show their roles and the growth of their logs over time. */
 import type { ServerId } from '../../machines/entry.js';
 import type { StepEvent } from '../trace.js';
 import type { Film } from './film.js';
 
-/** A server in one role and term. */
+/** A period in which a server had one role and term. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -11,7 +11,7 @@ export interface Span {
   readonly term: number;
 }
 
-/** Where its log ended and how far it was committed, from this moment on. */
+/** The last index and the commit index of a log, from this time on. */
 export interface LogPoint {
   readonly at: number;
   readonly lastIndex: number;
@@ -20,7 +20,7 @@ export interface LogPoint {
 
 export interface Lane {
   readonly id: ServerId;
-  /** In the order of time; where there is none its process was not there. */
+  /** In time order. The server was down during any gaps. */
   readonly spans: readonly Span[];
   readonly log: readonly LogPoint[];
 }
@@ -44,7 +44,7 @@ function spansOf(steps: readonly StepEvent[], ends: readonly number[], endMs: nu
     const next = changes[place + 1];
     const until = next?.at ?? endMs;
     const goneAt = ends.find((end) => end >= at && end < until);
-    // Whoever starts anew was down before, even when nobody saw it end.
+    // If no end of the process was recorded, the span lasts until the next one.
     return { from: at, to: goneAt ?? until, role, term };
   });
 }

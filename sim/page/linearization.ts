@@ -1,4 +1,4 @@
-/** A history beside the order that was found for it: when each operation may have taken effect. */
+/** Computes the linearization point of each operation in a history, for display. */
 import { checkLinearizable } from '../linearizability/checkLinearizable.js';
 import type { Model } from '../linearizability/model.js';
 import { isDone } from '../linearizability/operation.js';
@@ -6,23 +6,23 @@ import type { Operation } from '../run.js';
 
 export interface Linearization {
   readonly verdict: 'linearizable' | 'violated' | 'undecided';
-  /** By place in the history: a moment at which it took effect, virtual ms. */
+  /** The linearization point of each operation, in virtual ms, by index in the history. */
   readonly moments: ReadonlyMap<number, number>;
-  /** Places in the history of what cannot have answered as it did, after all those. */
+  /** The indexes of the operations that cannot follow the linearized ones. */
   readonly stuckAt: readonly number[];
-  /** Why there is no order, in one line. */
+  /** Explains a violation in one line. */
   readonly explanation?: string;
 }
 
-/** So many configurations are looked at: a page has to be written in a second or so. */
+/** A low limit on configurations, so that a page can be written in about a second. */
 const statesMax = 100_000;
 
-/** Checks a history, and says where each operation stands in the longest order that was found. */
+/** Checks a history, and returns the linearization points of the longest valid order. */
 export function linearizationOf(
   history: readonly Operation[],
   model: Model<any, any, any>,
 ): Linearization {
-  // A query that was not answered shows nothing, and nothing shows it.
+  // A query without a result cannot affect the verdict.
   const places = [...history.keys()].filter(
     (place) => history[place]!.kind === 'command' || isDone(history[place]! as never),
   );
@@ -42,7 +42,9 @@ export function linearizationOf(
   return { verdict: 'violated', moments, stuckAt, explanation };
 }
 
-/** Each at the earliest moment that the order allows, which is no later than its return. */
+/**
+ * Places each operation at the earliest time that the order allows, which is not after its return.
+ */
 function momentsOf(history: readonly Operation[], order: readonly number[]): Map<number, number> {
   let at = Number.NEGATIVE_INFINITY;
   return new Map(

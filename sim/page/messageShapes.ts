@@ -1,20 +1,20 @@
-/** The messages of a run as arrows of its picture, and which of them are drawn. */
+/** Selects the messages to show in the diagram of a run, and draws them as arrows. */
 import type { Arrow } from './arrows.js';
 import type { Line } from './labelRoom.js';
 import type { PageRun } from './pageRun.js';
 import type { Scale } from './scale.js';
 import { type LanePlaces, laneY } from './shapes.js';
 
-/** At most so many messages are drawn. */
+/** Maximum number of messages drawn. */
 const arrowsMax = 400;
 
 export interface MessageShapes {
   readonly shapes: readonly string[];
-  /** Where they pass. */
+  /** The segments of the arrows, which labels must avoid. */
   readonly lines: readonly Line[];
-  /** What they are: what a legend has to explain. */
+  /** The kinds of messages drawn, for the legend. */
   readonly kinds: ReadonlySet<string>;
-  /** How many changed something, and have no room. */
+  /** The number of significant messages omitted because of the limit. */
   readonly leftOut: number;
 }
 
@@ -33,8 +33,8 @@ export function messageShapes(run: PageRun, scale: Scale, places: LanePlaces): M
 }
 
 /**
- * Of too many first those go that carry entries: the logs tell as much. Of the others every so
- * manieth stays, so that no part of the run looks busier than it was.
+ * Reduces the arrows to the limit. Drops those with entries first, since the logs show the same,
+ * and then samples the rest evenly, so that their density stays proportional.
  */
 function thinned(told: readonly Arrow[]): readonly Arrow[] {
   if (told.length <= arrowsMax) return told;
@@ -50,7 +50,7 @@ function kindOf({ about, isLost }: Arrow): string {
 function lineOf({ from, to, sentAt, at, isLost }: Arrow, scale: Scale, places: LanePlaces): Line {
   const down = to > from ? 1 : -1;
   const y1 = laneY(places, from) + 5 * down;
-  // A lost one is a stub, which ends at nobody's lane.
+  // A lost message is a short stub that reaches no lane.
   const y2 =
     isLost === true
       ? Math.round(y1 + places.laneHeight * 0.34 * down)

@@ -1,4 +1,4 @@
-/** The page of a run in a real browser: with keys, pointer, links, in light and dark. */
+/** Tests the page of a run in a real browser: keys, pointer, links and themes. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,16 +15,16 @@ const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const isWithoutBrowser = !existsSync(executablePath);
 if (isWithoutBrowser) {
   console.warn(
-    'there is no Chromium here (or where CHROMIUM says): the page of a run is not tried',
+    'Chromium was not found (set CHROMIUM to its path): skipping the tests of the run page',
   );
 }
-/** For what comes about in the browser by and by. */
+/** Options for polling asynchronous effects in the browser. */
 const patiently = { timeout: patienceMs };
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-page-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe('what runs in the browser', () => {
-  it('has right types', () => {
+describe('the browser code', () => {
+  it('passes the type check', () => {
     const root = fileURLToPath(new URL('../..', import.meta.url));
     const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
     const words = [compiler, '-p', 'sim/page/browser'];
@@ -33,7 +33,7 @@ describe('what runs in the browser', () => {
   });
 });
 
-/** In the page: draws once more, and answers what words go beyond the right edge of the run. */
+/** Browser script: redraws, and returns the texts that overflow the right edge of the canvas. */
 const cutWords = `new Promise((resolve) => {
   const cut = [];
   const { prototype } = CanvasRenderingContext2D;
@@ -47,7 +47,7 @@ const cutWords = `new Promise((resolve) => {
   requestAnimationFrame(() => requestAnimationFrame(() => resolve(cut)));
 })`;
 
-/** In the page: pans frame by frame, and answers how often the canvas was called for each frame. */
+/** Browser script: pans for 20 frames, and returns the mean number of canvas calls per frame. */
 const panning = `new Promise((resolve) => {
   let [calls, frames] = [0, 0];
   const { prototype } = CanvasRenderingContext2D;
@@ -71,9 +71,9 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   const command = 'npx raftchart replay schedule.json';
   const futures = { of: 4, moments: [0, 1, 2, 3].map((n) => ({ at: n * 300, broken: n })) };
   let browser: Browser;
-  /** For tests that need no look of their own: the one of the broken run. */
+  /** The page of the failing run, shared by tests that need no special browser options. */
   let broken: Page;
-  /** What a page asked for, complained of or threw. */
+  /** All network requests, console messages and errors of the pages. */
   const faults: string[] = [];
 
   beforeAll(async () => {
@@ -106,11 +106,11 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   const picture = (page: Page, name: string) =>
     page.screenshot({ path: path.join(process.env['SCREENSHOTS'] ?? folder, `${name}.png`) });
 
-  it('says first which law was broken, how, and what plays it again', async () => {
+  it('starts with the violated invariant, the detail and the replay command', async () => {
     const page = broken;
     await page.keyboard.press('b');
     expect(await page.getByRole('heading', { level: 1 }).textContent()).toBe(
-      'Leader Completeness is broken',
+      'Leader Completeness is violated',
     );
     expect(await page.getByRole('banner').textContent()).toContain('without entry');
     expect(await page.getByText(command).isVisible()).toBe(true);
@@ -125,7 +125,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     const pasted = () => page.evaluate<string>('navigator.clipboard.readText()');
     await page.getByRole('button', { name: 'Copy', exact: true }).click();
     await expect.poll(pasted, patiently).toBe(command);
-    await page.getByText('The schedule', { exact: true }).click();
+    await page.getByText('Schedule', { exact: true }).click();
     await page.getByRole('button', { name: 'Copy the schedule' }).click();
     await expect
       .poll(async () => JSON.parse(await pasted()), patiently)
@@ -133,7 +133,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await page.close();
   });
 
-  it('goes by keys: event by event, by server, by turn, and to causes', async () => {
+  it('navigates with keys: by event, by server, by milestone and to causes', async () => {
     const page = broken;
     await page.keyboard.press('b');
     const last = await valueOf(page);
@@ -158,7 +158,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(await panelOf(page).getByRole('heading', { level: 2 }).textContent()).toMatch(/^s2: /u);
   });
 
-  it('shows its keys, and takes them away again', async () => {
+  it('opens and closes the list of keys', async () => {
     const page = broken;
     await page.keyboard.press('b');
     await page.keyboard.press('?');
@@ -180,7 +180,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(await panelOf(page).textContent()).not.toContain('LEADS');
   });
 
-  it('opens where a link leads', async () => {
+  it('opens at the event that a link names', async () => {
     const page = await opened('big.html#t=5000');
     const link = panelOf(page).getByRole('link');
     const number = await valueOf(page);
@@ -194,7 +194,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await page.close();
   });
 
-  it('tells what the pointer is at, and goes where it is clicked', async () => {
+  it('moves the cursor to a clicked event', async () => {
     const page = broken;
     await page.keyboard.press('b');
     const box = (await page.getByRole('slider').boundingBox())!;
@@ -208,7 +208,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await picture(page, 'pointer');
   });
 
-  it('has the colours that its reader wants, and turns them on demand', async () => {
+  it('follows the preferred colour scheme, and toggles it on request', async () => {
     const page = await opened('broken.html', { colorScheme: 'dark' });
     const paper = () =>
       page.evaluate<string>('getComputedStyle(document.documentElement).backgroundColor');
@@ -220,7 +220,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await page.close();
   });
 
-  it('fits on a telephone', async () => {
+  it('fits on a phone', async () => {
     const page = await opened('broken.html', { viewport: { width: 390, height: 800 } });
     const width = await page.evaluate<number>('document.documentElement.scrollWidth');
     expect(width).toBeLessThanOrEqual(390);
@@ -239,7 +239,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await page.close();
   });
 
-  it('pans through thousands of events with two strokes at most for each', async () => {
+  it('pans over thousands of events with fewer than two canvas calls for each', async () => {
     const page = await opened('big.html');
     const events = Number(await page.getByRole('slider').getAttribute('aria-valuemax'));
     expect(events).toBeGreaterThan(5_000);
@@ -250,7 +250,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(strokes).toBeLessThan(2 * events);
   });
 
-  it('has asked nobody for anything, and complained of nothing', () => {
+  it('made no network requests, and logged no errors', () => {
     expect(faults).toEqual([]);
   });
 });

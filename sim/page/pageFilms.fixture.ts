@@ -1,15 +1,15 @@
-/** Runs that tests and pictures of pages are made of. */
+/** Recorded runs for the tests and the sample images of the run page. */
 import { filmCase } from '../../properties/search/filmCase.js';
 import type { Fault } from '../faults/fault.js';
 import type { Schedule } from '../schedule.js';
 import type { Film } from './film.js';
 
-/** A run in which a server forgets what it has promised: the next leader lacks an entry. */
+/** A run in which a server loses acknowledged entries, so that the next leader lacks one. */
 export function brokenFilm(): Film {
   return filmCase({ schedule: forgetful, seed: 1 });
 }
 
-/** A run under all kinds of weather, in which all laws hold: of 10,000 events and more, or less. */
+/** A run of about 10,000 events with many faults and no violation, optionally cut at `until`. */
 export function eventfulFilm(until?: number): Film {
   return filmCase({ schedule: eventful, seed: 3 }, { until });
 }

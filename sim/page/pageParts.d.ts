@@ -1,10 +1,10 @@
 /**
- * Script and style of the page of a run (`browser/`) as text. There is no source of this module:
- * `tools/pageParts.ts` makes it of the files of that folder, for each build and for tests.
+ * The script and the styles of the run page (`browser/`), as strings. This module has no source:
+ * `tools/pageParts.ts` generates it for builds and tests.
  */
 
-/** Modules of the browser's part as one script. */
+/** The browser modules, concatenated into one script. */
 export const pageScript: string;
 
-/** Its style sheets as one. */
+/** The style sheets, concatenated. */
 export const pageStyle: string;

@@ -7,7 +7,7 @@ const step = { type: 'step', role: 'follower', term: 1, lastIndex: 0, commitInde
 const fault = { kind: 'isolate', server: 'leader' } as const;
 const asked = { type: 'asked', client: 5, operation: 0, input: 7 } as const;
 
-/** Two servers; the second is elected, cut off, and killed; the first asks it and is not heard. */
+/** Two servers. s2 is elected, isolated and killed, and one of its messages is lost. */
 const trace: readonly TraceEvent[] = [
   { number: 1, cause: 0, at: 0, ...step, server: 's1', event: 'Restart' },
   { number: 2, cause: 0, at: 0, ...step, server: 's2', event: 'Restart' },
@@ -101,14 +101,14 @@ describe('a run on a page', () => {
     ]);
   });
 
-  it('has a point of the log only where it changed', () => {
+  it('has a log point only where the log changed', () => {
     expect(run.lanes[1]!.log).toEqual([
       { at: 0, lastIndex: 0, commitIndex: 0 },
       { at: 104, lastIndex: 1, commitIndex: 0 },
     ]);
   });
 
-  it('has an arrow for each message, from when it was sent, also for those that are lost', () => {
+  it('has an arrow for each message from its send time, including lost ones', () => {
     expect(run.arrows).toEqual([
       { event: 3, from: 1, to: 0, sentAt: 100, at: 102, about: 'election' },
       { event: 4, from: 0, to: 1, sentAt: 102, at: 104, about: 'election' },
@@ -116,14 +116,14 @@ describe('a run on a page', () => {
     ]);
   });
 
-  it('has a band for each fault, to its end or that of the run, across those it is about', () => {
+  it('has a band for each fault, over its duration and the affected lanes', () => {
     expect(run.bands).toEqual([
       { name: 'isolate s2', kind: 'isolate', from: 120, to: 160, lanes: [1], event: 6 },
       { name: 'partition s1', kind: 'partition', from: 170, to: 200, lanes: [0], event: 9 },
     ]);
   });
 
-  it('has a bar for each request, in a row that is free', () => {
+  it('has a bar for each operation, in a free row', () => {
     const [first, second, other, last] = run.bars;
     expect(first).toEqual({
       client: 5,
@@ -140,7 +140,7 @@ describe('a run on a page', () => {
     expect([other!.row, last!.row]).toEqual([0, 1]);
   });
 
-  it('says of each event what it changed, and marks the turns', () => {
+  it('summarizes the changes of each event, and marks milestones', () => {
     expect(run.events[4]).toMatchObject({
       lane: 1,
       title: 'RequestVoteResponse from s1',
@@ -151,7 +151,7 @@ describe('a run on a page', () => {
     });
     expect(run.events[3]).not.toHaveProperty('says');
     expect(run.events[6]).toMatchObject({ title: 'fault: isolate s2', isTurn: true });
-    expect(run.events[5]).toMatchObject({ title: 'client 5 asks for 7', operation: 0, lane: -1 });
+    expect(run.events[5]).toMatchObject({ title: 'client 5 requests 7', operation: 0, lane: -1 });
   });
 
   it('has the chart of a server', () => {
@@ -160,7 +160,7 @@ describe('a run on a page', () => {
     expect(run.chart[3]!.inner.map(({ name }) => name)).toContain('serving');
   });
 
-  it('is not made of a part of a trace', () => {
+  it('rejects an incomplete trace', () => {
     const part = { ...film, trace: trace.slice(1) };
     expect(() => pageRun(part)).toThrow('event 1 is missing from the trace');
   });

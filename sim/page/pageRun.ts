@@ -1,6 +1,6 @@
 /**
- * A run as pages and pictures show it: lanes, arrows, bands and bars, in virtual ms, with the words
- * that go with them. It is plain JSON: a page carries it, and draws what of it is in sight.
+ * The view model of a run for its page and diagram: lanes (servers), arrows (messages), bands
+ * (faults) and bars (client operations), in virtual ms. It is plain JSON, which the page embeds.
  */
 import { scheduleText } from '../format/scheduleFormat.js';
 import type { Violation } from '../law.js';
@@ -15,40 +15,40 @@ import type { Futures } from './futures.js';
 import { type Lane, lanesOf } from './lanes.js';
 
 export interface PageRun {
-  /** Of this format. */
+  /** The version of this format. */
   readonly version: 1;
   readonly ok: boolean;
-  /** The first broken law, if one is. */
+  /** The first violation, if any. */
   readonly violation?: Violation;
   readonly seed: number;
   readonly digest: string;
-  /** Messages, timers and disk completions that servers took up. */
+  /** The number of messages, timers and disk completions delivered to servers. */
   readonly happenings: number;
   readonly endMs: number;
-  /** As a file that `raftchart replay` reads. */
+  /** The schedule, as a file that `raftchart replay` reads. */
   readonly schedule: string;
-  /** What plays it again. */
+  /** The replay command. */
   readonly command?: string;
-  /** In the order of what happened: the event with number n stands at n - 1. */
+  /** In order: the event with number n is at index n - 1. */
   readonly events: readonly PageEvent[];
-  /** The states of a server. */
+  /** The state hierarchy of a server. */
   readonly chart: readonly ChartNode[];
   readonly lanes: readonly Lane[];
   readonly arrows: readonly Arrow[];
   readonly bands: readonly Band[];
   readonly bars: readonly Bar[];
-  /** How the check of the history ended: nothing, if there was none. */
+  /** The verdict of the linearizability check, if one was made. */
   readonly linearization?: 'linearizable' | 'violated' | 'undecided';
-  /** Why no order of the operations explains what clients were answered. */
+  /** Why the history is not linearizable. */
   readonly explanation?: string;
   readonly futures?: Futures;
 }
 
-/** What a page says that the run itself does not. */
+/** Additional information to show on the page of a run. */
 export interface PageOptions {
-  /** The command that plays it again. */
+  /** The replay command. */
   readonly command?: string | undefined;
-  /** How often other futures fail, from so many moments on. */
+  /** The failure rates of forks of the run. */
   readonly futures?: Futures | undefined;
 }
 
@@ -78,9 +78,9 @@ export function pageRun(film: Film, { command, futures }: PageOptions = {}): Pag
   };
 }
 
-/** Events stand at their numbers; a trace that begins later or leaves some out is refused. */
+/** Returns the trace. Throws unless its events are numbered consecutively from 1. */
 function withoutGaps(trace: readonly TraceEvent[]): readonly TraceEvent[] {
   const wrong = trace.findIndex(({ number }, place) => number !== place + 1);
   if (wrong < 0) return trace;
-  throw new RangeError(`event ${wrong + 1} is missing from the trace: give all of it`);
+  throw new RangeError(`event ${wrong + 1} is missing from the trace; the whole trace is required`);
 }

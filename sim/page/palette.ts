@@ -1,4 +1,4 @@
-/** The colours of pages and pictures of runs, light and dark, by what they are for. */
+/** The light and dark colours of run pages and diagrams, by purpose. */
 
 export type Palette = Readonly<Record<ColourName, string>>;
 
@@ -73,7 +73,7 @@ export const dark: Palette = {
   notDone: '#5a6678',
 };
 
-/** As custom properties of a style sheet: `--paper:#ffffff;...`. */
+/** Formats a palette as CSS custom properties: `--paper:#ffffff;...`. */
 export function customProperties(palette: Palette): string {
   return Object.entries(palette)
     .map(([name, colour]) => `--${name}:${colour};`)

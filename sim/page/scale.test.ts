@@ -5,11 +5,11 @@ import { text } from './svgText.js';
 describe('a scale', () => {
   const scale = new Scale({ from: 100, to: 300, left: 50, right: 450 });
 
-  it('puts moments between its edges, and those outside at them', () => {
+  it('maps times linearly, and clamps those outside its range', () => {
     expect([100, 200, 300, 0, 900].map((ms) => scale.x(ms))).toEqual([50, 250, 450, 50, 450]);
   });
 
-  it('has ticks at round moments', () => {
+  it('has ticks at round times', () => {
     expect(scale.ticks()).toEqual([
       { x: 50, label: '100 ms' },
       { x: 250, label: '200 ms' },
@@ -20,8 +20,8 @@ describe('a scale', () => {
   });
 });
 
-describe('text', () => {
-  it('can stand in elements and attributes', () => {
+describe('markup escaping', () => {
+  it('escapes text for elements and attributes', () => {
     expect(text('<a href="x">&')).toBe('&lt;a href=&quot;x&quot;&gt;&amp;');
   });
 });

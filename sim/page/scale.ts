@@ -1,15 +1,15 @@
-/** Where virtual time is in a picture. */
+/** Maps virtual time to x coordinates. */
 
 export interface ScaleOptions {
-  /** Virtual ms. */
+  /** The time range, in virtual ms. */
   readonly from: number;
   readonly to: number;
-  /** Where these are, px. */
+  /** The x range, in px. */
   readonly left: number;
   readonly right: number;
 }
 
-/** About so far from each other are ticks, px. */
+/** The minimum distance between ticks, in px. */
 const tickPx = 110;
 
 export class Scale {
@@ -25,19 +25,19 @@ export class Scale {
     this.right = right;
   }
 
-  /** Where a moment is, px, to a tenth; outside of the range at its edges. */
+  /** Returns the x of a time, rounded to 0.1 px and clamped to the range. */
   x(ms: number): number {
     const inside = Math.min(Math.max(ms, this.from), this.to);
     const part = (inside - this.from) / (this.to - this.from);
     return Math.round((this.left + part * (this.right - this.left)) * 10) / 10;
   }
 
-  /** Whether anything from one moment to another is in sight. */
+  /** Whether any part of a time range is visible. */
   shows(from: number, to: number): boolean {
     return to >= this.from && from <= this.to;
   }
 
-  /** Round moments, with what stands at them. */
+  /** Returns the ticks of the axis, at round times. */
   ticks(): { readonly x: number; readonly label: string }[] {
     const step = roundMs(((this.to - this.from) * tickPx) / (this.right - this.left));
     const ticks: { x: number; label: string }[] = [];
@@ -48,7 +48,7 @@ export class Scale {
   }
 }
 
-/** The next of 1, 2, 5, 10, 20, ... that is no smaller. */
+/** Rounds up to the next of 1, 2, 5, 10, 20, ... */
 function roundMs(least: number): number {
   let unit = 0.001;
   while (unit * 10 < least) unit *= 10;

@@ -1,4 +1,4 @@
-/** The parts of the picture of a run, as SVG. */
+/** Draws the lanes, faults, client operations and violation in the SVG diagram of a run. */
 import type { Bar } from './bars.js';
 import { type Line, labelRoom } from './labelRoom.js';
 import type { Lane, Span } from './lanes.js';
@@ -6,21 +6,21 @@ import type { PageRun } from './pageRun.js';
 import type { Scale } from './scale.js';
 import { text, textWidth } from './svgText.js';
 
-/** Where lanes are, px. */
+/** The vertical layout of the lanes, in px. */
 export interface LanePlaces {
   readonly top: number;
   readonly laneHeight: number;
 }
 
-/** So far below the middle of its lane a log begins, and so high it is, px. */
+/** The offset of a log below the middle of its lane, and its height, in px. */
 const logTop = 10;
 const logHeight = 14;
-/** How high a row of faults is, above all lanes, px. */
+/** The height of a row of fault labels above the lanes, in px. */
 const bandRow = 19;
-/** So far beyond the end of the run labels may go, px. */
+/** How far labels may extend beyond the end of the run, in px. */
 export const beyondEnd = 44;
 
-/** The middle of a lane, px. */
+/** Returns the y of the middle of a lane. */
 export function laneY({ top, laneHeight }: LanePlaces, lane: number): number {
   return top + lane * laneHeight + laneHeight / 2;
 }
@@ -39,7 +39,7 @@ export function laneShapes(run: PageRun, scale: Scale, places: LanePlaces): stri
   });
 }
 
-/** What is marked of the logs, under them, in words that no message crosses if there is room. */
+/** Draws marks under the logs, with labels that avoid the message arrows where possible. */
 export function markShapes(
   run: PageRun,
   marks: readonly { server: string; from: number; to: number; said: string }[],
@@ -67,7 +67,7 @@ function spanShape({ from, to, role }: Span, scale: Scale, y: number): string[] 
   return [`<path class="role ${role}" d="M${x1} ${y}H${Math.max(x2, x1 + 1)}"/>`];
 }
 
-/** The terms, above their beginnings, and beside the messages that made them begin. */
+/** Labels each term above its start, clear of the message arrows. */
 export function termShapes(
   run: PageRun,
   scale: Scale,
@@ -89,7 +89,7 @@ export function termShapes(
   });
 }
 
-/** How long the log was, and within it how much was committed. */
+/** Draws the log length over time as an area, and the committed part on top of it. */
 function logShapes({ log }: Lane, scale: Scale, y: number, indexMax: number): string[] {
   const area = (of: 'lastIndex' | 'commitIndex', name: string) => {
     const bottom = y + logHeight;
@@ -109,7 +109,7 @@ function logShapes({ log }: Lane, scale: Scale, y: number, indexMax: number): st
   return [...area('lastIndex', 'log'), ...area('commitIndex', 'committed')];
 }
 
-/** Faults: their names in rows of their own, and a tint over the lanes that they are about. */
+/** Draws the faults: their names in rows above the lanes, and a tint over the affected lanes. */
 export function bandShapes(run: PageRun, scale: Scale, { top, laneHeight }: LanePlaces) {
   const shown = run.bands.filter(({ from, to }) => scale.shows(from, to));
   const free: number[] = [];
@@ -143,7 +143,7 @@ function labelX(x: number, name: string, { left, right }: Scale): number {
   return Math.max(left, Math.min(x, Math.round(right + beyondEnd - textWidth(name))));
 }
 
-/** What clients asked for: a bar, what was asked and answered, and when that took effect. */
+/** Draws each client operation: a bar, its input and result, and its linearization point. */
 export function barShapes(
   run: PageRun,
   scale: Scale,
@@ -167,7 +167,7 @@ export function barShapes(
   return { height: rows * barHeight, shapes: [...names, ...shapes] };
 }
 
-/** `free`: up to where there is room for what it says. */
+/** The label is drawn only if it ends before `labelLimitX`. */
 function barShape(
   { outcome, from, to, title, output, moment, isStuck }: Bar,
   scale: Scale,
@@ -185,7 +185,7 @@ function barShape(
   return [...shapes, `<text class="small" x="${x2 + 4}" y="${y + 8.5}">${text(said)}</text>`];
 }
 
-/** Where the law broke: a line through all lanes. */
+/** Returns a vertical line through all lanes at the time of the violation, if visible. */
 export function violationLine({ violation }: PageRun, scale: Scale, top: number, bottom: number) {
   if (violation === undefined || !scale.shows(violation.at, violation.at)) return [];
   const x = scale.x(violation.at);

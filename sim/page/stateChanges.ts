@@ -1,14 +1,14 @@
-/** What a step changed in what a server knows, in words: for people who look for where it went. */
+/** Describes what a step changed in a server's context, for the run page. */
 import type { ServerContext } from '../../machines/context.js';
 import type { Progress } from '../../machines/progress.js';
 import type { ServerSnapshot } from '../../machines/server.js';
 
-/** Something that a server knows, before and after a step; empty where it was not there. */
+/** A field with its values before and after a step. An absent value is an empty string. */
 export type StateChange = readonly [name: string, before: string, after: string];
 
 type Known = Readonly<Record<string, string>>;
 
-/** Parts that tell nothing to people: they are counters and clocks, or never change. */
+/** Fields that are not shown: constants, write counters and timestamps. */
 const silent: ReadonlySet<string> = new Set<keyof ServerContext>([
   'id',
   'settings',
@@ -17,12 +17,10 @@ const silent: ReadonlySet<string> = new Set<keyof ServerContext>([
   'leaderContactMs',
 ]);
 
-/** So much of a value is shown. */
+/** Maximum length of a displayed value. */
 const shownMax = 160;
 
-/**
- * The innermost state that the server's chart is in, with those around it: `leader.serving`.
- */
+/** Returns the path of the active state, such as `leader.serving`. */
 export function stateName({ value }: Pick<ServerSnapshot, 'value'>): string {
   const names: string[] = [];
   for (let rest: unknown = value; rest !== undefined; ) {
@@ -34,7 +32,7 @@ export function stateName({ value }: Pick<ServerSnapshot, 'value'>): string {
   return names.join('.');
 }
 
-/** What is another after a step, in the order of Figure 2; all of it, without a `before`. */
+/** Returns the fields that a step changed; all fields if there is no `before`. */
 export function stateChanges(
   before: ServerContext | undefined,
   after: ServerContext,
@@ -51,7 +49,7 @@ export function stateChanges(
   return changes;
 }
 
-/** One field of a server's context, as one line or several. */
+/** Formats one field of the context as one or more named values. */
 function partsOf(name: keyof ServerContext, context: ServerContext): Known {
   switch (name) {
     case 'log': {
@@ -77,7 +75,7 @@ function leadershipParts({ leadership }: ServerContext): Known {
     noOpIndex: String(noOpIndex),
     durableIndex: String(durableIndex),
   };
-  if (reads.length > 0) parts['reads'] = `${reads.length} wait`;
+  if (reads.length > 0) parts['reads'] = `${reads.length} waiting`;
   if (transfer !== undefined) parts['transfer'] = `to ${transfer.to}`;
   for (const [id, one] of Object.entries(progress)) parts[`of ${id}`] = progressWords(one);
   return parts;

@@ -1,9 +1,9 @@
-/** The style sheet that travels inside the picture of a run: shapes, and colours of both themes. */
+/** The style sheet that is embedded in the diagram of a run, with the colours of both themes. */
 import { dark, light, type Palette } from './palette.js';
 
 const fonts = "font-family:-apple-system,'Segoe UI',Helvetica,Arial,'DejaVu Sans',sans-serif";
 
-/** Plain rules and no variables, which not every renderer of SVG knows. */
+/** Uses no CSS variables, which some SVG renderers do not support. */
 export function svgStyle(): string {
   const shapes = [
     `text{${fonts};font-size:12px}`,

@@ -1,4 +1,4 @@
-/** Text as it may stand in SVG and HTML, and about how wide it is there. */
+/** Escaping, measuring and wrapping of text for SVG and HTML. */
 
 const escapes: Readonly<Record<string, string>> = {
   '&': '&amp;',
@@ -7,17 +7,17 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '&quot;',
 };
 
-/** For the inside of an element or of a quoted attribute. */
+/** Escapes text for element content or a quoted attribute. */
 export function text(said: string): string {
   return said.replaceAll(/[&<>"]/gu, (character) => escapes[character]!);
 }
 
-/** An estimate on the safe side for letters of 12 px, px. */
+/** Returns a generous estimate of the width of text in a 12 px font, in px. */
 export function textWidth(said: string): number {
   return said.length * 6.6;
 }
 
-/** In lines of at most so many px, cut between words. */
+/** Wraps text at spaces into lines of at most `width` px. */
 export function wrapped(said: string, width: number): readonly string[] {
   const lines = [''];
   for (const word of said.split(' ')) {

@@ -12,7 +12,7 @@ function runIn(html: string): PageRun {
 }
 
 describe('the page of a run', () => {
-  it('says first what broke, by name, in a sentence, and how', () => {
+  it('starts with the violated invariant, its statement and the detail', () => {
     const [violation] = broken.run.violations;
     const places = [
       '<h1',
@@ -24,22 +24,22 @@ describe('the page of a run', () => {
     const found = places.map((part) => page.indexOf(part));
     expect(found).toEqual([...found].sort((a, b) => a - b));
     expect(found[0]).toBeGreaterThan(0);
-    expect(page).toContain(`<h1 class="broken">${violation!.law} is broken</h1>`);
+    expect(page).toContain(`<h1 class="broken">${violation!.law} is violated</h1>`);
   });
 
-  it('needs nothing from anywhere', () => {
+  it('references no external resources', () => {
     expect(page).not.toMatch(/(?:src|href)="(?!data:,)/u);
     expect(page).not.toMatch(/@import|url\(|https?:/u);
     expect(page).not.toMatch(/^(?:import|export) /mu);
   });
 
-  it('carries all events', () => {
+  it('embeds all events', () => {
     const run = runIn(page);
     expect(run.events).toHaveLength(broken.trace.length);
     expect(run.violation).toEqual(broken.run.violations[0]);
   });
 
-  it('is not ended, or written to, by what the run says', () => {
+  it('escapes markup in the data of the run', () => {
     const hostile = '</script><img src=x onerror=alert(1)><!--';
     const violation = { law: hostile, sentence: hostile, detail: hostile, at: 1, server: hostile };
     const load = [{ at: 1, client: 0, command: hostile }];

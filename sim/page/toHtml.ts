@@ -1,6 +1,6 @@
 /**
- * A run as one HTML file that needs nothing else: the law first, then lanes to move through, event
- * by event. Script and style stand in it, written for it (`browser/`), and it asks no server.
+ * Renders a run as a self-contained HTML page: the verdict, then an interactive timeline. The
+ * script and styles (`browser/`) are inlined, and the page makes no network requests.
  */
 import type { Film } from './film.js';
 import { pageScript, pageStyle } from './pageParts.js';
@@ -8,7 +8,7 @@ import { type PageOptions, type PageRun, pageRun } from './pageRun.js';
 import { customProperties, dark, light } from './palette.js';
 import { text } from './svgText.js';
 
-/** The page of a run. */
+/** Returns the HTML page of a run. */
 export function toHtml(film: Film, options: PageOptions = {}): string {
   const run = pageRun(film, options);
   return [
@@ -17,7 +17,7 @@ export function toHtml(film: Film, options: PageOptions = {}): string {
     '<head>',
     '<meta charset="utf-8">',
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
-    // Browsers ask for an icon otherwise.
+    // Keeps browsers from requesting a favicon.
     '<link rel="icon" href="data:,">',
     `<title>${text(verdict(run))} - raftchart</title>`,
     `<style>\n${themes()}\n${pageStyle}</style>`,
@@ -35,12 +35,12 @@ export function toHtml(film: Film, options: PageOptions = {}): string {
   ].join('\n');
 }
 
-/** Nothing in it can end the script that it stands in, or hide its end. */
+/** Escapes `<`, so that the JSON cannot close its script element or open a comment. */
 function scriptText(json: string): string {
   return json.replaceAll('<', '\\u003c');
 }
 
-/** The reader's own setting decides, until the button does. */
+/** Follows the system's colour scheme, unless the theme button overrides it. */
 function themes(): string {
   const [onLight, onDark] = [customProperties(light), customProperties(dark)];
   return [
@@ -53,29 +53,27 @@ function themes(): string {
 }
 
 function verdict({ violation }: PageRun): string {
-  return violation === undefined ? 'Every law held' : `${violation.law} is broken`;
+  return violation === undefined ? 'All invariants held' : `${violation.law} is violated`;
 }
 
 function header(run: PageRun): string[] {
   const { violation, command, schedule, explanation } = run;
   const kind = violation === undefined ? 'held' : 'broken';
   const why = violation && [
-    `<p class="sentence">The law: ${text(violation.sentence)}</p>`,
-    `<p id="where">Broken at ${violation.at} ms by ${text(violation.server)}: ` +
+    `<p class="sentence">Invariant: ${text(violation.sentence)}</p>`,
+    `<p id="where">Violated at ${violation.at} ms by ${text(violation.server)}: ` +
       `${text(violation.detail)} </p>`,
   ];
-  // The law of linearizability says it itself.
+  // A linearizability violation already has the explanation as its detail.
   const stuck = explanation !== undefined && violation?.detail !== explanation;
   return [
     '<header>',
     `<h1 class="${kind}">${text(verdict(run))}</h1>`,
     ...(why ?? []),
-    ...(stuck
-      ? [`<p>No order of the requests explains the answers: ${text(explanation)}</p>`]
-      : []),
+    ...(stuck ? [`<p>The history is not linearizable: ${text(explanation)}</p>`] : []),
     `<p class="facts">${text(facts(run))}</p>`,
     ...(command === undefined ? [] : copied('command', command)),
-    '<details><summary>The schedule</summary>',
+    '<details><summary>Schedule</summary>',
     `<pre id="schedule" tabindex="0">${text(schedule)}</pre>`,
     '<button type="button" data-copies="schedule">Copy the schedule</button>',
     '</details>',
@@ -85,7 +83,7 @@ function header(run: PageRun): string[] {
 
 function copied(id: string, command: string): string[] {
   return [
-    `<p class="again">To play it again: <code id="${id}">${text(command)}</code>`,
+    `<p class="again">To replay: <code id="${id}">${text(command)}</code>`,
     `<button type="button" data-copies="${id}">Copy</button></p>`,
   ];
 }
@@ -101,9 +99,9 @@ function facts({
   linearization,
 }: PageRun): string {
   const order = {
-    linearizable: 'one order of the requests explains all answers (dots show it)',
-    violated: 'no order of the requests explains all answers',
-    undecided: 'the check of the answers was given up',
+    linearizable: 'linearizable (dots mark the linearization points)',
+    violated: 'not linearizable',
+    undecided: 'linearizability undecided',
   };
   return [
     `${lanes.length} servers`,
@@ -120,12 +118,12 @@ function facts({
 function tools({ futures }: PageRun): string[] {
   const tones = ['follower', 'preCandidate', 'candidate', 'leader', 'log', 'committed', 'fault'];
   const legend = tones.map((name) => `<span><i style="--tone:var(--${name})"></i>${name}</span>`);
-  const strip = '<span><i style="--tone:var(--broken)"></i>futures that fail</span>';
+  const strip = '<span><i style="--tone:var(--broken)"></i>failing forks</span>';
   return [
     '<div class="tools" role="search">',
     '<input id="search" type="search" placeholder="Search ( / )" aria-label="Search events">',
     '<output id="found" for="search"></output>',
-    '<button id="theme" type="button">Light or dark</button>',
+    '<button id="theme" type="button">Toggle theme</button>',
     '<button id="help" type="button">Keys ( ? )</button>',
     `<div class="legend">${[...legend, ...(futures ? [strip] : [])].join('')}</div>`,
     '</div>',
@@ -134,15 +132,15 @@ function tools({ futures }: PageRun): string[] {
 
 function stage({ events, futures }: PageRun): string[] {
   const range = `aria-valuemin="1" aria-valuemax="${events.length}"`;
-  const forks = futures === undefined ? '' : `, and how many of ${futures.of} futures fail`;
+  const forks = futures === undefined ? '' : `, with the failure rate of ${futures.of} forks`;
   return [
     '<main>',
     '<section id="stage" aria-label="The run">',
-    `<canvas id="map" role="img" aria-label="The whole run, small${forks}"></canvas>`,
+    `<canvas id="map" role="img" aria-label="Overview of the run${forks}"></canvas>`,
     `<canvas id="lanes" tabindex="0" role="slider" aria-label="The event at the cursor" ${range}>`,
     '</canvas>',
     '<div id="tip" hidden></div>',
-    '<noscript><p>To look through the run, allow this page its script.</p></noscript>',
+    '<noscript><p>The timeline requires JavaScript.</p></noscript>',
     '</section>',
     '<aside id="panel" aria-label="The event at the cursor" tabindex="0"></aside>',
     '</main>',
@@ -150,17 +148,17 @@ function stage({ events, futures }: PageRun): string[] {
 }
 
 const keyWords: readonly (readonly [keys: string, what: string])[] = [
-  ['← →', 'the event before, the next one'],
-  ['Shift ← →', 'to where leadership or a fault comes or goes'],
-  ['↑ ↓', 'the event before or after at the same server'],
-  ['c', 'what it came of'],
-  ['b', 'where the law broke'],
-  ['Home End', 'the first event, the last one'],
-  ['+ -', 'nearer, farther; so does the wheel'],
-  ['0', 'all of the run'],
-  ['/', 'search; Enter and n for the next, N for the one before'],
-  ['t', 'light or dark'],
-  ['?', 'these keys'],
+  ['← →', 'previous or next event'],
+  ['Shift ← →', 'previous or next leadership change or fault'],
+  ['↑ ↓', 'previous or next event on the same server'],
+  ['c', 'go to the cause'],
+  ['b', 'go to the violation'],
+  ['Home End', 'first or last event'],
+  ['+ -', 'zoom in or out (also the mouse wheel)'],
+  ['0', 'show the whole run'],
+  ['/', 'search; Enter or n for the next match, N for the previous'],
+  ['t', 'toggle the theme'],
+  ['?', 'show this list'],
 ];
 
 function keyTable(): string[] {
@@ -171,7 +169,7 @@ function keyTable(): string[] {
   return [
     '<dialog id="keys" aria-label="Keys"><h2>Keys</h2>',
     `<table><tbody>${rows.join('')}</tbody></table>`,
-    '<p>Messages that changed nothing are drawn where there is room for all: come nearer.</p>',
+    '<p>Zoom in to see the messages that changed nothing.</p>',
     '<form method="dialog"><button>Close</button></form></dialog>',
   ];
 }

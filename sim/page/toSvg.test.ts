@@ -2,29 +2,29 @@ import { describe, expect, it } from 'vitest';
 import { brokenFilm, eventfulFilm } from './pageFilms.fixture.js';
 import { toSvg } from './toSvg.js';
 
-describe('the picture of a run', () => {
+describe('the diagram of a run', () => {
   const svg = toSvg(brokenFilm());
 
-  it('says which law was broken, and shows servers, faults and clients', () => {
-    expect(svg).toContain('>Leader Completeness is broken</text>');
+  it('names the violated invariant, and shows servers, faults and clients', () => {
+    expect(svg).toContain('>Leader Completeness is violated</text>');
     for (const said of ['s1', 's2', 's3', 'restoreCopy s2', 'isolate s3', 'client 0', 'term 3']) {
       expect(svg).toContain(`>${said}</text>`);
     }
   });
 
-  it('is small enough for an issue, and needs nothing from anywhere', () => {
+  it('is small, and references no external resources', () => {
     expect(svg.length).toBeLessThan(30_000);
     expect(svg.replace('http://www.w3.org/2000/svg', '')).not.toMatch(/https?:|url\(|href/u);
   });
 
-  it('has only numbers where numbers belong', () => {
+  it('has no invalid numbers or unexpected elements', () => {
     expect(svg).not.toMatch(/NaN|Infinity|undefined/u);
     for (const [, tag] of svg.matchAll(/<(\w+)/gu)) {
       expect(['svg', 'title', 'style', 'rect', 'text', 'path', 'circle']).toContain(tag);
     }
   });
 
-  it('is one of a run in which nothing has happened, too', () => {
+  it('handles a run without events', () => {
     expect(toSvg(eventfulFilm(0))).not.toMatch(/NaN|Infinity|undefined/u);
   });
 
@@ -32,20 +32,20 @@ describe('the picture of a run', () => {
     const part = toSvg(eventfulFilm(5_000), { from: 2_000, to: 2_900 });
     expect(part).toContain('>2400 ms</text>');
     expect(part).not.toContain('>4000 ms</text>');
-    expect(part).not.toContain('are not drawn');
+    expect(part).not.toContain('are omitted');
   });
 
-  it('leaves out messages with entries where there are too many, and says how many', () => {
+  it('omits messages with entries if there are too many, and says how many', () => {
     const whole = toSvg(eventfulFilm(5_000));
     const drawn = [...whole.matchAll(/class="arrow (\w+)" d="M([\d.]+) \d/gu)];
     expect(drawn.length).toBeLessThanOrEqual(400);
     expect(drawn.map(([, kind]) => kind)).not.toContain('entries');
     const places = drawn.map(([, , x]) => Number(x));
     expect(Math.min(...places)).toBeLessThan(200); // not only the last ones
-    expect(whole).toMatch(/>\d+ messages are not drawn for want of room/u);
+    expect(whole).toMatch(/>\d+ messages are omitted for lack of space/u);
   });
 
-  it('explains the shapes that it has, and no others', () => {
+  it('lists in its legend only the kinds of messages that it draws', () => {
     const explained = (picture: string) =>
       ['follower', 'log', 'election', 'entries', 'lost', 'snapshot'].filter((name) =>
         picture.includes(`>${name}</text>`),
@@ -54,7 +54,7 @@ describe('the picture of a run', () => {
     expect(explained(toSvg(eventfulFilm(0)))).toEqual(['follower', 'log']);
   });
 
-  it('has lines for a sentence as long as it is', () => {
+  it('wraps a long invariant statement', () => {
     const film = brokenFilm();
     const [first] = film.run.violations;
     const sentence = Array.from({ length: 40 }, (_, n) => `word${n}`).join(' ');

@@ -1,6 +1,6 @@
 /**
- * A run as one small picture, for an issue or a page: lanes, messages that changed something, fault
- * bands, and what clients asked for. Light and dark follow the reader.
+ * Renders a run as a compact SVG diagram: server lanes, significant messages, faults and client
+ * operations. The colours follow the viewer's light or dark scheme.
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Film } from './film.js';
@@ -21,45 +21,45 @@ import {
 import { svgStyle } from './svgStyle.js';
 import { text } from './svgText.js';
 
-/** From when to when, virtual ms. */
+/** A time range, in virtual ms. */
 export interface TimeRange {
   readonly from: number;
   readonly to: number;
 }
 
-/** A server has something in its log, from when to when, virtual ms. */
+/** Marks a period in which a server's log contains an entry of interest. */
 export interface LogMark extends TimeRange {
   readonly server: ServerId;
-  /** What it has, in a few letters. */
+  /** A short label for the entry. */
   readonly said: string;
 }
 
-/** What a picture shows besides its run. */
+/** Annotations to add to a diagram. */
 export interface Extras {
-  /** In red, under the logs. */
+  /** Drawn in red under the logs. */
   readonly marks?: readonly LogMark[];
-  /** Lines under the picture. */
+  /** Lines of text under the diagram. */
   readonly notes?: readonly string[];
 }
 
-/** Where things are in the picture, px. */
+/** The layout, in px. */
 const width = 880;
 const margin = 14;
 const left = 54;
-/** Right of the end of the run there is room for the labels of what began last. */
+/** Leaves space on the right for the labels of the last events. */
 const right = margin + beyondEnd;
 const laneHeight = 76;
 const barHeight = 17;
 const lineHeight = 18;
 const axisHeight = 34;
-/** Of a run that breaks a law so many events are shown, the last ones. */
+/** For a failing run, the default range covers at most this many final events. */
 const eventsMax = 600;
 
 /**
- * The picture of a run, or of a part of it: without a range, of all of it; but of one that breaks a
- * law from shortly before the first fault on, and of its last 600 events at most. Messages that
- * changed nothing, heartbeats most of them, are left out; where there are more than 400 others, so
- * are those with entries, and of the rest as many as it takes; it says how many.
+ * Returns the diagram of a run, or of `range`. The default range is the whole run; for a failing
+ * run it starts shortly before the first fault and covers at most the last 600 events. Messages
+ * that changed nothing are omitted. If more than 400 remain, those with entries are dropped and the
+ * rest sampled, and a note gives the count.
  */
 export function toSvg(film: Film, range?: TimeRange, extras: Extras = {}): string {
   const run = pageRun(film);
@@ -118,10 +118,10 @@ function axis(scale: Scale, from: number, to: number): string[] {
 
 function leftOut(count: number): string[] {
   if (count === 0) return [];
-  return [`${count} messages are not drawn for want of room, those with entries first.`];
+  return [`${count} messages are omitted for lack of space, those with entries first.`];
 }
 
-/** Lines under the picture. */
+/** Draws lines of text under the diagram. */
 function noteShapes(notes: readonly string[], top: number) {
   const shapes = notes.map((note, line) => {
     const y = top + (line + 1) * lineHeight;

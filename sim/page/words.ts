@@ -1,10 +1,10 @@
-/** What happened at an event, in a few words. */
+/** Short descriptions of trace events. */
 
 import { valueText } from '../clients/valueText.js';
 import type { Fault } from '../faults/fault.js';
 import type { ClientEvent, FaultEvent, StepEvent, TraceEvent } from '../trace.js';
 
-/** The event itself: `RequestVoteRequest from s1`, `client 3 asks for 5`. */
+/** Returns the title of an event, such as `RequestVoteRequest from s1` or `client 3 requests 5`. */
 export function titleOf(one: TraceEvent): string {
   switch (one.type) {
     case 'step':
@@ -14,13 +14,13 @@ export function titleOf(one: TraceEvent): string {
     case 'fault':
       return `fault: ${faultWords(one)}`;
     case 'healed':
-      return `over: ${faultWords(one)}`;
+      return `healed: ${faultWords(one)}`;
     default:
       return clientWords(one);
   }
 }
 
-/** What a step made of a server, against its step before; nothing, if all is as it was. */
+/** Describes what a step changed, compared with the server's previous step. */
 export function changeWords(before: StepEvent | undefined, after: StepEvent): string[] {
   const { role, term, votedFor, lastIndex, commitIndex } = after;
   if (before === undefined || after.event === 'Restart') {
@@ -32,13 +32,13 @@ export function changeWords(before: StepEvent | undefined, after: StepEvent): st
   const hasVoted = before.votedFor !== votedFor || before.term !== term;
   if (votedFor !== undefined && hasVoted) words.push(`votes for ${votedFor}`);
   if (before.lastIndex !== lastIndex) {
-    words.push(`log ${lastIndex < before.lastIndex ? 'CUT to' : 'up to'} ${lastIndex}`);
+    words.push(`log ${lastIndex < before.lastIndex ? 'TRUNCATED to' : 'up to'} ${lastIndex}`);
   }
   if (before.commitIndex !== commitIndex) words.push(`commits ${commitIndex}`);
   return words;
 }
 
-/** `isolate s2`, `delay 30 % maxMs 40`. */
+/** Formats a fault, such as `isolate s2` or `delay 30 % maxMs 40`. */
 export function faultWords({ fault, server }: Pick<FaultEvent, 'fault' | 'server'>): string {
   if (fault.kind === 'partition') {
     return `partition ${fault.side.map((number) => `s${number + 1}`).join(', ')}`;
@@ -51,22 +51,22 @@ export function faultWords({ fault, server }: Pick<FaultEvent, 'fault' | 'server
   return [kind, ...(server === undefined ? [] : [server]), ...amounts].join(' ');
 }
 
-/** What is asked, in a few characters: `5`, or `read`. */
+/** Formats the input of an operation, such as `5` or `read`. */
 export function inputWords(input: unknown): string {
   return input === undefined ? 'read' : textOf(input);
 }
 
-/** A value that a client sent or got. */
+/** Formats a client's input or output. */
 export function textOf(value: unknown): string {
   const text = typeof value === 'string' ? value : (valueText(value) ?? 'nothing');
   return text.length <= shownMax ? text : `${text.slice(0, shownMax)}...`;
 }
 
-/** So many characters of a value are shown. */
+/** Maximum length of a displayed value. */
 const shownMax = 120;
 
 function clientWords({ type, client, input, outcome, output }: ClientEvent): string {
-  if (type === 'asked') return `client ${client} asks for ${inputWords(input)}`;
+  if (type === 'asked') return `client ${client} requests ${inputWords(input)}`;
   const answer = output === undefined ? '' : `: ${textOf(output)}`;
-  return `client ${client} hears ${outcome}${answer}`;
+  return `client ${client}: ${outcome}${answer}`;
 }

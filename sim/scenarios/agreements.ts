@@ -1,9 +1,9 @@
-/** Agreement where nothing goes wrong, and what it costs (rows R4, R5, R10 and R13). */
+/** Agreement without faults, and its cost (rows R4, R5, R10 and R13). */
 import { electionMs, type Lab } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Scenario } from './scenario.js';
 
-/** Commands land at indexes 1, 2 and 3, and nothing is there before. */
+/** Commands are committed at indexes 1, 2 and 3, and nothing is committed there earlier. */
 export const basicAgree: Scenario = {
   row: 'R4',
   name: 'BasicAgree',
@@ -16,7 +16,7 @@ export const basicAgree: Scenario = {
   },
 };
 
-/** A command crosses the network once for each follower: all bytes, those of answers too, count. */
+/** A command crosses the network once for each follower. The bytes of responses count too. */
 export const rpcBytes: Scenario = {
   row: 'R5',
   name: 'RPCBytes',
@@ -30,7 +30,7 @@ export const rpcBytes: Scenario = {
   },
 };
 
-/** Commands that a leader gets at the same time are all committed, if it stays in office. */
+/** Concurrent commands are all committed if the term does not change. */
 export const concurrentStarts: Scenario = {
   row: 'R10',
   name: 'ConcurrentStarts',
@@ -48,14 +48,14 @@ export const concurrentStarts: Scenario = {
       assertThat(missing.length === 0, `${missing.join(', ')} is not committed`);
       return;
     }
-    assertThat(false, 'no term lasted');
+    assertThat(false, 'the term changed in every attempt');
   },
 };
 
 /**
- * Elections, agreement and idleness take few messages. A request and its answer are one RPC, as in
- * the labs; for agreement both count here. The labs want ten heartbeats a second to each follower;
- * our default is twenty, and still within what they allow.
+ * Elections, agreement and idleness take few messages. As in the labs, a request and its response
+ * are one RPC, except for agreement, where both count. The labs expect ten heartbeats a second to
+ * each follower; our default of twenty is still within their limit.
  */
 export const rpcCount: Scenario = {
   row: 'R13',
@@ -65,7 +65,7 @@ export const rpcCount: Scenario = {
     lab.checkOneLeader();
     const { rpcs } = lab;
     assertThat(rpcs >= 1 && rpcs <= 30, `an election took ${rpcs} RPCs`);
-    assertThat(agreeInOneTerm(lab), 'no term lasted');
+    assertThat(agreeInOneTerm(lab), 'the term changed in every attempt');
     const before = lab.rpcs;
     lab.sleep(electionMs);
     const idle = lab.rpcs - before;
@@ -73,7 +73,7 @@ export const rpcCount: Scenario = {
   },
 };
 
-/** One command, and eleven of which ten are looked for. Answers whether a term lasted so long. */
+/** Submits 12 commands and checks the message count. Returns false if the term kept changing. */
 function agreeInOneTerm(lab: Lab): boolean {
   for (let attempt = 0; attempt < 5; attempt++) {
     if (attempt > 0) lab.sleep(3 * electionMs);
@@ -99,7 +99,7 @@ function agreeInOneTerm(lab: Lab): boolean {
   return false;
 }
 
-/** All servers agree at the first attempt, and at this index. */
+/** Asserts that all servers agree on the command at `index`, without a retry. */
 function agreeAt(lab: Lab, index: number, command: unknown): void {
   const found = lab.one(command, lab.servers);
   assertThat(found === index, `a command went to ${found}, not ${index}`);

@@ -1,10 +1,10 @@
-/** Clients that submit everywhere, while servers come and go (rows R20 and R21). */
+/** Clients submit to all servers while these crash, restart and disconnect (rows R20 and R21). */
 import { electionMs, type Lab } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Task } from './lab/task.js';
 import type { Scenario } from './scenario.js';
 
-/** What a client has seen committed is in the log in the end. */
+/** Every command that a client saw committed is in the final log. */
 export const reliableChurn: Scenario = {
   row: 'R20',
   name: 'ReliableChurn',
@@ -12,7 +12,7 @@ export const reliableChurn: Scenario = {
   run: churn,
 };
 
-/** The same over a bad network. */
+/** Like `reliableChurn`, over an unreliable network. */
 export const unreliableChurn: Scenario = {
   row: 'R21',
   name: 'UnreliableChurn',
@@ -38,14 +38,14 @@ function churn(lab: Lab): void {
   lab.join(clients, electionMs);
   lab.sleep(electionMs);
   const last = lab.one(lab.draw(2 ** 31), 5, true);
-  assertThat(lab.applied.serversAt(last) === 5, 'some server has not applied all');
+  assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
   const final = new Set(lab.applied.commands.slice(0, last));
   const lost = seen.filter((command) => !final.has(command));
   assertThat(seen.length > 0, 'no client has seen anything committed');
   assertThat(lost.length === 0, `${lost.length} of ${seen.length} committed commands are lost`);
 }
 
-/** Submits to all, and looks for a while whether it is committed where the last one put it. */
+/** Submits each command to all servers, and polls the index that the last leader assigned. */
 function* submitting(
   lab: Lab,
   client: number,

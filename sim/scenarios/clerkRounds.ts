@@ -1,9 +1,9 @@
 /**
- * The generic test of the labs on the store (rows K1 to K17): three rounds in which clients work
- * for five seconds, while the network splits, and after which all servers restart.
+ * The labs' generic key-value test (rows K1 to K17): three rounds in which clients work for five
+ * seconds, optionally with partitions during a round and a restart of all servers after it.
  *
- * Clients rest a little between two calls, since a simulated second costs what happens in it. They
- * stand beside servers: a split separates them from the servers of the other side, as well.
+ * Clients pause briefly between calls, since the cost of a simulation grows with its events. Each
+ * client is located at a server, so a partition also cuts it off from the other side.
  */
 import { type Clerk, Clerks } from './clerks.js';
 import { kvMachine } from './lab/kvMachine.js';
@@ -15,34 +15,34 @@ import type { Scenario } from './scenario.js';
 
 const rounds = 3;
 const roundMs = 5_000;
-/** A call that was under way when a round was over is answered within this time. */
+/** Calls in flight at the end of a round must complete within this time, in ms. */
 const settledWithinMs = 10_000;
 
 /**
- * The limit of the labs is 1,000 bytes of Raft state: ten of our entries or so. A log on disk loses
- * whole segments, and a server that starts has all that is left there; so they are small.
+ * The labs limit the Raft state to 1,000 bytes, about ten of our entries. Segments are small,
+ * because compaction deletes only whole segments and a restart loads all that remain.
  */
 export const limitedLog = {
   settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
   segmentBytes: 2_048,
 } as const;
-/** Eight times that limit. */
+/** Eight times the labs' limit, which is what their test tolerates. */
 export const raftStateBytesMax = 8_000;
 
 interface Rounds {
   readonly clients: number;
   readonly servers?: number;
   readonly unreliable?: boolean;
-  /** All servers are down for a second after each round. */
+  /** Whether all servers are down for a second after each round. */
   readonly restarts?: boolean;
   readonly partitions?: boolean;
-  /** Whether the log is limited; else there must not be any snapshot. */
+  /** Whether the log size is limited. If not, no snapshot may be taken. */
   readonly snapshots?: boolean;
-  /** Whether clients work on each other's keys. */
+  /** Whether clients use each other's keys. */
   readonly randomKeys?: boolean;
 }
 
-/** A row of the generic test. */
+/** Creates one variant of the generic test. */
 export function clerkRounds(row: string, name: string, options: Rounds): Scenario {
   const { servers = 5, unreliable = false, snapshots = false } = options;
   return {
@@ -74,7 +74,7 @@ function run(lab: Lab, options: Rounds): void {
   clerks.checkHistory(options.randomKeys);
 }
 
-/** Answers how many tokens each client has appended. */
+/** Runs one round. Returns the number of tokens that each client appended. */
 function playRound(lab: Lab, options: Rounds, clients: readonly Clerk[]): readonly number[] {
   const appended = clients.map(() => 0);
   const round = { isOver: false };
@@ -102,7 +102,7 @@ function playRound(lab: Lab, options: Rounds, clients: readonly Clerk[]): readon
 interface Worker {
   readonly clerk: Clerk;
   readonly client: number;
-  /** How many tokens each client has appended. */
+  /** The number of tokens that each client has appended. */
   readonly appended: number[];
   readonly round: { readonly isOver: boolean };
 }
@@ -134,7 +134,7 @@ function* work(
   }
 }
 
-/** Splits the servers anew about every second. */
+/** Creates a new random partition about once a second. */
 function* split(lab: Lab, round: { readonly isOver: boolean }): Task {
   while (!round.isOver) {
     lab.partition(lab.numbers.filter(() => lab.draw(2) === 0));

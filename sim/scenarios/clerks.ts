@@ -1,7 +1,6 @@
 /**
- * The clerks of the labs: clients of the store, each with one call at a time, which it never gives
- * up. They are the client that ships, each with a session of its own. What they asked and heard is
- * the history that is checked in the end.
+ * The clerks of the labs: key-value clients that make one call at a time and retry forever. Each is
+ * a production session client. Their calls form the history that is checked at the end.
  */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
@@ -12,14 +11,14 @@ import { LabClient } from './lab/labClient.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Task } from './lab/task.js';
 
-/** One client. Each of its calls is a task, and answers when the store has. */
+/** One client. Each call is a task that completes when the store responds. */
 export interface Clerk {
   get(key: string): Task<KvValue>;
   put(key: string, value: string): Task<KvValue>;
   append(key: string, value: string): Task<KvValue>;
 }
 
-/** A clerk that has each call done in this way. */
+/** Creates a clerk that performs its operations with `call`. */
 export function clerkOf(call: (input: KvInput) => Task<KvValue>): Clerk {
   return {
     get: (key) => call({ type: 'get', key }),
@@ -38,7 +37,9 @@ export class Clerks {
     this.#history = new CallHistory(lab.clock);
   }
 
-  /** A new client. It stands beside a server (any), and shares what cuts that one off. */
+  /**
+   * Creates a client located at server `beside` (default: round-robin), whose partitions it shares.
+   */
   clerk(beside?: number): Clerk {
     const { servers } = this.#lab;
     const round = this.#made++;
@@ -47,12 +48,12 @@ export class Clerks {
     return clerkOf((input) => this.#history.record(client, input, ask(session, input)));
   }
 
-  /** Has one task done, while all goes on; it must be over within so many ms. */
+  /** Runs a task to completion while the cluster runs. It must finish within `withinMs`. */
   perform<T>(task: Task<T>, withinMs?: number): T {
     return this.#lab.finish(task, withinMs);
   }
 
-  /** Asserts that a clerk reads this now. */
+  /** Asserts that the clerk reads `expected` from `key`. */
   checkValue(clerk: Clerk, key: string, expected: string): void {
     const value = this.perform(clerk.get(key));
     assertThat(value === expected, `${key} is ${value}, not ${expected}`);

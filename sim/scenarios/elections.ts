@@ -4,8 +4,8 @@ import { assertThat } from './lab/scenarioFailed.js';
 import type { Scenario } from './scenario.js';
 
 /**
- * A leader is elected, all agree on the term, and it stays the leader. The labs only warn if the
- * term changes where nothing goes wrong; here it must not.
+ * A leader is elected, all servers agree on the term, and the term does not change. The labs only
+ * warn about a term change; here it is a failure.
  */
 export const initialElection: Scenario = {
   row: 'R1',
@@ -22,7 +22,7 @@ export const initialElection: Scenario = {
   },
 };
 
-/** A leader is replaced; without a majority nobody leads. */
+/** A disconnected leader is replaced, and there is no leader without a majority. */
 export const reElection: Scenario = {
   row: 'R2',
   name: 'ReElection',
@@ -60,9 +60,9 @@ export const manyElections: Scenario = {
   },
 };
 
-/** One leader, and nobody else who thinks so in whichever term. */
+/** Asserts that exactly one connected server considers itself leader, in any term. */
 function checkOnlyLeader(lab: Lab): number {
   const leader = lab.checkOneLeader();
-  assertThat(lab.leaders.length === 1, `${lab.leaders.length} servers would lead`);
+  assertThat(lab.leaders.length === 1, `${lab.leaders.length} servers consider themselves leader`);
   return leader;
 }

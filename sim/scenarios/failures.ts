@@ -1,9 +1,9 @@
-/** Agreement while servers are cut off: with a majority, and without (rows R6 to R9). */
+/** Agreement while servers are disconnected, with and without a majority (rows R6 to R9). */
 import { electionMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Scenario } from './scenario.js';
 
-/** Two of three agree; one alone takes a command, and never commits it. */
+/** Two of three servers can commit. A leader on its own accepts a command but never commits it. */
 export const followerFailure: Scenario = {
   row: 'R6',
   name: 'FollowerFailure',
@@ -24,7 +24,7 @@ export const followerFailure: Scenario = {
   },
 };
 
-/** The same where leaders are lost. */
+/** Like `followerFailure`, but the leaders are disconnected. */
 export const leaderFailure: Scenario = {
   row: 'R7',
   name: 'LeaderFailure',
@@ -42,7 +42,7 @@ export const leaderFailure: Scenario = {
   },
 };
 
-/** A follower that comes back takes part again. */
+/** A follower that reconnects catches up. */
 export const failAgree: Scenario = {
   row: 'R8',
   name: 'FailAgree',
@@ -63,7 +63,9 @@ export const failAgree: Scenario = {
   },
 };
 
-/** Two of five commit nothing; when the others come back, their entry may stay or be replaced. */
+/**
+ * Two of five servers commit nothing. After reconnection their entry may survive or be replaced.
+ */
 export const failNoAgree: Scenario = {
   row: 'R9',
   name: 'FailNoAgree',

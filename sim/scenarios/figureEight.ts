@@ -1,10 +1,10 @@
-/** Leaders that fail as soon as they have taken something (Figure 8; rows R17 and R19). */
+/** Leaders fail right after accepting a command (Figure 8; rows R17 and R19). */
 import type { Lab } from './lab/lab.js';
 import type { Scenario } from './scenario.js';
 
 const iterations = 1_000;
 
-/** Leaders crash; what was committed stays so, and in the end all agree. */
+/** Leaders crash repeatedly. Committed entries survive, and all servers agree in the end. */
 export const figure8: Scenario = {
   row: 'R17',
   name: 'Figure8',
@@ -24,8 +24,8 @@ export const figure8: Scenario = {
 };
 
 /**
- * Leaders are cut off, every other time, and after a while answers arrive in any order. In the end
- * the network is still as bad.
+ * Leaders are disconnected half of the time, and later responses are reordered too. The network
+ * stays unreliable for the final agreement.
  */
 export const figure8Unreliable: Scenario = {
   row: 'R19',
@@ -49,13 +49,13 @@ export const figure8Unreliable: Scenario = {
   },
 };
 
-/** Answers the last one that took it, if any did. */
+/** Submits a command to all servers. Returns the last one that accepted it, if any. */
 function submitEverywhere(lab: Lab): number | undefined {
   const command = lab.draw(10_000);
   return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
 }
 
-/** Mostly a few ms; one time in ten up to half an election timeout of the labs. */
+/** Usually a few ms; one time in ten, up to half the labs' election timeout. */
 function pauseMs(lab: Lab): number {
   return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
 }

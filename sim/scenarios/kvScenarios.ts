@@ -1,4 +1,4 @@
-/** The rows of the scenario table on a key-value store (K1 to K22). */
+/** The key-value rows of the scenario table (K1 to K22). */
 import { clerkRounds } from './clerkRounds.js';
 import { onePartition, unreliableOneKey } from './lab/oneKey.js';
 import type { Scenario } from './scenario.js';

@@ -1,9 +1,9 @@
-/** Servers that crash and start again (rows R14 to R16). */
+/** Crashes and restarts (rows R14 to R16). */
 import { electionMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Scenario } from './scenario.js';
 
-/** All restart, then the leader, then a leader and a follower that have missed something. */
+/** Restarts all servers, then the leader, then a leader and a follower that each miss an entry. */
 export const persist1: Scenario = {
   row: 'R14',
   name: 'Persist1',
@@ -31,7 +31,7 @@ export const persist1: Scenario = {
   },
 };
 
-/** Majorities that share one server follow each other. What is down is cut off, and crashes. */
+/** Successive majorities share only one server. The other servers are crashed. */
 export const persist2: Scenario = {
   row: 'R15',
   name: 'Persist2',
@@ -55,7 +55,7 @@ export const persist2: Scenario = {
   },
 };
 
-/** A majority of which one has a shorter log elects the other one. */
+/** In a majority where one server has a shorter log, the other is elected. */
 export const persist3: Scenario = {
   row: 'R16',
   name: 'Persist3',

@@ -1,4 +1,4 @@
-/** The rows of the scenario table on Raft (R1 to R28). */
+/** The Raft rows of the scenario table (R1 to R28). */
 import { basicAgree, concurrentStarts, rpcBytes, rpcCount } from './agreements.js';
 import { reliableChurn, unreliableChurn } from './churn.js';
 import { initialElection, manyElections, reElection } from './elections.js';

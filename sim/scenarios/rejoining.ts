@@ -1,9 +1,9 @@
-/** Servers that come back with entries that were never committed (rows R11 and R12). */
+/** Servers that rejoin with uncommitted entries (rows R11 and R12). */
 import type { Lab } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Scenario } from './scenario.js';
 
-/** What a leader was given while it was cut off is in the way of nobody, and vanishes. */
+/** The entries that a disconnected leader accepted are discarded, and do not block agreement. */
 export const rejoin: Scenario = {
   row: 'R11',
   name: 'Rejoin',
@@ -25,7 +25,7 @@ export const rejoin: Scenario = {
   },
 };
 
-/** Logs that differ by many entries of several terms are made one again, and soon. */
+/** Logs that diverge by many entries over several terms converge quickly. */
 export const backup: Scenario = {
   row: 'R12',
   name: 'Backup',
@@ -57,7 +57,7 @@ function agree(lab: Lab, times: number, servers: number): void {
   for (let i = 0; i < times; i++) lab.one(lab.draw(2 ** 31), servers, true);
 }
 
-/** Gives commands to a leader that cannot commit them. */
+/** Submits commands to a leader that cannot commit them. */
 function submit(lab: Lab, leader: number, times: number): void {
   for (let i = 0; i < times; i++) lab.mustStart(leader, lab.draw(2 ** 31));
 }

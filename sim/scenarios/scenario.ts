@@ -1,8 +1,8 @@
-/** A row of the scenario table: a test of the labs, as a function of their harness. */
+/** A row of the scenario table: one test of the MIT 6.824 labs, written against their harness. */
 import type { Lab } from './lab/lab.js';
 import type { LabSettings } from './lab/labSettings.js';
 
 export interface Scenario extends LabSettings {
-  /** Throws `ScenarioFailed` where something that the row asserts does not hold. */
+  /** Throws `ScenarioFailed` if an assertion fails. */
   run(lab: Lab): void;
 }

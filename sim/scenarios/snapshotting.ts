@@ -1,20 +1,20 @@
-/** Logs that are cut behind snapshots, and servers that have missed what is gone (R22 to R28). */
+/** Log compaction, and servers that need a snapshot to catch up (rows R22 to R28). */
 import type { Lab } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Scenario } from './scenario.js';
 
-/** Snapshots are taken when the index of the next command is a multiple of this. */
+/** A server takes a snapshot when the index of its next command is a multiple of this. */
 const snapshotEvery = 10;
 const raftStateBytesMax = 2_000;
 
-/** Nothing stays in the log behind a snapshot. */
+/** No trailing entries are kept after a snapshot. */
 const common = { servers: 3, snapshotEvery, settings: { trailingEntriesMax: 0 } } as const;
 
 type Trouble = 'none' | 'cut' | 'crash';
 
 /** The log stays short. */
 export const snapshotBasic = withTrouble('R22', 'SnapshotBasic', 'none');
-/** A server that was cut off gets a snapshot. */
+/** A server that was disconnected receives a snapshot. */
 export const snapshotInstall = withTrouble('R23', 'SnapshotInstall', 'cut');
 export const snapshotInstallUnreliable = withTrouble(
   'R24',
@@ -22,7 +22,7 @@ export const snapshotInstallUnreliable = withTrouble(
   'cut',
   true,
 );
-/** A server that was down gets a snapshot. */
+/** A server that was down receives a snapshot. */
 export const snapshotInstallCrash = withTrouble('R25', 'SnapshotInstallCrash', 'crash');
 export const snapshotInstallUnCrash = withTrouble('R26', 'SnapshotInstallUnCrash', 'crash', true);
 
@@ -40,12 +40,12 @@ export const snapshotAllCrash: Scenario = {
       lab.crash(...lab.numbers);
       lab.restart(...lab.numbers);
       const after = agree(lab, 3);
-      assertThat(after >= before + 1, `index ${after} was given after ${before}`);
+      assertThat(after >= before + 1, `index ${after} was assigned after ${before}`);
     }
   },
 };
 
-/** A snapshot is still there when what follows it was saved after a restart. */
+/** A snapshot survives when later entries are persisted after a restart. */
 export const snapshotInit: Scenario = {
   ...common,
   row: 'R28',
@@ -73,7 +73,9 @@ function withTrouble(row: string, name: string, trouble: Trouble, unreliable = f
   return { ...common, row, name, unreliable, run };
 }
 
-/** Every third time the leader is the victim, and a follower is asked. */
+/**
+ * Runs one iteration. In every third, the leader is the victim and a follower gets the commands.
+ */
 function iterate(lab: Lab, leader: number, i: number, trouble: Trouble): void {
   const isLeaderVictim = i % 3 === 1;
   const other = lab.after(leader);
@@ -95,7 +97,7 @@ function agree(lab: Lab, servers: number): number {
   return lab.one(lab.draw(2 ** 31), servers, true);
 }
 
-/** Five to fourteen. */
+/** Returns a random count from 5 to 14. */
 function someCommands(lab: Lab): number {
   return snapshotEvery / 2 + lab.draw(snapshotEvery);
 }

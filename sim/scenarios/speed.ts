@@ -1,4 +1,4 @@
-/** Appends one after the other (row K18): none of them waits for a heartbeat. */
+/** Sequential appends (row K18), which must not wait for heartbeats. */
 import { limitedLog } from './clerkRounds.js';
 import { Clerks } from './clerks.js';
 import { kvMachine } from './lab/kvMachine.js';
@@ -9,10 +9,10 @@ import type { Scenario } from './scenario.js';
 
 const common = { servers: 3, stateMachine: kvMachine } as const;
 
-/** An append does not wait for heartbeats: a thousand, one after the other, in 33.3 s. */
+/** A thousand sequential appends complete within 33.3 s. */
 export const speed: Scenario = { ...common, row: 'K18', name: 'Speed', run: appendOften };
 
-/** The same with a limited log. */
+/** Like `speed`, with a limited log. */
 export const speedWithSnapshots: Scenario = {
   ...common,
   ...limitedLog,

@@ -1,4 +1,4 @@
-/** Snapshots of the store: they are sent, and they are small (rows K21 and K22). */
+/** Snapshots of the key-value store: their transfer and their size (rows K21 and K22). */
 import { limitedLog, raftStateBytesMax } from './clerkRounds.js';
 import { Clerks } from './clerks.js';
 import { kvMachine } from './lab/kvMachine.js';
@@ -8,7 +8,7 @@ import type { Scenario } from './scenario.js';
 
 const common = { servers: 3, stateMachine: kvMachine, ...limitedLog } as const;
 
-/** A server that was cut off gets a snapshot, and makes a majority with one that has all. */
+/** A partitioned server receives a snapshot, and forms a majority with an up-to-date server. */
 export const snapshotRpc: Scenario = {
   ...common,
   row: 'K21',
@@ -36,7 +36,7 @@ export const snapshotRpc: Scenario = {
   },
 };
 
-/** A snapshot is as large as what is in the store, and not as what was. */
+/** The size of a snapshot depends on the store's contents, not on its history. */
 export const snapshotSize: Scenario = {
   ...common,
   row: 'K22',
@@ -58,7 +58,7 @@ export const snapshotSize: Scenario = {
   },
 };
 
-/** Notes the size of the largest snapshot that any server takes. */
+/** Records the size of the largest snapshot that any server takes. */
 function watchSnapshots(lab: Lab, largest: { bytes: number }): void {
   lab.checkOneLeader();
   for (const server of lab.numbers) {

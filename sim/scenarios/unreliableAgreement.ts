@@ -1,7 +1,7 @@
-/** Many agreements at once over a bad network (row R18). */
+/** Concurrent agreements over an unreliable network (row R18). */
 import type { Scenario } from './scenario.js';
 
-/** Rounds of five agreements at once, then one of all servers when the network is good again. */
+/** Rounds of five concurrent agreements, then one of all servers over a reliable network. */
 export const unreliableAgree: Scenario = {
   row: 'R18',
   name: 'UnreliableAgree',

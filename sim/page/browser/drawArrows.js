@@ -1,19 +1,19 @@
-/** Draws messages, steps, and the cursor with all that it came of. */
+/** Draws messages, steps, and the cursor with its chain of causes. */
 import { firstAfter } from './story.js';
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
 /** @typedef {import('../arrows.js').Arrow} Arrow */
 
-/** So many ancestors of the cursor are drawn. */
+/** The number of causes of the selected event that are highlighted. */
 export const causesMax = 40;
-/** Of fewer messages all are drawn. */
+/** With fewer visible messages than this, all are drawn. */
 const fewArrows = 700;
-/** Single steps are drawn where at most so many are in sight. */
+/** Steps are drawn only if at most this many events are visible. */
 const stepsMax = 1_500;
 
 /**
- * Messages that arrive in the same pixel are drawn once, and heartbeats that changed nothing only
- * where few are in sight.
+ * Draws the visible messages. Those that arrive in the same pixel are drawn once, and heartbeats
+ * that changed nothing only if few messages are visible.
  */
 /** @param {Drawing} drawing */
 export function drawArrows(drawing) {
@@ -53,8 +53,8 @@ export function arrowsInSight({ story, sight }) {
 }
 
 /**
- * For each lane where messages cross the height at which its terms stand, px, from the left; of few
- * messages only: of many it would take long, and there is no room between them.
+ * Returns, for each lane, the sorted x positions at which messages cross its term labels. Returns
+ * none if many messages are visible, since there would be no gaps between them.
  * @param {Drawing} drawing
  */
 export function passingX(drawing) {
@@ -74,7 +74,7 @@ export function passingX(drawing) {
 function lineOf({ sight, stage }, { from, to, sentAt, at, isLost }) {
   const down = to > from ? 1 : -1;
   const y1 = stage.laneY(from) + 7 * down;
-  // A lost one is a stub, which ends at nobody's lane.
+  // A lost message is a short stub that reaches no lane.
   const y2 = isLost ? y1 + stage.laneHeight * 0.34 * down : stage.laneY(to) - 7 * down;
   return { x1: sight.x(sentAt), y1, x2: sight.x(at), y2 };
 }
@@ -98,7 +98,7 @@ function trace(path, drawing, arrow, hasHead) {
   }
 }
 
-/** A dot for each step, where there is room for them. */
+/** Draws a dot for each visible step, unless there are too many. */
 /** @param {Drawing} drawing */
 export function drawSteps({ canvas, story, sight, stage, colour }) {
   const { events } = story.run;
@@ -115,7 +115,7 @@ export function drawSteps({ canvas, story, sight, stage, colour }) {
   }
 }
 
-/** The cursor, and the events and messages that led to it. */
+/** Draws the cursor, and highlights the events and messages that caused its event. */
 /** @param {Drawing} drawing */
 export function drawChain(drawing) {
   const { canvas, story, sight, stage, colour, cursor } = drawing;

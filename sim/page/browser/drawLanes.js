@@ -1,4 +1,4 @@
-/** Draws the servers: role, term, and the log below. */
+/** Draws the lane of each server: its role, its term, and its log underneath. */
 
 import { passingX } from './drawArrows.js';
 import { firstAfter } from './story.js';
@@ -6,7 +6,7 @@ import { firstAfter } from './story.js';
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
 /** @typedef {import('../lanes.js').Lane} Lane */
 
-/** How thick the lane of a role is, px. */
+/** The thickness of a lane for each role, in px. */
 const thickness = new Map([
   ['follower', 5],
   ['preCandidate', 7],
@@ -41,7 +41,7 @@ function drawSpans({ canvas, sight, colour }, { spans }, y) {
   }
 }
 
-/** The terms, where they begin or come in sight, beside messages; with a margin round letters. */
+/** Labels each term at its start or the left edge, clear of messages and with a halo. */
 /** @param {Drawing} drawing */
 export function drawTerms(drawing) {
   const { canvas, story, stage, sight, colour } = drawing;
@@ -68,10 +68,10 @@ export function drawTerms(drawing) {
   }
 }
 
-/** So far a term may stand from where it begins, px. */
+/** The maximum shift of a term label, in px. */
 const farthest = 90;
 
-/** The first place for a label that no message crosses; the wanted one where all is full. */
+/** Returns the first x at which no message crosses a label, or `preferredX` if that is too far. */
 /** @param {readonly number[]} passing @param {number} wanted @param {number} width */
 function roomFor(passing, wanted, width) {
   let free = wanted;
@@ -80,8 +80,8 @@ function roomFor(passing, wanted, width) {
 }
 
 /**
- * How high an index stands: those that come in sight fill the height, and what lies below them all
- * is left out but for a foot.
+ * Returns a function that maps a log index to a height. The visible range of indexes fills the
+ * available height, above a small base.
  * @param {Drawing} drawing
  */
 function levelOf({ story, sight, stage: { logHeight } }) {
@@ -96,10 +96,10 @@ function levelOf({ story, sight, stage: { logHeight } }) {
 }
 
 /**
- * An area as high as the log is long.
+ * Draws one index of a log over time, as a filled area.
  * @param {Drawing} drawing @param {Lane['log']} log
  * @param {{ bottom: number, level: (index: number) => number,
- *   of: 'lastIndex' | 'commitIndex', name: string }} how
+ *   of: 'lastIndex' | 'commitIndex', name: string }} options
  */
 function drawLog({ canvas, story, sight, colour }, log, { bottom, level, of, name }) {
   let height = 0;

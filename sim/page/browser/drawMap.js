@@ -1,4 +1,6 @@
-/** Draws the whole run, small: faults, who led when, what is found, how futures fare. */
+/**
+ * Draws the minimap of the whole run: faults, leaders, search matches and failure rates of forks.
+ */
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
 
@@ -7,7 +9,7 @@ const futuresHeight = 10;
 
 /**
  * @param {Drawing} drawing @param {CanvasRenderingContext2D} canvas
- * @param {readonly number[]} found Places of events that are marked.
+ * @param {readonly number[]} found The indexes of the search matches.
  */
 export function drawMap(drawing, canvas, found) {
   const { story, sight, colour } = drawing;
@@ -50,7 +52,7 @@ function mark(canvas, x, colour, width) {
 }
 
 /**
- * The redder, the more futures from there break a law.
+ * Draws the failure rate of the forks from each point in time, as the intensity of red.
  * @param {Drawing} drawing @param {CanvasRenderingContext2D} canvas
  * @param {(at: number) => number} x
  */

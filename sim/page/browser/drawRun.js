@@ -1,4 +1,4 @@
-/** Draws what of the run is in sight: faults, lanes, messages, the cursor and clients. */
+/** Draws the visible part of the run: faults, lanes, messages, the cursor and client operations. */
 import { drawArrows, drawChain, drawSteps } from './drawArrows.js';
 import { drawLanes, drawTerms } from './drawLanes.js';
 
@@ -7,13 +7,13 @@ import { drawLanes, drawTerms } from './drawLanes.js';
 /** @typedef {import('./stage.js').Stage} Stage */
 
 /**
- * @typedef {object} Drawing All that those who draw need.
+ * @typedef {object} Drawing The context that all draw functions share.
  * @property {CanvasRenderingContext2D} canvas
  * @property {Story} story
  * @property {Sight} sight
  * @property {Stage} stage
  * @property {(name: string) => string} colour
- * @property {number} cursor The place of an event.
+ * @property {number} cursor The index of the selected event.
  */
 
 /** @param {Drawing} drawing */
@@ -102,7 +102,7 @@ function drawBars({ canvas, story, sight, stage, colour }) {
 }
 
 /**
- * When an operation took effect.
+ * Draws the linearization point of an operation.
  * @param {CanvasRenderingContext2D} canvas @param {number} x @param {number} y
  * @param {Drawing['colour']} colour
  */
@@ -132,7 +132,7 @@ function drawViolation({ canvas, story, sight, stage, colour }) {
   canvas.stroke();
 }
 
-/** Who has which lane, and which row. */
+/** Labels the lanes with their servers, and the rows with their clients. */
 /** @param {Drawing} drawing */
 function drawNames({ canvas, story, stage, colour }) {
   canvas.fillStyle = colour('ink');

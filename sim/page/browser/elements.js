@@ -1,4 +1,4 @@
-/** Elements of the page: those that stand in it, and new ones. */
+/** Helpers to find and create DOM elements. */
 
 /** @template {HTMLElement} E @param {string} id @returns {E} */
 export function element(id) {
@@ -7,7 +7,7 @@ export function element(id) {
   return /** @type {E} */ (found);
 }
 
-/** @param {string} tag @param {string} name Its class. @param {(Node | string)[]} inner */
+/** @param {string} tag @param {string} name The class name. @param {(Node | string)[]} inner */
 export function make(tag, name, ...inner) {
   const made = document.createElement(tag);
   if (name !== '') made.className = name;
@@ -23,7 +23,7 @@ export function button(said, press) {
   return made;
 }
 
-/** Puts a text where people can paste it from, and says so. */
+/** Copies text to the clipboard, and shows the result on the button. */
 /** @param {HTMLButtonElement} pressed @param {string} text */
 export async function copy(pressed, text) {
   const said = pressed.dataset['said'] ?? pressed.textContent ?? '';
@@ -32,7 +32,7 @@ export async function copy(pressed, text) {
     await navigator.clipboard.writeText(text);
     pressed.textContent = 'Copied';
   } catch {
-    pressed.textContent = 'Select it, and copy it by hand';
+    pressed.textContent = 'Copy failed: select the text and copy it';
   }
   pressed.addEventListener('blur', () => (pressed.textContent = said), { once: true });
 }

@@ -1,4 +1,4 @@
-/** What each key does. */
+/** Keyboard shortcuts. */
 import { element } from './elements.js';
 
 /** @typedef {import('./page.js').Page} Page */
@@ -11,7 +11,7 @@ export function keys(page) {
     if (ctrlKey || metaKey || altKey) return;
     const dialog = /** @type {HTMLDialogElement} */ (element('keys'));
     if (target instanceof HTMLInputElement || dialog.open) return;
-    // Whoever reads there scrolls with these.
+    // In the panel and the schedule, these keys scroll.
     const isReading = target instanceof HTMLElement && target.closest('aside, pre') !== null;
     if (isReading && /^(?:Arrow|Home|End)/u.test(key)) return;
     const act = actions.get(shiftKey && key.startsWith('Arrow') ? `Shift ${key}` : key);
@@ -60,7 +60,7 @@ function actionsOf(page) {
   ]);
 }
 
-/** The next event, or the one before, at the same server. */
+/** Returns the index of the next or previous event in the same lane. */
 /** @param {Page} page @param {1 | -1} way */
 function beside({ story, cursor }, way) {
   const { events } = story.run;

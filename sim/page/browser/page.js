@@ -1,6 +1,6 @@
 /**
- * The page of a run at work: it draws what is in sight, and follows keys, pointers and links. What
- * it knows of the run stands in the page itself; it asks nothing of any server.
+ * The entry point of the run page: draws the visible part of the run, and handles keys, pointers
+ * and links. All data is embedded in the page.
  */
 
 import { drawMap, mapHeight } from './drawMap.js';
@@ -23,7 +23,7 @@ export class Page {
     this.story = new Story(JSON.parse(element('run').textContent ?? ''));
     this.sight = new Sight(this.story.run.endMs);
     this.stage = new Stage(this.story, 0);
-    /** How far below the beginning of the page lanes begin, px; measured when it is opened. */
+    /** The offset of the lanes from the top of the page, in px. Set by `measure`. */
     this.lanesTop = 0;
     /** @type {HTMLCanvasElement} */
     this.lanes = element('lanes');
@@ -36,7 +36,7 @@ export class Page {
     );
   }
 
-  /** Moves the cursor to an event, and shows it. */
+  /** Moves the cursor to an event, and scrolls it into view. */
   /** @param {number} place */
   go(place) {
     const { events } = this.story.run;
@@ -52,7 +52,7 @@ export class Page {
     this.draw();
   }
 
-  /** Draws before the next frame, once. */
+  /** Schedules one redraw for the next animation frame. */
   draw() {
     if (this.isDue) return;
     this.isDue = true;
@@ -74,8 +74,8 @@ export class Page {
   }
 
   /**
-   * Looks anew how much room the window has. Not whenever the page changes: lanes would shrink
-   * when somebody opens the schedule.
+   * Measures the space that the window leaves for the lanes. Called only on window resizes, so that
+   * the lanes do not shrink when the schedule is expanded.
    */
   measure() {
     const { top } = element('stage').getBoundingClientRect();
@@ -83,13 +83,13 @@ export class Page {
     this.fit();
   }
 
-  /** Canvases have as many dots as the screen has for them. */
+  /** Sizes the canvases to their container and the device pixel ratio. */
   fit() {
     const width = this.lanes.parentElement?.clientWidth ?? 600;
     const dots = devicePixelRatio || 1;
     this.sight.left = 64;
     this.sight.right = width - 14;
-    // On a narrow screen the panel is below, and should be near.
+    // On a narrow screen the panel is below the lanes, so keep the lanes short.
     const isBeside = element('panel').offsetLeft > 0;
     this.stage = new Stage(this.story, isBeside ? innerHeight - this.lanesTop : 0);
     /** @type {[HTMLCanvasElement, number][]} */
@@ -106,7 +106,7 @@ export class Page {
     this.draw();
   }
 
-  /** To where the link leads; else to where the law broke, or to the beginning. */
+  /** Goes to the event in the URL fragment, or else to the violation, or else to the start. */
   open() {
     const { run } = this.story;
     const asked = new URLSearchParams(location.hash.slice(1));
@@ -122,7 +122,7 @@ export class Page {
     if (place !== undefined) {
       const first = run.bands[0]?.from ?? 0;
       const from = Math.max(first - (run.endMs - first) / 8, this.story.around(place, 600)[0]);
-      // What began last has its labels behind the end.
+      // Leave space on the right for the labels of the last events.
       const pxPerMs = (this.sight.right - this.sight.left - 60) / (run.endMs - from);
       this.sight.show(from, run.endMs + 60 / pxPerMs);
     }
@@ -134,7 +134,7 @@ export class Page {
     this.draw();
   }
 
-  /** Takes the other theme than the one that is shown. */
+  /** Switches between the light and the dark theme. */
   turnTheme() {
     const { dataset } = document.documentElement;
     const isDark = matchMedia('(prefers-color-scheme: dark)').matches;

@@ -1,11 +1,11 @@
-/** What is told beside the lanes: the event at the cursor, what it came of, and what it changed. */
+/** The side panel: the event at the cursor, its changes and its causes. */
 import { button, element, make } from './elements.js';
 
 /** @typedef {import('./story.js').Story} Story */
 /** @typedef {import('../events.js').PageEvent} PageEvent */
 /** @typedef {import('../charts.js').ChartNode} ChartNode */
 
-/** So many causes are listed. */
+/** Maximum length of the listed chain of causes. */
 const listedMax = 12;
 
 /** @param {number} at */
@@ -34,7 +34,7 @@ export function showPanel(story, place, go) {
 /** @param {Story} story @param {PageEvent} event @param {number} place */
 function head({ run }, event, place) {
   const where = run.lanes[event.lane]?.id;
-  const link = /** @type {HTMLAnchorElement} */ (make('a', 'link', 'link to this instant'));
+  const link = /** @type {HTMLAnchorElement} */ (make('a', 'link', 'link to this event'));
   link.href = `#t=${event.at}&event=${place + 1}`;
   const when = `event ${place + 1} of ${run.events.length}, ${moment(event.at)}`;
   return make(
@@ -49,7 +49,7 @@ function head({ run }, event, place) {
 /** @param {PageEvent} event */
 function change({ changes, type }) {
   if (type !== 'step') return [];
-  if (changes === undefined) return [make('p', 'quiet', 'Nothing that it knows has changed.')];
+  if (changes === undefined) return [make('p', 'quiet', 'No state changed.')];
   const rows = changes.map(([name, before, after]) =>
     make(
       'tr',
@@ -60,7 +60,7 @@ function change({ changes, type }) {
     ),
   );
   const titles = ['', 'before', 'after'].map((said) => make('th', '', said));
-  return [section('What it changed', table(make('tr', '', ...titles), rows))];
+  return [section('Changes', table(make('tr', '', ...titles), rows))];
 }
 
 /** @param {Story} story @param {PageEvent} event */
@@ -69,19 +69,19 @@ function operation({ run }, { operation: number }) {
   if (bar === undefined) return [];
   const { client, title, output, from, to, outcome, moment: effect, isStuck } = bar;
   const lines = [
-    `client ${client} asked for ${title} at ${moment(from)}`,
-    to === undefined ? 'and still waits' : `and heard ${outcome} at ${moment(to)}`,
-    ...(output === undefined ? [] : [`the answer: ${output}`]),
-    ...(effect === undefined ? [] : [`took effect at ${moment(effect)}, in the order found`]),
-    ...(isStuck ? ['no order of the operations explains this answer'] : []),
+    `client ${client} requested ${title} at ${moment(from)}`,
+    to === undefined ? 'still pending' : `outcome ${outcome} at ${moment(to)}`,
+    ...(output === undefined ? [] : [`result: ${output}`]),
+    ...(effect === undefined ? [] : [`linearized at ${moment(effect)}`]),
+    ...(isStuck ? ['no linearization explains this result'] : []),
   ];
-  return [section('The request', ...lines.map((line) => make('p', '', line)))];
+  return [section('Client operation', ...lines.map((line) => make('p', '', line)))];
 }
 
 /** @param {Story} story @param {PageEvent} event */
 function chart({ run }, { state, lane }) {
   if (state === undefined) return [];
-  const title = `The chart of ${run.lanes[lane]?.id}`;
+  const title = `Statechart of ${run.lanes[lane]?.id}`;
   return [section(title, make('div', 'chart', ...run.chart.map((node) => box(node, '', state))))];
 }
 
@@ -107,7 +107,7 @@ function servers(story, place) {
     const last = story.run.events[story.lastStep(lane, place) ?? -1];
     const isUp = spans.some(({ from, to }) => from <= at && at <= to);
     const cells = isUp && last ? [last.state, last.term, last.lastIndex, last.commitIndex] : [];
-    const shown = cells.length === 0 ? ['not there', '', '', ''] : cells;
+    const shown = cells.length === 0 ? ['down', '', '', ''] : cells;
     return make(
       'tr',
       last?.role === 'leader' && isUp ? 'leads' : '',
@@ -116,7 +116,7 @@ function servers(story, place) {
     );
   });
   const titles = ['', 'state', 'term', 'log', 'committed'].map((said) => make('th', '', said));
-  return section('The servers then', table(make('tr', '', ...titles), rows));
+  return section('Servers at this time', table(make('tr', '', ...titles), rows));
 }
 
 /** @param {PageEvent} event */
@@ -125,33 +125,34 @@ function guards({ guards: asked = [] }) {
   const lines = asked.map(({ guard, holds }) =>
     make('li', '', `${guard}: ${holds ? 'yes' : 'no'}`),
   );
-  return [section('What its guards said', make('ul', '', ...lines))];
+  return [section('Guards', make('ul', '', ...lines))];
 }
 
 /** @param {Story} story @param {PageEvent} event */
 function futures({ run }, { at }) {
   const last = run.futures?.moments.findLast((one) => one.at <= at);
   if (run.futures === undefined || last === undefined) return [];
-  const said = `${last.broken} of ${run.futures.of} from ${moment(last.at)} on break a law.`;
-  return [section('Other futures', make('p', '', said))];
+  const said = `${last.broken} of ${run.futures.of} forks at ${moment(last.at)} violate an invariant.`;
+  return [section('Forks', make('p', '', said))];
 }
 
 /** @param {Story} story @param {number} place @param {(place: number) => void} go */
 function causes(story, place, go) {
   const chain = story.causes(place, listedMax).slice(1);
-  if (chain.length === 0) return section('What it came of', make('p', 'quiet', 'The beginning.'));
+  if (chain.length === 0)
+    return section('Causes', make('p', 'quiet', 'None: this is a root event.'));
   const lines = chain.map((cause) => {
     const event = story.run.events[cause];
     const where = story.run.lanes[event?.lane ?? -1]?.id;
     const said = `${where === undefined ? '' : `${where}: `}${event?.title}`;
     const follow = button(said, () => {
       go(cause);
-      // The button is no more.
+      // The panel was rebuilt, so this button is gone.
       element('lanes').focus();
     });
     return make('li', '', follow, ` ${moment(event?.at ?? 0)}`);
   });
-  return section('What it came of', make('ol', 'causes', ...lines));
+  return section('Causes', make('ol', 'causes', ...lines));
 }
 
 /** @param {string} title @param {(Node | string)[]} inner */

@@ -1,4 +1,4 @@
-/** What mouse, pen and fingers do: drag, zoom, point, and choose. */
+/** Pointer input: panning, zooming, tooltips and selection. */
 
 import { arrowsInSight } from './drawArrows.js';
 import { element } from './elements.js';
@@ -6,9 +6,9 @@ import { firstAfter } from './story.js';
 
 /** @typedef {import('./page.js').Page} Page */
 
-/** Whoever moves less, px, has clicked. */
+/** A pointer that moves less than this has clicked, in px. */
 const clickPx = 4;
-/** So near counts as upon it, px. */
+/** The hit radius, in px. */
 const nearPx = 14;
 
 /** @param {Page} page */
@@ -42,7 +42,7 @@ export function pointers(page) {
   });
 }
 
-/** One finger drags, two pinch. */
+/** Pans with one pointer, and zooms with a two-finger pinch. */
 /** @param {Page} page */
 function drag(page) {
   const { lanes, sight } = page;
@@ -76,7 +76,7 @@ function drag(page) {
   lanes.addEventListener('pointercancel', ({ pointerId }) => fingers.delete(pointerId));
 }
 
-/** The event that is meant by a point: a request, a step on its lane, or a message across. */
+/** Returns the index of the event at a point: a client operation, a step or a message. */
 /** @param {Page} page @param {number} x @param {number} y */
 function nearest(page, x, y) {
   if (y >= page.stage.barsTop) return nearestBar(page, x, y);
@@ -85,7 +85,7 @@ function nearest(page, x, y) {
   return best?.place;
 }
 
-/** The place at which a request was made. */
+/** Returns the index of the event that issued the operation at a point. */
 /** @param {Page} page @param {number} x @param {number} y */
 function nearestBar({ story, sight, stage }, x, y) {
   const { events, bars, endMs } = story.run;
@@ -128,7 +128,7 @@ function nearestArrow(page, x, y) {
   return best;
 }
 
-/** Says what is pointed at, beside the pointer. */
+/** Shows the tooltip for an event next to the pointer, or hides it. */
 /** @type {(place: number | undefined, x: number, y: number, page?: Page) => void} */
 function tell(place, x, y, page) {
   const tip = element('tip');

@@ -1,4 +1,4 @@
-/** The search: which events have the words, and the next one of them. */
+/** The search field: finds the events that contain all words, and steps through them. */
 import { element } from './elements.js';
 
 /** @typedef {import('./story.js').Story} Story */
@@ -36,7 +36,7 @@ export class Search {
     pressed.preventDefault();
   }
 
-  /** To the next one found after the cursor, or before it; round the ends. */
+  /** Goes to the next or previous match, wrapping around at the ends. */
   /** @param {1 | -1} way */
   next(way) {
     const { found } = this;

@@ -1,17 +1,17 @@
-/** What of a run is in sight: from when to when, and where that is on the canvas. */
+/** The viewport: the visible time range, and its mapping to x coordinates. */
 
-/** How little may be in sight, ms. */
+/** The shortest visible range, in ms. */
 const leastMs = 0.05;
-/** So much of the run's length may be in sight before and behind it. */
+/** The margin that may be shown before and after the run, as a fraction of its length. */
 const beyond = 0.08;
 
 export class Sight {
-  /** @param {number} endMs When the run ends. */
+  /** @param {number} endMs The duration of the run. */
   constructor(endMs) {
     this.endMs = Math.max(endMs, leastMs);
     this.from = 0;
     this.to = this.endMs;
-    /** Where the time begins and ends on the canvas, px. */
+    /** The x range of the timeline, in px. */
     this.left = 0;
     this.right = 1;
   }
@@ -33,13 +33,12 @@ export class Sight {
   /** @param {number} from @param {number} to */
   show(from, to) {
     const span = Math.min(Math.max(to - from, leastMs), this.endMs * (1 + 2 * beyond));
-    // A little room is left on both sides.
     const room = this.endMs * beyond;
     this.from = Math.min(Math.max(from, -room), this.endMs + room - span);
     this.to = this.from + span;
   }
 
-  /** Brings the moment at x nearer by a factor, or farther by one below 1. */
+  /** Zooms in by `factor` around x, or out if it is below 1. */
   /** @param {number} factor @param {number} x */
   zoom(factor, x) {
     const fixed = this.msAt(x);
@@ -53,7 +52,7 @@ export class Sight {
     this.show(this.from + ms, this.to + ms);
   }
 
-  /** Moves if a moment is not in sight, so that it is, with something around it. */
+  /** Scrolls a time into view, with some context, if it is not visible. */
   /** @param {number} ms */
   reach(ms) {
     const span = this.to - this.from;
@@ -61,7 +60,7 @@ export class Sight {
     else if (ms > this.to) this.show(ms - span * 0.7, ms + span * 0.3);
   }
 
-  /** Round moments some 100 px from each other. */
+  /** Returns round times that are at least 100 px apart. */
   ticks() {
     const least = 100 / this.pxPerMs;
     let unit = 0.001;

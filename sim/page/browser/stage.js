@@ -1,14 +1,14 @@
-/** Where everything is on the canvas, and the strokes that are common to all that is drawn. */
+/** The vertical layout of the canvas, and its colours and font. */
 
 /** @typedef {import('./story.js').Story} Story */
 /** @typedef {import('./sight.js').Sight} Sight */
 
-/** How high a lane is at least and at most, px. */
+/** The minimum and maximum height of a lane, in px. */
 const laneHeights = [78, 170];
 
-/** Places of the parts, from above, px. */
+/** The positions and heights of the parts of the canvas, in px from its top. */
 export class Stage {
-  /** Lanes grow with the room that the window has for all of it, px. */
+  /** The lanes grow to fill `availablePx`, within their limits. */
   /** @param {Story} story @param {number} room */
   constructor(story, room) {
     const bandRows = story.bandRows.reduce((most, row) => Math.max(most, row + 1), 0);
@@ -22,30 +22,30 @@ export class Stage {
     const [least = 0, most = 0] = laneHeights;
     const fitting = Math.floor((room - this.lanesTop - below) / lanes);
     this.laneHeight = Math.min(Math.max(fitting, least), most);
-    /** How high the log of a server is drawn. */
+    /** The height of a log. */
     this.logHeight = Math.round(this.laneHeight / 5);
     this.height = this.lanesTop + lanes * this.laneHeight + below;
     this.barsTop = this.height - below + 10;
   }
 
-  /** The middle of a lane. */
+  /** Returns the y of a lane's centre line. */
   /** @param {number} lane */
   laneY(lane) {
     return this.lanesTop + lane * this.laneHeight + this.laneHeight * 0.44;
   }
 
-  /** The lane at a height, if there is one. */
+  /** Returns the lane at `y`, which may be out of range. */
   /** @param {number} y */
   laneAt(y) {
     return Math.floor((y - this.lanesTop) / this.laneHeight);
   }
 }
 
-/** The colours of the style sheet, as it is now. */
+/** Returns a lookup of the current theme's colours, by name. */
 export function colours() {
   const style = getComputedStyle(document.documentElement);
   return (/** @type {string} */ name) => style.getPropertyValue(`--${name}`);
 }
 
-/** Letters of a canvas. */
+/** The font of the canvas. */
 export const font = "12px -apple-system, 'Segoe UI', Helvetica, Arial, 'DejaVu Sans', sans-serif";

@@ -1,4 +1,4 @@
-/** The run that the page carries, with what it takes to find one's way in it. */
+/** The embedded run, with indexes for navigation and drawing. */
 
 /** @typedef {import('../pageRun.js').PageRun} PageRun */
 
@@ -6,32 +6,35 @@ export class Story {
   /** @param {PageRun} run */
   constructor(run) {
     this.run = run;
-    /** Places of events at which leadership or a fault came or went. */
+    /** The indexes of the events at which leadership changed, or a fault started or healed. */
     this.turns = run.events.flatMap((event, place) => (event.isTurn ? [place] : []));
-    /** By lane: places of its steps. */
+    /** The indexes of the steps in each lane. */
     this.steps = run.lanes.map((_, lane) =>
       run.events.flatMap((event, place) =>
         event.lane === lane && event.type === 'step' ? [place] : [],
       ),
     );
-    /** No message is under way for longer, ms. */
+    /** The longest time that a message was in flight, in ms. */
     this.longestFlight = run.arrows.reduce((most, arrow) => {
       return Math.max(most, arrow.at - arrow.sentAt);
     }, 0);
-    /** By place: the arrow that ends there. */
+    /** The arrow that ends at each event, by event index. */
     this.arrowAt = new Map(run.arrows.map((arrow) => [arrow.event, arrow]));
     this.bandRows = rowsOf(run.bands);
     this.barRows = run.bars.reduce((most, bar) => Math.max(most, bar.row + 1), 0);
     this.barFree = freeAfter(run);
   }
 
-  /** The place of the last event up to a moment; the first, if there is none. */
+  /** Returns the index of the last event at or before a time; 0 if there is none. */
   /** @param {number} at */
   placeAt(at) {
     return Math.max(0, firstAfter(this.run.events, at) - 1);
   }
 
-  /** The last step of the server that broke a law; of all, if it was none. Nothing, if all held. */
+  /**
+   * The index of the violating server's last step, or else of the last event. Undefined if all
+   * held.
+   */
   get brokenPlace() {
     const { violation, lanes } = this.run;
     if (violation === undefined) return undefined;
@@ -40,14 +43,14 @@ export class Story {
     return this.lastStep(lane, last) ?? last;
   }
 
-  /** From when to when so many events before and after a place are. */
+  /** Returns the time range from `count` events before an event to `count` events after it. */
   /** @param {number} place @param {number} count @returns {[number, number]} */
   around(place, count) {
     const { events, endMs } = this.run;
     return [events[place - count]?.at ?? 0, events[place + count]?.at ?? endMs];
   }
 
-  /** The latest step of a lane up to a place. */
+  /** Returns the index of the last step in a lane at or before an event. */
   /** @param {number} lane @param {number} place */
   lastStep(lane, place) {
     const steps = this.steps[lane] ?? [];
@@ -55,7 +58,7 @@ export class Story {
     return steps[count - 1];
   }
 
-  /** An event, what it came of, what that came of, and so on: the latest first. */
+  /** Returns an event followed by its chain of causes, newest first. */
   /** @param {number} place @param {number} most */
   causes(place, most) {
     const chain = [place];
@@ -68,7 +71,7 @@ export class Story {
     return chain;
   }
 
-  /** Places of the events that have all of these words in what is said of them. */
+  /** Returns the indexes of the events whose descriptions contain all words of the query. */
   /** @param {string} asked */
   find(asked) {
     const words = asked.toLowerCase().split(/\s+/u).filter(Boolean);
@@ -82,13 +85,13 @@ export class Story {
   }
 }
 
-/** The place of the first one later than a moment, of a list in the order of time. */
+/** Returns the index of the first item later than `at`, in a list sorted by time. */
 /** @param {readonly { readonly at: number }[]} list @param {number} at */
 export function firstAfter(list, at) {
   return firstWhere(list.length, (place) => /** @type {{ at: number }} */ (list[place]).at > at);
 }
 
-/** The first of so many places from which on something is so. */
+/** Binary search: returns the first index below `count` that satisfies a monotonic predicate. */
 /** @param {number} count @param {(place: number) => boolean} isSo */
 export function firstWhere(count, isSo) {
   let low = 0;
@@ -101,7 +104,7 @@ export function firstWhere(count, isSo) {
   return low;
 }
 
-/** For each bar until when its row is free behind it, ms. */
+/** Returns, for each bar, the start time of the next bar in its row, in ms. */
 /** @param {PageRun} run */
 function freeAfter({ bars, endMs }) {
   /** @type {Map<number, number>} */
@@ -116,7 +119,7 @@ function freeAfter({ bars, endMs }) {
   return free;
 }
 
-/** Rows in which bands do not overlap, in the order of bands. */
+/** Assigns each band a row in which it overlaps no other. */
 /** @param {PageRun['bands']} bands */
 function rowsOf(bands) {
   /** @type {number[]} */

@@ -13,8 +13,8 @@ function started(index: number) {
   return { after: { context: { snapshot: { base: { index } } } } } as never;
 }
 
-describe('what servers of a lab apply', () => {
-  it('has lab indexes, which only commands take', () => {
+describe('the applied commands of a lab', () => {
+  it('have lab indexes, which count only commands', () => {
     const told: unknown[] = [];
     const commands = new AppliedCommands(true, (...what) => told.push(what));
     commands.started('s1', started(0));
@@ -32,16 +32,16 @@ describe('what servers of a lab apply', () => {
     ]);
   });
 
-  it('is the same everywhere, in order, and without a gap', () => {
+  it('must be the same on all servers, in order and without gaps', () => {
     const commands = new AppliedCommands(false, () => {});
     for (const server of ['s1', 's2', 's3']) commands.started(server, started(0));
     expect(commands.applied('s1', applied(1, 'a', null))).toBeUndefined();
-    expect(commands.applied('s2', applied(1, 'b', null))).toMatch(/what others did not/u);
+    expect(commands.applied('s2', applied(1, 'b', null))).toMatch(/applied a different entry/u);
     expect(commands.applied('s3', applied(2, 'a', null))).toMatch(/entry 2 after entry 0/u);
     expect(commands.applied('s1', applied(1, 'a', null))).toMatch(/entry 1 after entry 1/u);
   });
 
-  it('begins behind a snapshot, which must be of what somebody has applied', () => {
+  it('may start after a snapshot only of entries that some server applied', () => {
     const commands = new AppliedCommands(true, () => {});
     commands.started('s1', started(0));
     commands.applied('s1', applied(1, 'a', 1));
@@ -49,10 +49,10 @@ describe('what servers of a lab apply', () => {
     expect(commands.started('s2', started(1))).toBeUndefined();
     expect(commands.serversAt(1)).toBe(2);
     expect(commands.applied('s2', applied(2, 'b', 2))).toBeUndefined();
-    expect(commands.started('s3', started(3))).toMatch(/which nobody has applied/u);
+    expect(commands.started('s3', started(3))).toMatch(/which no server has applied/u);
   });
 
-  it('shows a state that has not had each command once', () => {
+  it('reveal a state machine that did not apply each command exactly once', () => {
     const commands = new AppliedCommands(true, () => {});
     commands.started('s1', started(0));
     expect(commands.applied('s1', applied(1, 'a', 2))).toMatch(/has had 2 commands, not 1/u);

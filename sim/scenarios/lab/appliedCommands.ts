@@ -1,7 +1,6 @@
 /**
- * What the servers of a lab have applied, by the indexes of the labs: those count commands, and
- * nothing else that is in the log. A law at the same time: each server applies every index, in
- * order and without a gap, and all apply the same.
+ * Records what the servers have applied, by lab index, which counts only commands. It is also an
+ * invariant: all servers apply the same entries, in order and without gaps.
  */
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
@@ -12,19 +11,19 @@ import type { Law, Watch } from '../../law.js';
 export class AppliedCommands implements Watch {
   readonly law: Law = {
     name: 'Applied In Order',
-    sentence: 'Each server applies the same at the same index, in order, and without a gap.',
+    sentence: 'All servers apply the same entry at the same index, in order and without gaps.',
     watch: () => this,
   };
   readonly sometimes = {};
-  /** Whether the state machine answers how many commands it was given: so states are checked. */
+  /** Whether the state machine returns its command count, which is then checked. */
   readonly #isCounting: boolean;
-  /** Told after a server has applied its so-manyth command. */
+  /** Called after a server has applied its `count`th command. */
   readonly #onCommand: (server: ServerId, count: number) => void;
-  /** By index in the log. */
+  /** The applied entries, by log index. */
   readonly #entries: Entry[] = [];
-  /** Commands up to an index in the log. */
+  /** The number of commands up to each log index. */
   readonly #counts: number[] = [0];
-  /** Commands, in order: the first has lab index 1. */
+  /** The applied commands in order. The first has lab index 1. */
   readonly #commands: Entry[] = [];
   readonly #lastIndex = new Map<ServerId, number>();
   #snapshots = 0;
@@ -34,38 +33,38 @@ export class AppliedCommands implements Watch {
     this.#onCommand = onCommand;
   }
 
-  /** How many servers have applied the command of this index, or have it from a snapshot. */
+  /** Returns how many servers have applied this lab index, possibly through a snapshot. */
   serversAt(index: number): number {
     return [...this.#lastIndex.keys()].filter((id) => this.appliedBy(id) >= index).length;
   }
 
-  /** How many commands a server has applied. */
+  /** Returns the number of commands that a server has applied. */
   appliedBy(server: ServerId): number {
     return this.countAt(this.#lastIndex.get(server) ?? 0);
   }
 
-  /** Commands up to this index of the log; it must be applied. */
+  /** Returns the number of commands up to a log index, which must have been applied. */
   countAt(logIndex: number): number {
     return this.#counts[logIndex] ?? 0;
   }
 
-  /** The command of this index; undefined if nobody has applied it. */
+  /** Returns the command at this lab index; undefined if no server has applied it. */
   commandAt(index: number): unknown {
     const entry = this.#commands[index - 1];
     return entry === undefined ? undefined : jsonCodec.decode(entry.bytes);
   }
 
-  /** All commands that were applied, in order. */
+  /** All applied commands, in order. */
   get commands(): readonly unknown[] {
     return this.#commands.map(({ bytes }) => jsonCodec.decode(bytes));
   }
 
-  /** How many there are. */
+  /** The number of applied commands. */
   get count(): number {
     return this.#commands.length;
   }
 
-  /** How often a snapshot was put in place, taken or received. */
+  /** The number of snapshots that servers have taken or received. */
   get snapshots(): number {
     return this.#snapshots;
   }
@@ -90,7 +89,8 @@ export class AppliedCommands implements Watch {
     const last = this.#lastIndex.get(server) ?? 0;
     if (index !== last + 1) return `${server} applied entry ${index} after entry ${last}`;
     const known = this.#entries[index] ?? this.#note(entry);
-    if (!isSame(known, entry)) return `${server} applied at ${index} what others did not`;
+    if (!isSame(known, entry))
+      return `${server} applied a different entry at ${index} than other servers`;
     this.#lastIndex.set(server, index);
     if (kind !== 'command') return undefined;
     const count = this.countAt(index);
@@ -104,7 +104,7 @@ export class AppliedCommands implements Watch {
 
   #beginAt(server: ServerId, index: number): string | undefined {
     if (index > 0 && this.#entries[index] === undefined) {
-      return `${server} has a snapshot of entry ${index}, which nobody has applied`;
+      return `${server} has a snapshot of entry ${index}, which no server has applied`;
     }
     this.#lastIndex.set(server, index);
     return undefined;

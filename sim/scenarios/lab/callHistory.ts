@@ -1,4 +1,4 @@
-/** What the clients of a store have asked and heard: it has to be linearizable in the end. */
+/** Records the calls of key-value clients, and checks them for linearizability. */
 import { checkLinearizable } from '../../linearizability/checkLinearizable.js';
 import { type KvInput, type KvValue, kv } from '../../linearizability/kv.js';
 import type { Operation } from '../../linearizability/operation.js';
@@ -6,7 +6,7 @@ import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
-/** What an operation is while it is under way. */
+/** Lets an operation be completed in place. */
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 export class CallHistory {
@@ -17,7 +17,7 @@ export class CallHistory {
     this.#clock = clock;
   }
 
-  /** Does what a client asks for, and notes when it was asked and answered, and what. */
+  /** Runs a client's call, and records its times and result. */
   *record(client: number, input: KvInput, task: Task<KvValue>): Task<KvValue> {
     const called = this.#clock.nowMs;
     const operation: Mutable<Operation<KvInput, KvValue>> = {
@@ -35,8 +35,8 @@ export class CallHistory {
   }
 
   /**
-   * Asserts that the whole history is linearizable; undecided is not. Contended: several clients
-   * work on one key at a time. Only there is an order to be looked for, and worth looking ahead.
+   * Asserts that the history is linearizable; `undecided` fails too. Set `isContended` if clients
+   * share keys, since look-ahead pruning pays off only then.
    */
   check(isContended = false): void {
     const model = isContended ? kv : { ...kv, mayAnswer: () => true };

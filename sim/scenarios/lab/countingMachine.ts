@@ -1,4 +1,4 @@
-/** The state machine of the labs that need none: it counts its commands, and answers how many. */
+/** The default state machine of the labs: counts its commands and returns the count. */
 import { fromReducer } from '../../../actors/applying/fromReducer.js';
 
 export const countingMachine = fromReducer<number, unknown, number>({

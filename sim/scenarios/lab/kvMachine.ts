@@ -1,4 +1,4 @@
-/** The key-value store of the labs as a state machine: put, append and get, of texts. */
+/** The key-value store of the labs as a state machine, with put, append and get on strings. */
 import { jsonCodec, type StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { KvInput, KvValue } from '../../linearizability/kv.js';
 
@@ -21,7 +21,7 @@ export function kvMachine(): StateMachine<KvCommand, null, KvQuery, KvValue> {
   };
 }
 
-/** What was frozen is encoded when somebody wants it. */
+/** Encodes a copy of the entries lazily, when the snapshot is read. */
 function* encodeLater(entries: readonly (readonly [string, string])[]): Generator<Uint8Array> {
   yield jsonCodec.encode(entries);
 }

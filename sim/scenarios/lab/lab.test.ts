@@ -9,7 +9,7 @@ function labOf(change: Partial<Scenario> = {}): Lab {
 }
 
 describe('the indexes of a lab', () => {
-  it('count commands, and nothing else that is in the log', () => {
+  it('count only commands', () => {
     const lab = labOf();
     expect(lab.one('a', 3)).toBe(1);
     lab.crash(...lab.numbers);
@@ -20,7 +20,7 @@ describe('the indexes of a lab', () => {
     expect(lastIndex).toBeGreaterThan(2);
   });
 
-  it('count what is given to a leader before it is written', () => {
+  it('include commands that a leader has accepted but not yet written', () => {
     const lab = labOf();
     const leader = lab.checkOneLeader();
     const indexes = ['a', 'b', 'c'].map((command) => lab.mustStart(leader, command).index);
@@ -29,7 +29,7 @@ describe('the indexes of a lab', () => {
     expect(lab.wait(3, 3)).toBe('c');
   });
 
-  it('go on behind a snapshot', () => {
+  it('continue after a snapshot', () => {
     const lab = labOf({ snapshotEvery: 10, settings: { trailingEntriesMax: 0 } });
     for (let index = 1; index <= 25; index++) expect(lab.one(index, 3, true)).toBe(index);
     const [leader] = lab.leaders;
@@ -41,18 +41,18 @@ describe('the indexes of a lab', () => {
   });
 });
 
-describe('what a lab asks', () => {
-  it('fails where too few agree', () => {
+describe('the assertions of a lab', () => {
+  it('fail if too few servers agree', () => {
     const lab = labOf();
     lab.disconnect(lab.checkOneLeader());
     expect(() => lab.one('a', 3)).toThrow(ScenarioFailed);
     expect(() => lab.one('b', 2)).not.toThrow();
   });
 
-  it('fails where nobody can lead, and somebody should', () => {
+  it('fail if a leader is expected but cannot be elected', () => {
     const lab = labOf();
     lab.disconnect(0, 1);
-    expect(() => lab.checkOneLeader()).toThrow('nobody leads');
+    expect(() => lab.checkOneLeader()).toThrow('no leader was elected');
     lab.checkNoLeader();
     lab.connect(0);
     const leader = lab.checkOneLeader();
@@ -60,7 +60,7 @@ describe('what a lab asks', () => {
     expect(() => lab.checkNoLeader()).toThrow(ScenarioFailed);
   });
 
-  it('knows who is cut off, and who is down', () => {
+  it('track which servers are connected and running', () => {
     const lab = labOf();
     lab.sleep(100);
     lab.disconnect(0);
@@ -76,13 +76,13 @@ describe('what a lab asks', () => {
     expect(lab.numbers.every((server) => lab.isConnected(server))).toBe(true);
   });
 
-  it('counts the Raft state as the log has it on disk', () => {
+  it('measure the Raft state as its size on disk', () => {
     const lab = labOf();
     const leader = lab.checkOneLeader();
     lab.one('a', 3);
     const before = lab.raftStateBytes(leader);
     lab.one('b'.repeat(100), 3);
-    // The text in quotes, a header of 53 bytes, and 5 of the record.
+    // The quoted string, a 53-byte entry header, and 5 bytes of record framing.
     expect(lab.raftStateBytes(leader) - before).toBe(102 + 53 + 5);
     lab.crash(leader);
     expect(lab.raftStateBytes(leader)).toBe(0);
@@ -90,7 +90,7 @@ describe('what a lab asks', () => {
 });
 
 describe('tasks', () => {
-  it('go on beside a scenario, in virtual time', () => {
+  it('run concurrently with a scenario, in virtual time', () => {
     const lab = labOf();
     const seen: number[] = [];
     const running = lab.spawn(
@@ -107,17 +107,17 @@ describe('tasks', () => {
     expect(lab.nowMs).toBe(60);
   });
 
-  it('fail the scenario when they throw, and when they are not over in time', () => {
+  it('fail the scenario if they throw or time out', () => {
     const lab = labOf();
     const failing = function* () {
       yield 5;
-      throw new ScenarioFailed('so it is');
+      throw new ScenarioFailed('task error');
     };
     lab.spawn(failing());
-    expect(() => lab.sleep(10)).toThrow('so it is');
+    expect(() => lab.sleep(10)).toThrow('task error');
     const endless = function* () {
       for (;;) yield 10;
     };
-    expect(() => lab.join([lab.spawn(endless())], 100)).toThrow(/not over after 100 ms/u);
+    expect(() => lab.join([lab.spawn(endless())], 100)).toThrow(/did not finish within 100 ms/u);
   });
 });

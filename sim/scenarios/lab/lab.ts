@@ -1,38 +1,41 @@
 /**
- * The harness of the labs: a cluster in virtual time, and what the tests of the labs ask about it.
- * What does not hold is thrown as `ScenarioFailed`.
+ * The test harness of the MIT 6.824 labs, on a simulated cluster. Method names follow the original.
+ * A failed assertion throws `ScenarioFailed`.
  */
 import { LabCluster } from './labCluster.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
-/** The tests of the labs call this an election timeout, and rest so long, ms. */
+/** The "election timeout" for which the labs' tests sleep, in ms. */
 export const electionMs = 1_000;
 
 export class Lab extends LabCluster {
-  /** Connected servers that lead, or think so. */
+  /** The connected servers that consider themselves leader. */
   get leaders(): readonly number[] {
     return this.numbers.filter((server) => this.isConnected(server) && this.isLeader(server));
   }
 
-  /** The one leader of the highest term among connected servers, looked for up to ten times. */
+  /** Returns the connected leader with the highest term, polling up to ten times. */
   checkOneLeader(): number {
     for (let look = 0; look < 10; look++) {
       this.sleep(450 + this.draw(100));
       const { leaders } = this;
       const terms = leaders.map((server) => this.term(server));
-      assertThat(new Set(terms).size === terms.length, `two lead one term: ${terms.join(', ')}`);
+      assertThat(
+        new Set(terms).size === terms.length,
+        `two leaders share a term: ${terms.join(', ')}`,
+      );
       if (leaders.length > 0) return leaders[terms.indexOf(Math.max(...terms))]!;
     }
-    throw new ScenarioFailed('nobody leads');
+    throw new ScenarioFailed('no leader was elected');
   }
 
   checkNoLeader(): void {
     const { leaders } = this;
-    assertThat(leaders.length === 0, `nobody can lead, but ${leaders.join(', ')} would`);
+    assertThat(leaders.length === 0, `expected no leader, but found ${leaders.join(', ')}`);
   }
 
-  /** The term that all connected servers are in. */
+  /** Asserts that all connected servers are in the same term, and returns it. */
   checkTerms(): number {
     const terms = new Set(
       this.numbers.filter((server) => this.isConnected(server)).map((server) => this.term(server)),
@@ -42,8 +45,8 @@ export class Lab extends LabCluster {
   }
 
   /**
-   * Has so many servers agree on a command, whoever leads, and answers its index. It takes at most
-   * two seconds, or with `retry` ten, and several attempts.
+   * Submits a command, waits until `servers` servers have applied it, and returns its index. An
+   * attempt times out after two seconds; with `retry`, attempts are repeated for ten.
    */
   one(command: unknown, servers: number, retry = false): number {
     return this.perform(this.agreement(command, servers, retry));
@@ -66,8 +69,8 @@ export class Lab extends LabCluster {
   }
 
   /**
-   * Waits until so many servers have applied something at an index, and answers what. With a term:
-   * gives up, and answers undefined, when a server is in a newer one.
+   * Waits until `servers` servers have applied `index`, and returns the command there. If `term` is
+   * given, returns undefined as soon as a server is in a later term.
    */
   wait(index: number, servers: number, term?: number): unknown {
     for (let look = 0, ms = 10; look < 30; look++, ms = Math.min(2 * ms, electionMs)) {
@@ -81,13 +84,13 @@ export class Lab extends LabCluster {
     throw new ScenarioFailed(`fewer than ${servers} servers have applied anything at ${index}`);
   }
 
-  /** Asserts that nobody has applied anything at this index. */
+  /** Asserts that no server has applied this index. */
   checkUncommitted(index: number): void {
     const count = this.applied.serversAt(index);
     assertThat(count === 0, `${count} servers have applied something at ${index}`);
   }
 
-  /** Asserts that no server has more of it than so many bytes. */
+  /** Asserts that no server's Raft state exceeds `bytesMax`. */
   checkRaftState(bytesMax: number): void {
     for (const server of this.numbers) {
       const bytes = this.raftStateBytes(server);

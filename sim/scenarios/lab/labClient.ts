@@ -1,7 +1,4 @@
-/**
- * A client of a lab's cluster: the client that ships, with a session of its own. The laws are told
- * what comes of its commands.
- */
+/** A production session client of a lab's cluster, which reports its outcomes to the invariants. */
 import { SessionClient } from '../../../actors/client/sessionClient.js';
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
 import { ClientPort } from '../../clients/clientPort.js';
@@ -10,19 +7,19 @@ import { rightClock } from '../../time/rightClock.js';
 import type { LabCluster } from './labCluster.js';
 import type { Task } from './task.js';
 
-/** They try again sooner than in earnest, since runs are short. */
+/** Shorter retry intervals than in production, because runs are short. */
 const settings = { patienceMs: 300, retryMaxMs: 80 };
-/** Longer than any scenario: nobody gives up. */
+/** A timeout longer than any scenario. */
 const neverMs = 600_000;
 
 export class LabClient {
   readonly #lab: LabCluster;
   readonly #client: number;
   readonly #session: SessionClient;
-  /** All names under which commands under way were sent, by the very bytes that are sent. */
+  /** The ids under which each pending command was sent, keyed by the identity of its bytes. */
   readonly #names = new Map<Uint8Array, CommandName[]>();
 
-  /** No two clients of a cluster have one number. `beside`: as {@link ClientPort} has it. */
+  /** `client` must be unique within the cluster. For `beside`, see {@link ClientPort}. */
   constructor(lab: LabCluster, client: number, beside?: number) {
     this.#lab = lab;
     this.#client = client;
@@ -41,7 +38,7 @@ export class LabClient {
     this.#session = new SessionClient({ port, clock: rightClock(clock), settings });
   }
 
-  /** Asks until there is an answer, or for so long, ms. */
+  /** Sends a request, and retries until it has an outcome or `timeoutMs` has passed. */
   *ask(
     kind: 'command' | 'query',
     bytes: Uint8Array,

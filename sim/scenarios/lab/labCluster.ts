@@ -1,8 +1,7 @@
 /**
- * The cluster of a lab: servers that are cut off, crashed and brought back, in virtual time.
+ * A simulated cluster with the labs' operations to disconnect, crash and restart servers.
  *
- * Indexes are those of the labs, which count commands; what else is in our logs (no-ops, sessions)
- * stays on, and is not counted.
+ * Lab indexes count only commands, not other log entries such as no-ops and sessions.
  */
 
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
@@ -27,7 +26,7 @@ import type { LabSettings } from './labSettings.js';
 import { LabTime } from './labTime.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 
-/** A command that a leader has taken: where, in which term. */
+/** The lab index and term that a leader assigned to a command. */
 export interface Started {
   readonly index: number;
   readonly term: number;
@@ -37,9 +36,9 @@ export interface LabOptions {
   readonly scenario: LabSettings;
   readonly seed: number;
   readonly laws: readonly Law[];
-  /** Another machine in place of the server's: a mutant. */
+  /** Replaces the server statechart, for mutation testing. */
   readonly machine?: typeof serverMachine | undefined;
-  /** That of other clusters, which live in the same time. */
+  /** A clock shared with other clusters. */
   readonly clock?: VirtualClock | undefined;
 }
 
@@ -84,14 +83,14 @@ export class LabCluster extends LabTime {
     throw new ScenarioFailed(`${broken!.law}: ${broken!.detail}`);
   }
 
-  // ---- what befalls servers
+  // ---- Faults
 
-  /** All numbers of servers. */
+  /** The numbers of all servers. */
   get numbers(): readonly number[] {
     return this.#hosts.map(({ number }) => number);
   }
 
-  /** The server so many after this one. */
+  /** Returns the server `offset` positions after this one, wrapping around. */
   after(server: number, by = 1): number {
     return (server + by) % this.servers;
   }
@@ -104,7 +103,7 @@ export class LabCluster extends LabTime {
     return this.#downs[server] === undefined;
   }
 
-  /** From now on these hear nobody, and nobody hears them. */
+  /** Isolates these servers. */
   disconnect(...servers: readonly number[]): void {
     for (const server of servers)
       this.#cuts[server] ??= this.simulation.begin({ kind: 'isolate', server });
@@ -117,13 +116,13 @@ export class LabCluster extends LabTime {
     }
   }
 
-  /** They lose power, and what their disks had not synced. */
+  /** Cuts the power of these servers, which may lose unsynced writes. */
   crash(...servers: readonly number[]): void {
     for (const server of servers)
       this.#downs[server] ??= this.simulation.begin({ kind: 'crash', server });
   }
 
-  /** Starts those that are down, and connects them. */
+  /** Restarts those of these servers that are down, and reconnects all of them. */
   restart(...servers: readonly number[]): void {
     for (const server of servers) {
       this.#downs[server]?.();
@@ -132,7 +131,7 @@ export class LabCluster extends LabTime {
     }
   }
 
-  /** These and the others do not hear each other; whatever split them before is over. */
+  /** Partitions `side` from the other servers, replacing any earlier partition. */
   partition(side: readonly number[]): void {
     this.heal();
     this.#partition = this.simulation.begin({ kind: 'partition', side });
@@ -155,9 +154,9 @@ export class LabCluster extends LabTime {
     this.#reordering = isReordering ? weather.add(reorderingNetwork(this.seed)) : undefined;
   }
 
-  // ---- what is asked of servers
+  // ---- Queries and requests
 
-  /** The process of a server; undefined while it is down. */
+  /** Returns the actor of a server; undefined while it is down. */
   actor(server: number): ServerActor | undefined {
     return this.#hosts[server]!.actor;
   }
@@ -170,7 +169,7 @@ export class LabCluster extends LabTime {
     return this.actor(server)?.term ?? 0;
   }
 
-  /** Gives a command to a server; undefined if it does not lead. */
+  /** Proposes a command to a server. Returns undefined if the server rejects it. */
   start(server: number, command: unknown): Started | undefined {
     const actor = this.actor(server);
     if (actor === undefined) return undefined;
@@ -186,24 +185,24 @@ export class LabCluster extends LabTime {
     return { index: this.#labIndex(actor, place.index), term: place.term };
   }
 
-  /** The same, where it has to lead. */
+  /** Like `start`, but asserts that the server accepts the command. */
   mustStart(server: number, command: unknown): Started {
     const started = this.start(server, command);
     assertThat(started !== undefined, `leader ${server} refused ${String(command)}`);
     return started;
   }
 
-  /** Requests that servers have sent each other. */
+  /** The number of requests that servers have sent each other. */
   get rpcs(): number {
     return this.#rpcs;
   }
 
-  /** Messages that servers have sent each other, requests and answers, and their bytes. */
+  /** The number of messages and bytes that servers have sent each other, including responses. */
   get sent(): { readonly messages: number; readonly bytes: number } {
     return this.simulation.sent;
   }
 
-  /** Bytes of the Raft state of a server, as its log on disk has it; 0 while it is down. */
+  /** Returns the size of a server's Raft state as encoded on disk; 0 while it is down. */
   raftStateBytes(server: number): number {
     const context = this.actor(server)?.snapshot?.context;
     if (context === undefined) return 0;
@@ -214,7 +213,7 @@ export class LabCluster extends LabTime {
     return entries.reduce((sum, entry) => sum + entryRecordBytes(entry), writer.finish().length);
   }
 
-  /** Bytes of the snapshots that a server has on its disk. */
+  /** Returns the total size of the snapshots on a server's disk. */
   snapshotBytes(server: number): number {
     let sum = 0;
     for (const [name, { length }] of this.#hosts[server]!.disk.image()) {
@@ -227,7 +226,7 @@ export class LabCluster extends LabTime {
     return this.simulation.result();
   }
 
-  /** Commands up to an index of a leader's log, of which the end may not be written yet. */
+  /** Converts a leader's log index to a lab index. The newest entries may not be in its log yet. */
   #labIndex({ snapshot, lastApplied }: ServerActor, logIndex: number): number {
     const { log } = snapshot!.context;
     const waiting = log.slice(lastApplied + 1, log.length);
@@ -243,7 +242,7 @@ export class LabCluster extends LabTime {
     this.surroundings.weather.add({ touches, mattered: () => {} });
   }
 
-  /** Not at once: the server is in the middle of applying. */
+  /** Deferred, because the server is in the middle of applying an entry. */
   #snapshotSoon(server: ServerId): void {
     const { actor } = this.#hosts.find(({ id }) => id === server)!;
     this.surroundings.clock.schedule(0, () => actor?.takeSnapshot());

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NetworkFault, OutgoingMessage } from '../../network/activeFaults.js';
 import { reorderingNetwork, unreliableNetwork } from './labNetwork.js';
 
-/** What becomes of so many messages of a type. */
+/** Applies a fault to `count` messages of one type, and returns them. */
 function pass(condition: NetworkFault, type: string, count: number): OutgoingMessage[] {
   return Array.from({ length: count }, (_, number) => {
     const passage = { from: 0, to: 1, link: 1, number, type, isLost: false, extraMs: 0 };
@@ -15,14 +15,14 @@ describe('the unreliable network of the labs', () => {
   const requests = pass(unreliableNetwork(1), 'AppendEntriesRequest', 20_000);
   const answers = pass(unreliableNetwork(1), 'AppendEntriesResponse', 20_000);
 
-  it('loses a tenth of the requests, and a tenth of the answers', () => {
+  it('drops a tenth of the requests and of the responses', () => {
     for (const passages of [requests, answers]) {
       const lost = passages.filter(({ isLost }) => isLost).length;
       expect(lost / passages.length).toBeCloseTo(0.1, 1);
     }
   });
 
-  it('makes requests late by 0 to 26 ms, and answers not at all', () => {
+  it('delays requests by 0 to 26 ms, and responses not at all', () => {
     const late = new Set(requests.map(({ extraMs }) => extraMs));
     expect([...late].sort((a, b) => a - b)).toEqual(Array.from({ length: 27 }, (_, ms) => ms));
     expect(answers.every(({ extraMs }) => extraMs === 0)).toBe(true);
@@ -30,7 +30,7 @@ describe('the unreliable network of the labs', () => {
 });
 
 describe('the reordering of the labs', () => {
-  it('holds back two answers in three, for 200 to 2,199 ms, mostly less than half of that', () => {
+  it('delays two in three responses by 200 to 2,199 ms, mostly by less than 1,200', () => {
     const answers = pass(reorderingNetwork(1), 'RequestVoteResponse', 20_000);
     const held = answers.map(({ extraMs }) => extraMs).filter((ms) => ms > 0);
     expect(held.length / answers.length).toBeCloseTo(2 / 3, 1);
@@ -40,7 +40,7 @@ describe('the reordering of the labs', () => {
     expect(short / held.length).toBeGreaterThan(0.8);
   });
 
-  it('leaves requests alone', () => {
+  it('does not affect requests', () => {
     const requests = pass(reorderingNetwork(1), 'RequestVoteRequest', 100);
     expect(requests.every(({ extraMs }) => extraMs === 0)).toBe(true);
   });

@@ -1,16 +1,16 @@
-/** The networks of the labs: one that is slow and loses a tenth, one that holds answers back. */
+/** The labs' network faults: an unreliable network, and one that reorders responses. */
 import { draw, happens } from '../../chance.js';
 import type { NetworkFault } from '../../network/activeFaults.js';
 
 const lossPercent = 10;
 const requestDelayMaxMs = 26;
 
-/** What these draws are for: beside those of the simulator. */
+/** Draw purposes that the simulator itself does not use. */
 const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as const;
 
 /**
- * Every request is up to 26 ms late, and one in ten is lost, as is one answer in ten. What clients
- * and servers say on connections is as late; where it would be lost, the connection ends.
+ * Delays each request by up to 26 ms, and drops one in ten requests and responses. Messages on
+ * connections get the same delay, and a loss breaks the connection.
  */
 export function unreliableNetwork(seed: number): NetworkFault {
   return {
@@ -32,7 +32,7 @@ export function unreliableNetwork(seed: number): NetworkFault {
   };
 }
 
-/** Two answers in three are held back: 200 ms, and up to two seconds more, mostly less. */
+/** Delays two in three responses by 200 ms plus up to two seconds, skewed towards short delays. */
 export function reorderingNetwork(seed: number): NetworkFault {
   return {
     touches(passage) {
@@ -47,7 +47,7 @@ export function reorderingNetwork(seed: number): NetworkFault {
   };
 }
 
-/** Whether a message of this type is a request, and not the answer to one. */
+/** Whether this message type is a request rather than a response. */
 export function isRequest(type: string): boolean {
   return type.endsWith('Request');
 }

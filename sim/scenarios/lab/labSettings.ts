@@ -1,23 +1,23 @@
-/** Which cluster a test of the labs wants, and what runs there. */
+/** The cluster configuration of a lab test. */
 import type { Codec, MakeStateMachine } from '../../../actors/applying/stateMachine.js';
 import type { Settings } from '../../../machines/settings.js';
 
 export interface LabSettings {
-  /** Such as `R1`. */
+  /** The row in the scenario table, such as `R1`. */
   readonly row: string;
-  /** As the labs call it. */
+  /** The name of the test in the labs. */
   readonly name: string;
   readonly servers: number;
-  /** Those that differ from the defaults. */
+  /** Overrides of the default server settings. */
   readonly settings?: Partial<Settings>;
-  /** Size of the segments of their logs on disk (256 KiB), from 2 KiB on. */
+  /** Size of a log segment, at least 2 KiB. Default 256 KiB. */
   readonly segmentBytes?: number;
-  /** Whether the network is unreliable from the beginning. */
+  /** Whether the network is unreliable from the start. */
   readonly unreliable?: boolean;
   /** Each server takes a snapshot when the index of its next command is a multiple of this. */
   readonly snapshotEvery?: number;
-  /** What is replicated; a state machine that counts its commands otherwise. */
+  /** The replicated state machine. Default: a command counter. */
   readonly stateMachine?: MakeStateMachine<any, any, any, any>;
-  /** How its commands cross (JSON). */
+  /** Serializes commands. Default: JSON. */
   readonly codec?: Codec;
 }

@@ -1,13 +1,13 @@
 /**
- * Time and chance of a lab. Nothing waits: `sleep` lets so much happen, in all clusters that share
- * the clock.
+ * Virtual time, randomness and tasks for lab tests. `sleep` runs the events of all clusters that
+ * share the clock.
  */
 import { draw } from '../../chance.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
 import { begin, type Running, type Task } from './task.js';
 
-/** What a scenario draws is for this: beside what the simulator draws. */
+/** A draw purpose that the simulator itself does not use. */
 const labPurpose = 100;
 
 export abstract class LabTime {
@@ -20,14 +20,14 @@ export abstract class LabTime {
     this.clock = clock;
   }
 
-  /** Throws where a law is broken. */
+  /** Throws if an invariant has been violated. */
   abstract checkLaws(): void;
 
   get nowMs(): number {
     return this.clock.nowMs;
   }
 
-  /** Lets so many virtual ms go by. */
+  /** Runs the simulation for `ms` virtual ms. */
   sleep(ms: number): void {
     const { clock } = this;
     const untilMs = clock.nowMs + ms;
@@ -38,26 +38,26 @@ export abstract class LabTime {
     clock.runUntil(untilMs);
   }
 
-  /** A whole number below, each time another. */
+  /** Returns the next random integer from 0 to `below` - 1. */
   draw(below: number): number {
     return draw(this.seed, labPurpose, 0, ++this.#draws) % below;
   }
 
-  /** Begins something that goes on beside the scenario. */
+  /** Starts a task that runs concurrently with the scenario. */
   spawn(task: Task<unknown>): Running {
     return begin(this.clock, task);
   }
 
-  /** Waits until all of these are over; they must be within so many ms. */
+  /** Waits for all tasks to finish, which must happen within `withinMs`. */
   join(tasks: readonly Running[], withinMs: number): void {
     const untilMs = this.nowMs + withinMs;
     while (!tasks.every(({ isOver }) => isOver)) {
-      assertThat(this.nowMs < untilMs, `what goes on is not over after ${withinMs} ms`);
+      assertThat(this.nowMs < untilMs, `tasks did not finish within ${withinMs} ms`);
       this.sleep(10);
     }
   }
 
-  /** Does what a task does, and nothing beside it. */
+  /** Runs a task inline. It may only sleep, not wait for callbacks. */
   perform<T>(task: Task<T>): T {
     for (let next = task.next(); ; next = task.next()) {
       if (next.done === true) return next.value;
@@ -66,7 +66,7 @@ export abstract class LabTime {
     }
   }
 
-  /** Has one task done, while all goes on; it must be over within so many ms. */
+  /** Spawns a task, waits up to `withinMs` for it, and returns its result. */
   finish<T>(task: Task<T>, withinMs = 30_000): T {
     let result: T | undefined;
     const keep = function* (): Task {

@@ -1,4 +1,4 @@
-/** Several clients of one key: over a bad network, and on both sides of a split (K19 and K20). */
+/** Several clients on one key, with an unreliable network or a partition (rows K19 and K20). */
 import { Clerks } from '../clerks.js';
 import type { Scenario } from '../scenario.js';
 import { kvMachine } from './kvMachine.js';
@@ -6,7 +6,7 @@ import { electionMs } from './lab.js';
 import { assertThat } from './scenarioFailed.js';
 import { appendTokens, checkTokens, token } from './tokens.js';
 
-/** Several clients append to one key over a bad network; nothing is lost, or there twice. */
+/** Several clients append to one key over an unreliable network. Nothing is lost or duplicated. */
 export const unreliableOneKey: Scenario = {
   row: 'K19',
   name: 'UnreliableOneKey',
@@ -25,12 +25,12 @@ export const unreliableOneKey: Scenario = {
     const value = clerks.perform(reader.get('k'));
     for (const client of clients) checkTokens(client, value, 10);
     const all = clients.flatMap((client) => [...Array(10).keys()].map((i) => token(client, i)));
-    assertThat(value?.length === all.join('').length, 'there is more than was appended');
+    assertThat(value?.length === all.join('').length, 'the value contains more than was appended');
     clerks.checkHistory(true);
   },
 };
 
-/** A majority works on; what was asked in the minority waits until all are one again. */
+/** The majority makes progress, and requests to the minority wait until the partition heals. */
 export const onePartition: Scenario = {
   row: 'K20',
   name: 'OnePartition',
@@ -48,11 +48,11 @@ export const onePartition: Scenario = {
     const putting = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
     const getting = lab.spawn(clerks.clerk(minority[1]).get('1'));
     lab.sleep(electionMs);
-    assertThat(!putting.isOver && !getting.isOver, 'a minority has answered');
+    assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
     clerks.checkValue(inside, '1', '14');
     clerks.perform(inside.put('1', '16'));
     clerks.checkValue(inside, '1', '16');
-    assertThat(!putting.isOver && !getting.isOver, 'a minority has answered');
+    assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
     lab.heal();
     lab.sleep(electionMs);
     lab.join([putting, getting], 3_000);

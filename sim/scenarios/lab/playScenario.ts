@@ -1,4 +1,4 @@
-/** Plays a row of the scenario table on one seed. */
+/** Runs one scenario with one seed. */
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Law, Violation } from '../../law.js';
 import type { Scenario } from '../scenario.js';
@@ -6,7 +6,7 @@ import { Lab } from './lab.js';
 import type { LabTime } from './labTime.js';
 import { ScenarioFailed } from './scenarioFailed.js';
 
-/** The labs allow a test so many seconds; here they are virtual. */
+/** The labs' time limit for a test, here in virtual ms. */
 const durationMaxMs = 120_000;
 
 export interface ScenarioResult {
@@ -14,23 +14,23 @@ export interface ScenarioResult {
   readonly name: string;
   readonly seed: number;
   readonly ok: boolean;
-  /** What did not hold. */
+  /** The message of the failed assertion, if any. */
   readonly failure: string | undefined;
   readonly violations: readonly Violation[];
   readonly virtualMs: number;
-  /** Messages, timers and disk completions handed to a server. */
+  /** The number of messages, timers and disk completions delivered to servers. */
   readonly events: number;
-  /** Messages between servers, and their bytes. */
+  /** The number of messages and bytes sent between servers. */
   readonly messages: number;
   readonly bytes: number;
-  /** Commands that were applied. */
+  /** The number of applied commands. */
   readonly commands: number;
   readonly digest: string;
 }
 
 /**
- * Plays a scenario under these laws, and under the one that all apply the same in order. A failure
- * is in the result; `machine` takes the place of the server's: a mutant.
+ * Runs a scenario under `laws` and the Applied In Order invariant. A failure is returned in the
+ * result, not thrown. `machine` replaces the server statechart, for mutation testing.
  */
 export function playScenario(
   scenario: Scenario,
@@ -48,7 +48,7 @@ export function playScenario(
   return { row, name, seed, ok, failure, violations, ...counts };
 }
 
-/** Undefined, or why a test failed. */
+/** Runs a test, and returns why it failed; undefined if it passed. */
 export function failureOf(run: () => void, lab: LabTime): string | undefined {
   try {
     run();
@@ -58,5 +58,5 @@ export function failureOf(run: () => void, lab: LabTime): string | undefined {
     throw error;
   }
   if (lab.nowMs <= durationMaxMs) return undefined;
-  return `it took ${lab.nowMs} virtual ms, and may take ${durationMaxMs}`;
+  return `the test took ${lab.nowMs} virtual ms; the limit is ${durationMaxMs}`;
 }

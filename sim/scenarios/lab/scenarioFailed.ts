@@ -1,6 +1,6 @@
-/** How a scenario says that what it asserts does not hold. */
+/** Assertions for scenarios. */
 
-/** Thrown by a row and by the lab's checks; `playScenario` makes a value of it. */
+/** A failed assertion of a scenario. `playScenario` turns it into a result. */
 export class ScenarioFailed extends Error {
   constructor(message: string) {
     super(message);
@@ -8,7 +8,7 @@ export class ScenarioFailed extends Error {
   }
 }
 
-/** Throws {@link ScenarioFailed} unless it holds. `what` says what should have been, and was. */
+/** Throws {@link ScenarioFailed} with `message` unless `condition` is true. */
 export function assertThat(holds: boolean, what: string | (() => string)): asserts holds {
   if (!holds) throw new ScenarioFailed(typeof what === 'string' ? what : what());
 }

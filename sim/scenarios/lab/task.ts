@@ -1,20 +1,19 @@
 /**
- * What goes on beside a scenario, such as its clients: functions that rest in virtual time. Each
- * yields what it waits for.
+ * Coroutines that run concurrently with a scenario in virtual time. Each yields what it waits for.
  */
 import type { VirtualClock } from '../../time/virtualClock.js';
 
-/** So many virtual ms, or until it is called back. */
+/** A sleep in virtual ms, or a function that calls `resume` when the wait is over. */
 export type Pause = number | ((resume: () => void) => void);
 
 export type Task<T = void> = Generator<Pause, T, void>;
 
-/** A task that was begun. */
+/** The handle of a started task. */
 export interface Running {
   readonly isOver: boolean;
 }
 
-/** Begins a task; what it throws leaves the step of the simulation in which it does. */
+/** Starts a task. An error that it throws propagates out of the clock's `step`. */
 export function begin(clock: VirtualClock, task: Task<unknown>): Running {
   const running = { isOver: false };
   const goOn = (): void => {

@@ -1,20 +1,23 @@
-/** What clients append: tokens, each of which is found again once, and in order. */
+/**
+ * Unique tokens that clients append, so that lost, duplicated and reordered appends can be
+ * detected.
+ */
 import type { KvValue } from '../../linearizability/kv.js';
 import type { Clerk } from '../clerks.js';
 import { assertThat } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
-/** The so-manyth token of a client, from 0 on. */
+/** Returns the token of a client with this sequence number, starting at 0. */
 export function token(client: number, number: number): string {
   return `x ${client} ${number} y`;
 }
 
-/** Appends so many tokens of a client, one after the other. */
+/** Appends `count` tokens of a client sequentially. */
 export function* appendTokens(clerk: Clerk, client: number, key: string, count: number): Task {
   for (let i = 0; i < count; i++) yield* clerk.append(key, token(client, i));
 }
 
-/** Asserts that a value holds so many tokens of a client, each once, and one after the other. */
+/** Asserts that `value` contains the client's first `count` tokens, each once and in order. */
 export function checkTokens(client: number, value: KvValue, count: number): void {
   const text = value ?? '';
   let last = -1;
@@ -22,8 +25,8 @@ export function checkTokens(client: number, value: KvValue, count: number): void
     const one = token(client, number);
     const at = text.indexOf(one);
     assertThat(at >= 0, `${one} is lost`);
-    assertThat(text.lastIndexOf(one) === at, `${one} is there twice`);
-    assertThat(at > last, `${one} is before the one that it followed`);
+    assertThat(text.lastIndexOf(one) === at, `${one} is duplicated`);
+    assertThat(at > last, `${one} is out of order`);
     last = at;
   }
 }
