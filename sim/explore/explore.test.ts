@@ -62,7 +62,7 @@ function countNaively(servers: number, bounds: Partial<typeof defaultBounds>) {
   for (const state of seen.values()) {
     for (const action of stateSpace.actionsOf(state)) {
       const successor = stateSpace.successor(state, action);
-      if (!('world' in successor)) continue;
+      if (!('state' in successor)) continue;
       const text = textOf(successor.state);
       if (!seen.has(text)) seen.set(text, successor.state);
     }

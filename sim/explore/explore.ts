@@ -106,7 +106,7 @@ export function explore(options: ExploreOptions): Exploration {
   const { laws = figureThreeInvariants, nowMs = () => 0, onDepth = () => {} } = options;
   const bounds = { ...defaultBounds, ...options.bounds };
   const startMs = nowMs();
-  const { stateSpace, first: initial } = initialState(options, bounds);
+  const { stateSpace, initial } = initialState(options, bounds);
   const search = new BreadthFirstSearch({ stateSpace, bounds, laws, nowMs, onDepth });
   const end = search.run(initial);
   const milliseconds = nowMs() - startMs;

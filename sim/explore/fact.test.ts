@@ -47,7 +47,7 @@ function sampleStates(disk: 'instant' | 'slow') {
       const actions = stateSpace.actionsOf(state);
       random = (Math.imul(random, 1_103_515_245) + 12_345) >>> 0;
       const successor = stateSpace.successor(state, actions[(random >>> 8) % actions.length]!);
-      if ('world' in successor) ({ state } = successor);
+      if ('state' in successor) ({ state } = successor);
     }
   }
   return { steps, met: statesById, envelopes: stateSpace.steps.envelopes.values };

@@ -26,11 +26,9 @@ export function factsOfServer(server: ExploredServer): Fact[] {
   const { snapshot, durable, writes, waiting, durableNumber } = server;
   const { context } = snapshot;
   const { id: subject, currentTerm, votedFor, leaderId, commitIndex, log } = context;
+  const state = stateText(snapshot);
   const facts: Fact[] = [
-    {
-      text: `${stateText(snapshot)} of term ${currentTerm}, log ${termsText(log)} to ${commitIndex}`,
-      subject,
-    },
+    { text: `${state} of term ${currentTerm}, log ${termsText(log)} to ${commitIndex}`, subject },
     { text: 'voted for', subject, object: votedFor },
     { text: 'follows', subject, object: leaderId },
   ];
@@ -77,11 +75,11 @@ export function factsOfHistory({ elections, commits, spent }: HistoryVariables):
   const { requests, crashes, duplicates, drops, stepDowns } = spent;
   return [
     ...elections.map(({ term, server: subject }) => ({
-      says: `was elected in term ${term}`,
-      of: subject,
+      text: `was elected in term ${term}`,
+      subject,
     })),
     ...commits.map(({ index, term, inTerm }) => ({
-      says: `${index}@${term} was committed in term ${inTerm}`,
+      text: `${index}@${term} was committed in term ${inTerm}`,
     })),
     { text: `spent ${requests} ${crashes} ${duplicates} ${drops} ${stepDowns}` },
   ];
@@ -119,13 +117,13 @@ function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
   if (index <= 1) return [];
   return [
     ...members.map(({ id: object, role }) => ({
-      says: `has for a ${role} by ${index}`,
-      of: subject,
-      and: object,
+      text: `has for a ${role} by ${index}`,
+      subject,
+      object,
     })),
-    ...outgoing.map(({ id: object }) => ({ says: 'still asks', of: subject, and: object })),
-    ...wanted.map((object) => ({ says: 'wants', of: subject, and: object })),
-    ...retired.map((object) => ({ says: 'has removed', of: subject, and: object })),
+    ...outgoing.map(({ id: object }) => ({ text: 'still asks', subject, object })),
+    ...wanted.map((object) => ({ text: 'wants', subject, object })),
+    ...retired.map((object) => ({ text: 'has removed', subject, object })),
   ];
 }
 
@@ -137,16 +135,16 @@ function factsOfLeadership(
   const { noOpIndex, noOpWrite, durableIndex, progress } = leadership;
   const unsaved = Math.max(0, noOpWrite - durableNumber);
   const leaderFact = {
-    says: `leads from ${noOpIndex}, less ${unsaved}, saved to ${durableIndex}`,
-    of: subject,
+    text: `leads from ${noOpIndex}, less ${unsaved}, saved to ${durableIndex}`,
+    subject,
   };
   const followers = Object.entries(progress).map(([object, follower]) => {
     const { state, matchIndex, nextIndex, isProbed, inFlight } = follower;
     const window = inFlight.map((sent) => sent.lastIndex).join(' ');
     return {
-      says: `${state} ${matchIndex} ${nextIndex} ${isProbed} ${window}`,
-      of: subject,
-      and: object,
+      text: `${state} ${matchIndex} ${nextIndex} ${isProbed} ${window}`,
+      subject,
+      object,
     };
   });
   return [leaderFact, ...followers];

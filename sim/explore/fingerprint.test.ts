@@ -18,7 +18,7 @@ const factLists = fc.array(
 function renamed(facts: readonly Fact[], order: readonly string[]): Fact[] {
   const nameOf = (id: string | undefined) => id && order[ids.indexOf(id)];
   return facts.map(({ text, subject, object }) => ({
-    says: text,
+    text: text,
     of: nameOf(subject),
     and: nameOf(object),
   }));
@@ -71,12 +71,12 @@ describe('a fingerprint', () => {
 
   it('distinguishes a chain of followers from a shared leader', () => {
     const chain = [
-      { says: 'follows', of: 'S1', and: 'S2' },
-      { says: 'follows', of: 'S2', and: 'S3' },
+      { text: 'follows', subject: 'S1', object: 'S2' },
+      { text: 'follows', subject: 'S2', object: 'S3' },
     ];
     const fork = [
-      { says: 'follows', of: 'S1', and: 'S2' },
-      { says: 'follows', of: 'S3', and: 'S2' },
+      { text: 'follows', subject: 'S1', object: 'S2' },
+      { text: 'follows', subject: 'S3', object: 'S2' },
     ];
     expect(fingerprintOf(chain)).not.toBe(fingerprintOf(fork));
   });

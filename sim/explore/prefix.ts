@@ -54,7 +54,7 @@ function takeLine(
     throw new PrefixError(`${location}: no such action is enabled; enabled: ${enabledText}`);
   }
   const successor = stateSpace.successor(state, enabled[index]!);
-  if ('world' in successor) return successor.state;
+  if ('state' in successor) return successor.state;
   const { detail } = 'broken' in successor ? successor.broken : { detail: successor.cut };
   throw new PrefixError(`${location}: ${detail}`);
 }

@@ -26,7 +26,7 @@ export function traceOf(
   return path.map((action) => {
     const line = actionLine(stateSpace, state, action);
     const successor = stateSpace.successor(state, action);
-    if ('world' in successor) ({ state } = successor);
+    if ('state' in successor) ({ state } = successor);
     return line;
   });
 }

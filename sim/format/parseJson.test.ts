@@ -70,7 +70,7 @@ describe('a file of JSON lines', () => {
 
   it('can be checked by an extra validator', () => {
     const validateEven = (value: unknown) =>
-      (value as { at: number }).at % 2 === 0 ? undefined : { path: ['at'], flaw: 'is odd' };
+      (value as { at: number }).at % 2 === 0 ? undefined : { path: ['at'], message: 'is odd' };
     expect(parseJsonLines('{"at":2}', item, 'h', validateEven)).toHaveLength(1);
     expect(() => parseJsonLines('{"at":2}\n{"at":3}', item, 'h', validateEven)).toThrow(
       new BadInput('h, line 2: at is odd'),

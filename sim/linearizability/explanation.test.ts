@@ -47,7 +47,7 @@ describe('an explanation', () => {
       outcome: 'done',
     };
     const model = { initial: kv.initial, step: () => false as const };
-    const stuck = { place: 0, key: undefined, taken: 0, all: 1, states: ['b'] };
+    const stuck = { index: 0, key: undefined, orderLength: 0, total: 1, states: ['b'] };
     expect(explanationOf([get], model, stuck)).toContain('the state is "b"');
   });
 });

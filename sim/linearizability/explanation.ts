@@ -26,15 +26,16 @@ export function explanationOf<S, I, O>(
 ): string {
   const { client, input, output, called, returned } = history[index]!;
   const keyPrefix = key === undefined || key === '' ? '' : `Key ${truncate(JSON.stringify(key))}: `;
-  const operationText = `${truncate(toText(input))} of client ${client} from ${called} to ${returned} ms`;
+  const inputText = truncate(toText(input));
   const expected = states.map((state) => toText(model.answer?.(state, input) ?? state));
   const offset = Math.min(...expected.map((other) => commonPrefixLength(toText(output), other)));
   const expectedText = [...new Set(expected.map((value) => excerpt(value, offset)))].join(' or ');
   const expectedLabel = model.answer === undefined ? 'the state is' : 'it would be';
   return (
-    `${keyPrefix}${operationText} returned ${excerpt(toText(output), offset)}. After the longest valid ` +
-    `order (${orderLength} of ${total} operations), ${expectedLabel} ${expectedText}, and no operation that ` +
-    'could still precede it explains its result.'
+    `${keyPrefix}${inputText} of client ${client} from ${called} to ${returned} ms ` +
+    `returned ${excerpt(toText(output), offset)}. After the longest valid order ` +
+    `(${orderLength} of ${total} operations), ${expectedLabel} ${expectedText}, ` +
+    'and no operation that could still precede it explains its result.'
   );
 }
 

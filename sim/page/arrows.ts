@@ -16,17 +16,17 @@ export interface Arrow {
 
 /** Returns the arrows in order of arrival. */
 export function arrowsOf(servers: readonly ServerId[], trace: readonly TraceEvent[]): Arrow[] {
-  return trace.flatMap((one, event): Arrow[] => {
-    if (one.type === 'lost') {
-      const [from, to] = [servers.indexOf(one.from), servers.indexOf(one.to)];
-      const sentAt = sentMs(trace, one.cause, one.from) ?? one.at;
-      const about = aboutOf(one.event);
-      return [{ event, from, to, sentAt, at: one.at, about, isLost: true }];
+  return trace.flatMap((traceEvent, event): Arrow[] => {
+    if (traceEvent.type === 'lost') {
+      const [from, to] = [servers.indexOf(traceEvent.from), servers.indexOf(traceEvent.to)];
+      const sentAt = sentMs(trace, traceEvent.cause, traceEvent.from) ?? traceEvent.at;
+      const about = categoryOf(traceEvent.event);
+      return [{ event, from, to, sentAt, at: traceEvent.at, about, isLost: true }];
     }
-    if (one.type !== 'step' || one.from === undefined) return [];
-    const [from, to] = [servers.indexOf(one.from), servers.indexOf(one.server)];
-    const sentAt = sentMs(trace, one.cause, one.from) ?? one.at;
-    return [{ event, from, to, sentAt, at: one.at, about: aboutOf(one.event) }];
+    if (traceEvent.type !== 'step' || traceEvent.from === undefined) return [];
+    const [from, to] = [servers.indexOf(traceEvent.from), servers.indexOf(traceEvent.server)];
+    const sentAt = sentMs(trace, traceEvent.cause, traceEvent.from) ?? traceEvent.at;
+    return [{ event, from, to, sentAt, at: traceEvent.at, about: categoryOf(traceEvent.event) }];
   });
 }
 
@@ -36,7 +36,7 @@ function sentMs(trace: readonly TraceEvent[], cause: number, sender: ServerId): 
   return step?.type === 'step' && step.server === sender ? step.at : undefined;
 }
 
-function aboutOf(message: string): Arrow['about'] {
-  if (message.startsWith('AppendEntries')) return 'entries';
-  return message.startsWith('InstallSnapshot') ? 'snapshot' : 'election';
+function categoryOf(messageType: string): Arrow['about'] {
+  if (messageType.startsWith('AppendEntries')) return 'entries';
+  return messageType.startsWith('InstallSnapshot') ? 'snapshot' : 'election';
 }

@@ -1,7 +1,7 @@
 /** The faults of a run, as bands with a time range and the lanes that they affect. */
 import type { ServerId } from '../../machines/entry.js';
 import type { FaultEvent, TraceEvent } from '../trace.js';
-import { faultWords } from './words.js';
+import { faultLabel } from './words.js';
 
 export interface Band {
   readonly name: string;
@@ -21,18 +21,30 @@ export function bandsOf(
   trace: readonly TraceEvent[],
   endMs: number,
 ): Band[] {
-  const healed = new Map<number, number>();
-  for (const one of trace) if (one.type === 'healed') healed.set(one.count, one.at);
-  return trace.flatMap((one, event): Band[] => {
-    if (one.type !== 'fault') return [];
-    const to = healed.get(one.count) ?? endMs;
-    const lanes = lanesOfFault(servers, one);
-    return [{ name: faultWords(one), kind: one.fault.kind, from: one.at, to, lanes, event }];
+  const healedAtMs = new Map<number, number>();
+  for (const traceEvent of trace)
+    if (traceEvent.type === 'healed') healedAtMs.set(traceEvent.count, traceEvent.at);
+  return trace.flatMap((traceEvent, event): Band[] => {
+    if (traceEvent.type !== 'fault') return [];
+    const to = healedAtMs.get(traceEvent.count) ?? endMs;
+    const lanes = lanesOfFault(servers, traceEvent);
+    return [
+      {
+        name: faultLabel(traceEvent),
+        kind: traceEvent.fault.kind,
+        from: traceEvent.at,
+        to,
+        lanes,
+        event,
+      },
+    ];
   });
 }
 
 function lanesOfFault(servers: readonly ServerId[], { fault, server }: FaultEvent): number[] {
   if (server !== undefined) return [servers.indexOf(server)];
-  const all = [...servers.keys()];
-  return fault.kind === 'partition' ? all.filter((lane) => fault.side.includes(lane)) : all;
+  const allLanes = [...servers.keys()];
+  return fault.kind === 'partition'
+    ? allLanes.filter((lane) => fault.side.includes(lane))
+    : allLanes;
 }

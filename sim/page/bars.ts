@@ -1,7 +1,7 @@
 /** The client operations of a run, as bars from call to return with their linearization points. */
 import type { Operation } from '../run.js';
 import type { Film } from './film.js';
-import { inputWords, textOf } from './words.js';
+import { inputLabel, valueLabel } from './words.js';
 
 export interface Bar {
   readonly client: number;
@@ -22,39 +22,41 @@ export interface Bar {
 /** Returns one bar for each operation, in history order. */
 export function barsOf({ run: { history }, linearization }: Film): Bar[] {
   const rows = rowsOf(history);
-  return history.map((operation, place) => {
+  return history.map((operation, index) => {
     const { client, input, called, returned, output, outcome } = operation;
-    const moment = linearization?.moments.get(place);
+    const moment = linearization?.moments.get(index);
     return {
       client,
-      row: rows[place]!,
-      title: inputWords(input),
-      ...(output !== undefined && { output: textOf(output) }),
+      row: rows[index]!,
+      title: inputLabel(input),
+      ...(output !== undefined && { output: valueLabel(output) }),
       from: called,
       ...(returned !== undefined && { to: returned }),
       outcome,
       ...(moment !== undefined && { moment }),
-      ...(linearization?.stuckAt.includes(place) && { isStuck: true as const }),
+      ...(linearization?.stuckAt.includes(index) && { isStuck: true as const }),
     };
   });
 }
 
 /** Assigns each operation the first free row of its client. Clients are sorted by number. */
 function rowsOf(history: readonly Operation[]): number[] {
-  const free = new Map<number, number[]>();
-  const inner = history.map(({ client, called, returned = Number.POSITIVE_INFINITY }) => {
-    const ends = free.get(client) ?? [];
-    free.set(client, ends);
-    const at = ends.findIndex((end) => end <= called);
-    const row = at < 0 ? ends.length : at;
+  const rowEndsByClient = new Map<number, number[]>();
+  const rowWithinClient = history.map(({ client, called, returned = Number.POSITIVE_INFINITY }) => {
+    const ends = rowEndsByClient.get(client) ?? [];
+    rowEndsByClient.set(client, ends);
+    const freeRow = ends.findIndex((end) => end <= called);
+    const row = freeRow < 0 ? ends.length : freeRow;
     ends[row] = returned;
     return row;
   });
-  const firsts = new Map<number, number>();
-  let next = 0;
-  for (const client of [...free.keys()].sort((a, b) => a - b)) {
-    firsts.set(client, next);
-    next += free.get(client)!.length;
+  const firstRowByClient = new Map<number, number>();
+  let nextRow = 0;
+  for (const client of [...rowEndsByClient.keys()].sort((a, b) => a - b)) {
+    firstRowByClient.set(client, nextRow);
+    nextRow += rowEndsByClient.get(client)!.length;
   }
-  return history.map(({ client }, place) => firsts.get(client)! + inner[place]!);
+  return history.map(
+    ({ client }, index) => firstRowByClient.get(client)! + rowWithinClient[index]!,
+  );
 }

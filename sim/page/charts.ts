@@ -14,9 +14,9 @@ interface StateNode {
 
 /** Returns the top-level states, which are the roles, with their substates. */
 export function chartNodes(): readonly ChartNode[] {
-  return innerOf(server.root);
+  return childrenOf(server.root);
 }
 
-function innerOf({ states }: Pick<StateNode, 'states'>): ChartNode[] {
-  return Object.values(states).map((node) => ({ name: node.key, inner: innerOf(node) }));
+function childrenOf({ states }: Pick<StateNode, 'states'>): ChartNode[] {
+  return Object.values(states).map((node) => ({ name: node.key, inner: childrenOf(node) }));
 }

@@ -3,7 +3,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { GuardAnswer, StepEvent, TraceEvent } from '../trace.js';
 import type { Film } from './film.js';
 import type { StateChange } from './stateChanges.js';
-import { changeWords, titleOf } from './words.js';
+import { changeLabels, titleOf } from './words.js';
 
 export interface PageEvent {
   readonly at: number;
@@ -30,25 +30,25 @@ export interface PageEvent {
 }
 
 export function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent[]): PageEvent[] {
-  const last = new Map<ServerId, StepEvent>();
-  return trace.map((one): PageEvent => {
-    const { at, cause, type } = one;
-    const lane = servers.indexOf(serverOf(one) ?? '');
-    const happened = { at, cause, type, lane, title: titleOf(one) };
-    if (one.type === 'asked' || one.type === 'settled')
-      return { ...happened, operation: one.operation };
-    if (one.type === 'lost') return happened;
-    if (one.type !== 'step') return { ...happened, isTurn: true };
-    const before = last.get(one.server);
-    last.set(one.server, one);
-    const { role, term, lastIndex, commitIndex, guards } = one;
-    const says = changeWords(before, one).join(', ');
-    const isTurn = (before?.role === 'leader') !== (role === 'leader');
-    const frame = frames.get(one.number);
+  const lastSteps = new Map<ServerId, StepEvent>();
+  return trace.map((event): PageEvent => {
+    const { at, cause, type } = event;
+    const lane = servers.indexOf(serverOf(event) ?? '');
+    const common = { at, cause, type, lane, title: titleOf(event) };
+    if (event.type === 'asked' || event.type === 'settled')
+      return { ...common, operation: event.operation };
+    if (event.type === 'lost') return common;
+    if (event.type !== 'step') return { ...common, isTurn: true };
+    const before = lastSteps.get(event.server);
+    lastSteps.set(event.server, event);
+    const { role, term, lastIndex, commitIndex, guards } = event;
+    const summary = changeLabels(before, event).join(', ');
+    const isMilestone = (before?.role === 'leader') !== (role === 'leader');
+    const frame = frames.get(event.number);
     return {
-      ...happened,
-      ...(says !== '' && { says }),
-      ...(isTurn && { isTurn }),
+      ...common,
+      ...(summary !== '' && { says: summary }),
+      ...(isMilestone && { isTurn: isMilestone }),
       role,
       state: frame?.state ?? role,
       term,
@@ -61,7 +61,7 @@ export function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent
 }
 
 /** Returns the server of an event. A loss belongs to the sender. */
-function serverOf(one: TraceEvent): ServerId | undefined {
-  if (one.type === 'lost') return one.from;
-  return 'server' in one ? one.server : undefined;
+function serverOf(event: TraceEvent): ServerId | undefined {
+  if (event.type === 'lost') return event.from;
+  return 'server' in event ? event.server : undefined;
 }

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { filmCase } from '../../properties/search/filmCase.js';
 import { playForTrace } from '../../properties/search/play.js';
-import { brokenFilm, forgetful } from './pageFilms.fixture.js';
+import { brokenFilm, staleDiskSchedule } from './pageFilms.fixture.js';
 import { stateName } from './stateChanges.js';
 
 const broken = brokenFilm();
 
 describe('a film', () => {
   it('records the same run and trace as a plain simulation', () => {
-    const { run, trace, servers } = playForTrace({ schedule: forgetful, seed: 1 });
+    const { run, trace, servers } = playForTrace({ schedule: staleDiskSchedule, seed: 1 });
     expect(broken.run).toEqual(run);
     expect(broken.trace).toEqual(trace);
     expect(broken.servers).toEqual(servers);
@@ -18,8 +18,8 @@ describe('a film', () => {
     const steps = broken.trace.filter(({ type }) => type === 'step');
     for (const { number } of steps) expect(broken.frames.has(number), String(number)).toBe(true);
     expect(broken.frames.size).toBe(steps.length);
-    const won = broken.trace.find((one) => one.type === 'step' && one.role === 'leader')!;
-    const { state, changes } = broken.frames.get(won.number)!;
+    const elected = broken.trace.find((event) => event.type === 'step' && event.role === 'leader')!;
+    const { state, changes } = broken.frames.get(elected.number)!;
     expect(state).toMatch(/^leader\./u);
     expect(changes.find(([name]) => name === 'noOpIndex')).toEqual(['noOpIndex', '', '2']);
   });
@@ -33,21 +33,21 @@ describe('a film', () => {
   });
 
   it('stops at the time given by until', () => {
-    const { run, trace } = filmCase({ schedule: forgetful, seed: 1 }, { until: 300 });
+    const { run, trace } = filmCase({ schedule: staleDiskSchedule, seed: 1 }, { until: 300 });
     expect(run.virtualMs).toBe(300);
     expect(trace).toEqual(broken.trace.filter(({ at }) => at <= 300));
   });
 
   it('has the stuck operations, and linearization points for those before them', () => {
-    const load = [...forgetful.load, { at: 1_400, client: 1 }];
+    const load = [...staleDiskSchedule.load, { at: 1_400, client: 1 }];
     const { linearization, run } = filmCase(
-      { schedule: { ...forgetful, load }, seed: 1 },
+      { schedule: { ...staleDiskSchedule, load }, seed: 1 },
       { laws: [] },
     );
     expect(linearization!.verdict).toBe('violated');
     expect(linearization!.stuckAt).toEqual([10]);
-    for (const [place, at] of linearization!.moments) {
-      const { called, returned = Number.POSITIVE_INFINITY } = run.history[place]!;
+    for (const [index, at] of linearization!.moments) {
+      const { called, returned = Number.POSITIVE_INFINITY } = run.history[index]!;
       expect(at).toBeGreaterThanOrEqual(called);
       expect(at).toBeLessThanOrEqual(returned);
     }

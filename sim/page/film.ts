@@ -44,32 +44,32 @@ export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Fil
   const trace: TraceEvent[] = [];
   const frames = new Map<number, Frame>();
   const ends: { server: ServerId; at: number }[] = [];
-  const up = new Set<ServerId>();
+  const running = new Set<ServerId>();
   let simulation: Simulation<C, R> | undefined;
   const onEvent = (event: TraceEvent) => {
     // A process that is now down died just after the previous event.
     const at = trace.at(-1)?.at ?? 0;
     for (const { id, isUp } of simulation?.view() ?? []) {
-      const isAnew = event.type === 'step' && event.event === 'Restart' && event.server === id;
-      if ((isAnew || !isUp) && up.delete(id)) ends.push({ server: id, at });
+      const isRestart = event.type === 'step' && event.event === 'Restart' && event.server === id;
+      if ((isRestart || !isUp) && running.delete(id)) ends.push({ server: id, at });
     }
-    if (event.type === 'step') up.add(event.server);
+    if (event.type === 'step') running.add(event.server);
     trace.push(event);
   };
-  const laws = [witness(trace, frames), ...(options.laws ?? [])];
+  const laws = [frameRecorder(trace, frames), ...(options.laws ?? [])];
   simulation = new Simulation<C, R>({ ...options, laws, onEvent });
   const { schedule, seed = 0 } = options;
   if (until === undefined) simulation.finish();
   else simulation.runUntil(until);
   const run = simulation.result();
   const servers = simulation.view().map(({ id }) => id);
-  const checked = model && { linearization: linearizationOf(run.history, model) };
-  return { schedule, seed, servers, run, trace, frames, ends, ...checked };
+  const checkResult = model && { linearization: linearizationOf(run.history, model) };
+  return { schedule, seed, servers, run, trace, frames, ends, ...checkResult };
 }
 
 /** Returns an invariant that never fails, and records the state after each step. */
-function witness(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law {
-  const seen: NonNullable<ReturnType<Law['watch']>['step']> = (_, { before, after }) => {
+function frameRecorder(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law {
+  const recordFrame: NonNullable<ReturnType<Law['watch']>['step']> = (_, { before, after }) => {
     const changes = stateChanges(before?.context, after.context);
     frames.set(trace.at(-1)!.number, { state: stateName(after), changes });
     return undefined;
@@ -77,6 +77,6 @@ function witness(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law 
   return {
     name: 'Witness',
     sentence: 'What happens is seen.',
-    watch: () => ({ sometimes: {}, step: seen, started: seen }),
+    watch: () => ({ sometimes: {}, step: recordFrame, started: recordFrame }),
   };
 }

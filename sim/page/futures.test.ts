@@ -18,7 +18,7 @@ const schedule = { servers: 3, forMs: 600, windows: [], load: [], deviations: []
 const stateMachine = runningSum;
 
 /** Finds a seed for which the third server is elected, and the time of that election. */
-function unlucky() {
+function findFailingSeed() {
   for (let seed = 1; ; seed++) {
     const run = new Simulation<number, number>({
       schedule,
@@ -32,25 +32,25 @@ function unlucky() {
 }
 
 describe('forks of a failing run', () => {
-  const { seed, until } = unlucky();
+  const { seed, until } = findFailingSeed();
   const options = { schedule, seed, stateMachine, laws: [neverThird] };
 
   it('fail only sometimes from the start, and more often just before the end', () => {
-    const all = [...futuresOf(options, { of: 8, moments: 10, until })];
-    const { moments } = all.at(-1)!;
+    const progress = [...futuresOf(options, { of: 8, moments: 10, until })];
+    const { moments } = progress.at(-1)!;
     expect(moments).toHaveLength(10);
     expect(moments[0]!.broken).toBeGreaterThan(0);
     expect(moments[0]!.broken).toBeLessThan(8);
     expect(moments.at(-1)!.at).toBeLessThan(until);
     const [early, late] = [moments.slice(0, 3), moments.slice(-1)].map(
-      (part) => part.reduce((sum, { broken }) => sum + broken, 0) / part.length,
+      (points) => points.reduce((sum, { broken }) => sum + broken, 0) / points.length,
     );
     expect(late).toBeGreaterThan(early!);
   });
 
   it('are deterministic', () => {
-    const [one, other] = [1, 2].map(() => [...futuresOf(options, { of: 3, moments: 4, until })]);
-    expect(one).toEqual(other);
+    const [first, second] = [1, 2].map(() => [...futuresOf(options, { of: 3, moments: 4, until })]);
+    expect(first).toEqual(second);
   });
 });
 
@@ -76,8 +76,8 @@ describe('a fork with its own future', () => {
   it('keeps its future when it is forked again', () => {
     const fork = run.fork({ future: 7 });
     fork.runUntil(fork.nowMs + 100);
-    const again = fork.fork();
-    expect(again.result()).toEqual(fork.result());
-    expect(digestOf(again)).toBe(digestOf(fork));
+    const secondFork = fork.fork();
+    expect(secondFork.result()).toEqual(fork.result());
+    expect(digestOf(secondFork)).toBe(digestOf(fork));
   });
 });

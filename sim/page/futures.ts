@@ -32,21 +32,21 @@ export interface FuturesOptions {
  */
 export function* futuresOf<C, R>(
   options: SimulationOptions<C, R>,
-  { of, moments = 60, until }: FuturesOptions,
+  { of: forkCount, moments = 60, until }: FuturesOptions,
 ): Generator<Futures, Futures, void> {
-  const tried: { at: number; broken: number }[] = [];
+  const results: { at: number; broken: number }[] = [];
   const run = new Simulation<C, R>(options);
-  for (let moment = 0; moment < moments; moment++) {
-    const at = (until * moment) / moments;
+  for (let point = 0; point < moments; point++) {
+    const at = (until * point) / moments;
     run.runUntil(at);
-    let broken = 0;
-    for (let future = 1; future <= of; future++) {
-      const fork = run.fork({ future: moment * of + future });
+    let failedCount = 0;
+    for (let future = 1; future <= forkCount; future++) {
+      const fork = run.fork({ future: point * forkCount + future });
       fork.finish();
-      if (fork.isBroken) broken++;
+      if (fork.isBroken) failedCount++;
     }
-    tried.push({ at, broken });
-    yield { of, moments: tried };
+    results.push({ at, broken: failedCount });
+    yield { of: forkCount, moments: results };
   }
-  return { of, moments: tried };
+  return { of: forkCount, moments: results };
 }

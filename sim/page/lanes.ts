@@ -4,7 +4,7 @@ import type { StepEvent } from '../trace.js';
 import type { Film } from './film.js';
 
 /** A period in which a server had one role and term. */
-export interface Span {
+export interface RoleSpan {
   readonly from: number;
   readonly to: number;
   readonly role: string;
@@ -21,31 +21,31 @@ export interface LogPoint {
 export interface Lane {
   readonly id: ServerId;
   /** In time order. The server was down during any gaps. */
-  readonly spans: readonly Span[];
+  readonly spans: readonly RoleSpan[];
   readonly log: readonly LogPoint[];
 }
 
 export function lanesOf({ servers, trace, ends, run }: Film): Lane[] {
-  const steps = trace.filter((one): one is StepEvent => one.type === 'step');
+  const steps = trace.filter((event): event is StepEvent => event.type === 'step');
   return servers.map((id) => {
-    const own = steps.filter(({ server }) => server === id);
-    const endsOfIt = ends.filter(({ server }) => server === id).map(({ at }) => at);
-    return { id, spans: spansOf(own, endsOfIt, run.virtualMs), log: logOf(own) };
+    const ownSteps = steps.filter(({ server }) => server === id);
+    const deathTimes = ends.filter(({ server }) => server === id).map(({ at }) => at);
+    return { id, spans: spansOf(ownSteps, deathTimes, run.virtualMs), log: logOf(ownSteps) };
   });
 }
 
-function spansOf(steps: readonly StepEvent[], ends: readonly number[], endMs: number): Span[] {
-  const changes = steps.filter((step, place) => {
-    const before = steps[place - 1];
+function spansOf(steps: readonly StepEvent[], ends: readonly number[], endMs: number): RoleSpan[] {
+  const changes = steps.filter((step, index) => {
+    const before = steps[index - 1];
     const isSame = before?.role === step.role && before.term === step.term;
     return !isSame || step.event === 'Restart';
   });
-  return changes.map(({ at, role, term }, place) => {
-    const next = changes[place + 1];
+  return changes.map(({ at, role, term }, index) => {
+    const next = changes[index + 1];
     const until = next?.at ?? endMs;
-    const goneAt = ends.find((end) => end >= at && end < until);
+    const diedAt = ends.find((end) => end >= at && end < until);
     // If no end of the process was recorded, the span lasts until the next one.
-    return { from: at, to: goneAt ?? until, role, term };
+    return { from: at, to: diedAt ?? until, role, term };
   });
 }
 

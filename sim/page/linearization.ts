@@ -23,34 +23,37 @@ export function linearizationOf(
   model: Model<any, any, any>,
 ): Linearization {
   // A query without a result cannot affect the verdict.
-  const places = [...history.keys()].filter(
-    (place) => history[place]!.kind === 'command' || isDone(history[place]! as never),
+  const indexes = [...history.keys()].filter(
+    (index) => history[index]!.kind === 'command' || isDone(history[index]! as never),
   );
-  const telling = places.map((place) => history[place]!);
-  const verdict = checkLinearizable(telling as never[], model, { states: statesMax });
+  const relevant = indexes.map((index) => history[index]!);
+  const verdict = checkLinearizable(relevant as never[], model, { states: statesMax });
   if (verdict.verdict === 'undecided') {
     return { verdict: 'undecided', moments: new Map(), stuckAt: [] };
   }
   const order = verdict.verdict === 'violated' ? verdict.longest : verdict.order;
-  const moments = momentsOf(
+  const moments = linearizationPointsOf(
     history,
-    order.map((one) => places[one]!),
+    order.map((position) => indexes[position]!),
   );
   if (verdict.verdict === 'linearizable') return { verdict: 'linearizable', moments, stuckAt: [] };
   const { explanation } = verdict;
-  const stuckAt = verdict.stuckAt.map((one) => places[one]!);
+  const stuckAt = verdict.stuckAt.map((position) => indexes[position]!);
   return { verdict: 'violated', moments, stuckAt, explanation };
 }
 
 /**
  * Places each operation at the earliest time that the order allows, which is not after its return.
  */
-function momentsOf(history: readonly Operation[], order: readonly number[]): Map<number, number> {
+function linearizationPointsOf(
+  history: readonly Operation[],
+  order: readonly number[],
+): Map<number, number> {
   let at = Number.NEGATIVE_INFINITY;
   return new Map(
-    order.map((place) => {
-      at = Math.max(at, history[place]!.called);
-      return [place, at];
+    order.map((index) => {
+      at = Math.max(at, history[index]!.called);
+      return [index, at];
     }),
   );
 }

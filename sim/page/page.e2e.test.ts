@@ -19,7 +19,7 @@ if (isWithoutBrowser) {
   );
 }
 /** Options for polling asynchronous effects in the browser. */
-const patiently = { timeout: patienceMs };
+const pollOptions = { timeout: patienceMs };
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-page-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -27,14 +27,14 @@ describe('the browser code', () => {
   it('passes the type check', () => {
     const root = fileURLToPath(new URL('../..', import.meta.url));
     const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
-    const words = [compiler, '-p', 'sim/page/browser'];
-    const { stdout, status } = spawnSync(process.execPath, words, { cwd: root, encoding: 'utf8' });
+    const args = [compiler, '-p', 'sim/page/browser'];
+    const { stdout, status } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
     expect([stdout, status]).toEqual(['', 0]);
   });
 });
 
 /** Browser script: redraws, and returns the texts that overflow the right edge of the canvas. */
-const cutWords = `new Promise((resolve) => {
+const findClippedTexts = `new Promise((resolve) => {
   const cut = [];
   const { prototype } = CanvasRenderingContext2D;
   const fillText = prototype.fillText;
@@ -48,7 +48,7 @@ const cutWords = `new Promise((resolve) => {
 })`;
 
 /** Browser script: pans for 20 frames, and returns the mean number of canvas calls per frame. */
-const panning = `new Promise((resolve) => {
+const measurePanning = `new Promise((resolve) => {
   let [calls, frames] = [0, 0];
   const { prototype } = CanvasRenderingContext2D;
   for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
@@ -72,27 +72,30 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   const futures = { of: 4, moments: [0, 1, 2, 3].map((n) => ({ at: n * 300, broken: n })) };
   let browser: Browser;
   /** The page of the failing run, shared by tests that need no special browser options. */
-  let broken: Page;
+  let failurePage: Page;
   /** All network requests, console messages and errors of the pages. */
-  const faults: string[] = [];
+  const problems: string[] = [];
 
   beforeAll(async () => {
     writeFileSync(path.join(folder, 'broken.html'), toHtml(brokenFilm(), { command, futures }));
     writeFileSync(path.join(folder, 'big.html'), toHtml(eventfulFilm()));
     browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
-    broken = await opened('broken.html');
+    failurePage = await openPage('broken.html');
   });
   afterAll(async () => {
     await browser?.close();
   });
 
-  async function opened(name: string, look: Parameters<Browser['newPage']>[0] = {}): Promise<Page> {
-    const page = await browser.newPage({ viewport: { width: 1_300, height: 850 }, ...look });
+  async function openPage(
+    name: string,
+    pageOptions: Parameters<Browser['newPage']>[0] = {},
+  ): Promise<Page> {
+    const page = await browser.newPage({ viewport: { width: 1_300, height: 850 }, ...pageOptions });
     page.setDefaultTimeout(patienceMs);
-    page.on('pageerror', (error) => faults.push(String(error)));
-    page.on('console', (message) => faults.push(message.text()));
+    page.on('pageerror', (error) => problems.push(String(error)));
+    page.on('console', (message) => problems.push(message.text()));
     page.on('request', (request) => {
-      if (!/^(?:file|data):/u.test(request.url())) faults.push(request.url());
+      if (!/^(?:file|data):/u.test(request.url())) problems.push(request.url());
     });
     const [file, hash = ''] = name.split('#');
     const url = pathToFileURL(path.join(folder, file!)).href;
@@ -100,14 +103,14 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     return page;
   }
 
-  const valueOf = async (page: Page) =>
+  const cursorOf = async (page: Page) =>
     Number(await page.getByRole('slider').getAttribute('aria-valuenow'));
   const panelOf = (page: Page) => page.getByRole('complementary');
-  const picture = (page: Page, name: string) =>
+  const screenshot = (page: Page, name: string) =>
     page.screenshot({ path: path.join(process.env['SCREENSHOTS'] ?? folder, `${name}.png`) });
 
   it('starts with the violated invariant, the detail and the replay command', async () => {
-    const page = broken;
+    const page = failurePage;
     await page.keyboard.press('b');
     expect(await page.getByRole('heading', { level: 1 }).textContent()).toBe(
       'Leader Completeness is violated',
@@ -115,38 +118,38 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(await page.getByRole('banner').textContent()).toContain('without entry');
     expect(await page.getByText(command).isVisible()).toBe(true);
     expect(await panelOf(page).textContent()).toContain('LEADS');
-    await picture(page, 'broken-light');
+    await screenshot(page, 'broken-light');
   });
 
   it('copies the command and the schedule', async () => {
-    const page = await opened('broken.html', {
+    const page = await openPage('broken.html', {
       permissions: ['clipboard-read', 'clipboard-write'],
     });
-    const pasted = () => page.evaluate<string>('navigator.clipboard.readText()');
+    const clipboardText = () => page.evaluate<string>('navigator.clipboard.readText()');
     await page.getByRole('button', { name: 'Copy', exact: true }).click();
-    await expect.poll(pasted, patiently).toBe(command);
+    await expect.poll(clipboardText, pollOptions).toBe(command);
     await page.getByText('Schedule', { exact: true }).click();
     await page.getByRole('button', { name: 'Copy the schedule' }).click();
     await expect
-      .poll(async () => JSON.parse(await pasted()), patiently)
+      .poll(async () => JSON.parse(await clipboardText()), pollOptions)
       .toMatchObject({ servers: 3, seed: 1 });
     await page.close();
   });
 
   it('navigates with keys: by event, by server, by milestone and to causes', async () => {
-    const page = broken;
+    const page = failurePage;
     await page.keyboard.press('b');
-    const last = await valueOf(page);
+    const last = await cursorOf(page);
     await page.keyboard.press('ArrowLeft');
-    expect(await valueOf(page)).toBe(last - 1);
+    expect(await cursorOf(page)).toBe(last - 1);
     await page.keyboard.press('b');
-    expect(await valueOf(page)).toBe(last);
+    expect(await cursorOf(page)).toBe(last);
     await page.keyboard.press('c');
-    const cause = await valueOf(page);
+    const cause = await cursorOf(page);
     expect(cause).toBeLessThan(last);
     expect(await panelOf(page).textContent()).toContain(`event ${cause} of`);
     await page.keyboard.press('Home');
-    expect(await valueOf(page)).toBe(1);
+    expect(await cursorOf(page)).toBe(1);
     await page.keyboard.press('Shift+ArrowRight');
     expect(await panelOf(page).textContent()).toContain('LEADS');
     expect(await page.locator('.state.active').allTextContents()).toContain('establishing');
@@ -159,17 +162,17 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   });
 
   it('opens and closes the list of keys', async () => {
-    const page = broken;
+    const page = failurePage;
     await page.keyboard.press('b');
     await page.keyboard.press('?');
     expect(await page.getByRole('dialog').isVisible()).toBe(true);
-    await picture(page, 'keys');
+    await screenshot(page, 'keys');
     await page.keyboard.press('Escape');
     expect(await page.getByRole('dialog').isVisible()).toBe(false);
   });
 
   it('searches', async () => {
-    const page = broken;
+    const page = failurePage;
     await page.keyboard.press('b');
     await page.keyboard.press('/');
     await page.keyboard.type('leads s3');
@@ -181,76 +184,76 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
   });
 
   it('opens at the event that a link names', async () => {
-    const page = await opened('big.html#t=5000');
+    const page = await openPage('big.html#t=5000');
     const link = panelOf(page).getByRole('link');
-    const number = await valueOf(page);
+    const number = await cursorOf(page);
     const href = await link.getAttribute('href');
     const [, at] = /^#t=([\d.]+)&event=(\d+)$/u.exec(href!)!;
     expect(Number(at)).toBeLessThanOrEqual(5_000);
     expect(Number(at)).toBeGreaterThan(4_900);
     await page.keyboard.press('End');
     await page.evaluate(`location.hash = ${JSON.stringify(href)}`);
-    await expect.poll(() => valueOf(page), patiently).toBe(number);
+    await expect.poll(() => cursorOf(page), pollOptions).toBe(number);
     await page.close();
   });
 
   it('moves the cursor to a clicked event', async () => {
-    const page = broken;
+    const page = failurePage;
     await page.keyboard.press('b');
     const box = (await page.getByRole('slider').boundingBox())!;
     const [x, y] = [box.x + box.width / 2, box.y + 110];
     await page.mouse.click(x, y);
-    const before = await valueOf(page);
+    const before = await cursorOf(page);
     await page.mouse.wheel(0, -600);
     await page.mouse.click(x + 200, y);
-    expect(await valueOf(page)).not.toBe(before);
+    expect(await cursorOf(page)).not.toBe(before);
     await page.mouse.move(x + 200, y);
-    await picture(page, 'pointer');
+    await screenshot(page, 'pointer');
   });
 
   it('follows the preferred colour scheme, and toggles it on request', async () => {
-    const page = await opened('broken.html', { colorScheme: 'dark' });
-    const paper = () =>
+    const page = await openPage('broken.html', { colorScheme: 'dark' });
+    const backgroundColour = () =>
       page.evaluate<string>('getComputedStyle(document.documentElement).backgroundColor');
-    const dark = await paper();
-    await picture(page, 'broken-dark');
+    const dark = await backgroundColour();
+    await screenshot(page, 'broken-dark');
     await page.keyboard.press('t');
-    const light = await paper();
+    const light = await backgroundColour();
     expect([dark, light]).toEqual(['rgb(13, 17, 23)', 'rgb(255, 255, 255)']);
     await page.close();
   });
 
   it('fits on a phone', async () => {
-    const page = await opened('broken.html', { viewport: { width: 390, height: 800 } });
+    const page = await openPage('broken.html', { viewport: { width: 390, height: 800 } });
     const width = await page.evaluate<number>('document.documentElement.scrollWidth');
     expect(width).toBeLessThanOrEqual(390);
-    expect(await page.evaluate(cutWords)).toEqual([]);
-    await picture(page, 'telephone');
+    expect(await page.evaluate(findClippedTexts)).toEqual([]);
+    await screenshot(page, 'telephone');
     await page.close();
   });
 
   it('grows with the screen', async () => {
-    const page = await opened('broken.html', { viewport: { width: 1_300, height: 600 } });
+    const page = await openPage('broken.html', { viewport: { width: 1_300, height: 600 } });
     const heightOf = async () => (await page.getByRole('slider').boundingBox())!.height;
     const before = await heightOf();
     await page.setViewportSize({ width: 1_900, height: 1_300 });
-    await expect.poll(heightOf, patiently).toBeGreaterThan(before * 1.3);
-    await picture(page, 'wide');
+    await expect.poll(heightOf, pollOptions).toBeGreaterThan(before * 1.3);
+    await screenshot(page, 'wide');
     await page.close();
   });
 
   it('pans over thousands of events with fewer than two canvas calls for each', async () => {
-    const page = await opened('big.html');
+    const page = await openPage('big.html');
     const events = Number(await page.getByRole('slider').getAttribute('aria-valuemax'));
     expect(events).toBeGreaterThan(5_000);
-    await picture(page, 'big');
-    const strokes = await page.evaluate<number>(panning);
+    await screenshot(page, 'big');
+    const callsPerFrame = await page.evaluate<number>(measurePanning);
     await page.close();
-    expect(strokes).toBeGreaterThan(0);
-    expect(strokes).toBeLessThan(2 * events);
+    expect(callsPerFrame).toBeGreaterThan(0);
+    expect(callsPerFrame).toBeLessThan(2 * events);
   });
 
   it('made no network requests, and logged no errors', () => {
-    expect(faults).toEqual([]);
+    expect(problems).toEqual([]);
   });
 });

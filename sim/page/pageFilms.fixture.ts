@@ -6,15 +6,15 @@ import type { Film } from './film.js';
 
 /** A run in which a server loses acknowledged entries, so that the next leader lacks one. */
 export function brokenFilm(): Film {
-  return filmCase({ schedule: forgetful, seed: 1 });
+  return filmCase({ schedule: staleDiskSchedule, seed: 1 });
 }
 
 /** A run of about 10,000 events with many faults and no violation, optionally cut at `until`. */
 export function eventfulFilm(until?: number): Film {
-  return filmCase({ schedule: eventful, seed: 3 }, { until });
+  return filmCase({ schedule: eventfulSchedule, seed: 3 }, { until });
 }
 
-export const forgetful: Schedule<number> = {
+export const staleDiskSchedule: Schedule<number> = {
   servers: 3,
   forMs: 3_000,
   windows: [
@@ -26,20 +26,20 @@ export const forgetful: Schedule<number> = {
   deviations: [],
 };
 
-const troubles: readonly Fault[] = [
+const recurringFaults: readonly Fault[] = [
   { kind: 'isolate', server: 'leader' },
   { kind: 'crash', server: 1 },
   { kind: 'loss', percent: 20 },
   { kind: 'partition', side: [0, 1] },
 ];
 
-const eventful: Schedule<number> = {
+const eventfulSchedule: Schedule<number> = {
   servers: 5,
   forMs: 27_000,
   windows: Array.from({ length: 32 }, (_, n) => ({
     at: 500 + n * 640,
     dur: 300,
-    fault: troubles[n % troubles.length]!,
+    fault: recurringFaults[n % recurringFaults.length]!,
   })),
   load: Array.from({ length: 400 }, (_, n) => ({
     at: 400 + 50 * n,

@@ -5,7 +5,7 @@ import { pageRun } from './pageRun.js';
 
 const step = { type: 'step', role: 'follower', term: 1, lastIndex: 0, commitIndex: 0 } as const;
 const fault = { kind: 'isolate', server: 'leader' } as const;
-const asked = { type: 'asked', client: 5, operation: 0, input: 7 } as const;
+const request = { type: 'asked', client: 5, operation: 0, input: 7 } as const;
 
 /** Two servers. s2 is elected, isolated and killed, and one of its messages is lost. */
 const trace: readonly TraceEvent[] = [
@@ -32,7 +32,7 @@ const trace: readonly TraceEvent[] = [
     role: 'leader',
     lastIndex: 1,
   },
-  { number: 6, cause: 0, at: 110, ...asked },
+  { number: 6, cause: 0, at: 110, ...request },
   { number: 7, cause: 0, at: 120, type: 'fault', count: 1, fault, server: 's2' },
   {
     number: 8,
@@ -161,7 +161,7 @@ describe('a run on a page', () => {
   });
 
   it('rejects an incomplete trace', () => {
-    const part = { ...film, trace: trace.slice(1) };
-    expect(() => pageRun(part)).toThrow('event 1 is missing from the trace');
+    const incomplete = { ...film, trace: trace.slice(1) };
+    expect(() => pageRun(incomplete)).toThrow('event 1 is missing from the trace');
   });
 });

@@ -54,7 +54,7 @@ export interface PageOptions {
 
 export function pageRun(film: Film, { command, futures }: PageOptions = {}): PageRun {
   const { run, seed, schedule, servers, linearization } = film;
-  const trace = withoutGaps(film.trace);
+  const trace = requireComplete(film.trace);
   const [violation] = run.violations;
   return {
     version: 1,
@@ -79,8 +79,10 @@ export function pageRun(film: Film, { command, futures }: PageOptions = {}): Pag
 }
 
 /** Returns the trace. Throws unless its events are numbered consecutively from 1. */
-function withoutGaps(trace: readonly TraceEvent[]): readonly TraceEvent[] {
-  const wrong = trace.findIndex(({ number }, place) => number !== place + 1);
-  if (wrong < 0) return trace;
-  throw new RangeError(`event ${wrong + 1} is missing from the trace; the whole trace is required`);
+function requireComplete(trace: readonly TraceEvent[]): readonly TraceEvent[] {
+  const gapIndex = trace.findIndex(({ number }, index) => number !== index + 1);
+  if (gapIndex < 0) return trace;
+  throw new RangeError(
+    `event ${gapIndex + 1} is missing from the trace; the whole trace is required`,
+  );
 }

@@ -1,6 +1,6 @@
 /** The light and dark colours of run pages and diagrams, by purpose. */
 
-export type Palette = Readonly<Record<ColourName, string>>;
+export type RunPalette = Readonly<Record<ColourName, string>>;
 
 export type ColourName =
   | 'paper'
@@ -25,7 +25,7 @@ export type ColourName =
   | 'unknown'
   | 'notDone';
 
-export const light: Palette = {
+export const lightPalette: RunPalette = {
   paper: '#ffffff',
   panel: '#f6f8fb',
   ink: '#1e2633',
@@ -49,7 +49,7 @@ export const light: Palette = {
   notDone: '#a3b0c2',
 };
 
-export const dark: Palette = {
+export const darkPalette: RunPalette = {
   paper: '#0d1117',
   panel: '#161b22',
   ink: '#e6ecf3',
@@ -74,7 +74,7 @@ export const dark: Palette = {
 };
 
 /** Formats a palette as CSS custom properties: `--paper:#ffffff;...`. */
-export function customProperties(palette: Palette): string {
+export function customProperties(palette: RunPalette): string {
   return Object.entries(palette)
     .map(([name, colour]) => `--${name}:${colour};`)
     .join('');

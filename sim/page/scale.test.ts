@@ -15,8 +15,8 @@ describe('a scale', () => {
       { x: 250, label: '200 ms' },
       { x: 450, label: '300 ms' },
     ]);
-    const near = new Scale({ from: 0.1, to: 0.35, left: 0, right: 500 });
-    expect(near.ticks().map(({ label }) => label)).toEqual(['0.1 ms', '0.2 ms', '0.3 ms']);
+    const zoomed = new Scale({ from: 0.1, to: 0.35, left: 0, right: 500 });
+    expect(zoomed.ticks().map(({ label }) => label)).toEqual(['0.1 ms', '0.2 ms', '0.3 ms']);
   });
 });
 

@@ -27,9 +27,9 @@ export class Scale {
 
   /** Returns the x of a time, rounded to 0.1 px and clamped to the range. */
   x(ms: number): number {
-    const inside = Math.min(Math.max(ms, this.from), this.to);
-    const part = (inside - this.from) / (this.to - this.from);
-    return Math.round((this.left + part * (this.right - this.left)) * 10) / 10;
+    const clamped = Math.min(Math.max(ms, this.from), this.to);
+    const fraction = (clamped - this.from) / (this.to - this.from);
+    return Math.round((this.left + fraction * (this.right - this.left)) * 10) / 10;
   }
 
   /** Whether any part of a time range is visible. */
@@ -39,7 +39,7 @@ export class Scale {
 
   /** Returns the ticks of the axis, at round times. */
   ticks(): { readonly x: number; readonly label: string }[] {
-    const step = roundMs(((this.to - this.from) * tickPx) / (this.right - this.left));
+    const step = roundUpStep(((this.to - this.from) * tickPx) / (this.right - this.left));
     const ticks: { x: number; label: string }[] = [];
     for (let ms = Math.ceil(this.from / step) * step; ms <= this.to; ms += step) {
       ticks.push({ x: this.x(ms), label: `${Math.round(ms * 1_000) / 1_000} ms` });
@@ -49,8 +49,8 @@ export class Scale {
 }
 
 /** Rounds up to the next of 1, 2, 5, 10, 20, ... */
-function roundMs(least: number): number {
+function roundUpStep(minimum: number): number {
   let unit = 0.001;
-  while (unit * 10 < least) unit *= 10;
-  return unit * ([1, 2, 5].find((times) => unit * times >= least) ?? 10);
+  while (unit * 10 < minimum) unit *= 10;
+  return unit * ([1, 2, 5].find((factor) => unit * factor >= minimum) ?? 10);
 }

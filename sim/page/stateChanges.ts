@@ -6,10 +6,10 @@ import type { ServerSnapshot } from '../../machines/server.js';
 /** A field with its values before and after a step. An absent value is an empty string. */
 export type StateChange = readonly [name: string, before: string, after: string];
 
-type Known = Readonly<Record<string, string>>;
+type FieldTexts = Readonly<Record<string, string>>;
 
 /** Fields that are not shown: constants, write counters and timestamps. */
-const silent: ReadonlySet<string> = new Set<keyof ServerContext>([
+const hiddenFields: ReadonlySet<string> = new Set<keyof ServerContext>([
   'id',
   'settings',
   'writeNumber',
@@ -18,7 +18,7 @@ const silent: ReadonlySet<string> = new Set<keyof ServerContext>([
 ]);
 
 /** Maximum length of a displayed value. */
-const shownMax = 160;
+const valueLengthMax = 160;
 
 /** Returns the path of the active state, such as `leader.serving`. */
 export function stateName({ value }: Pick<ServerSnapshot, 'value'>): string {
@@ -39,18 +39,21 @@ export function stateChanges(
 ): readonly StateChange[] {
   const changes: StateChange[] = [];
   for (const name of Object.keys(after) as (keyof ServerContext)[]) {
-    if (silent.has(name) || before?.[name] === after[name]) continue;
-    const [old, now] = [before === undefined ? {} : partsOf(name, before), partsOf(name, after)];
-    for (const part of new Set([...Object.keys(old), ...Object.keys(now)])) {
-      const [was = '', is = ''] = [old[part], now[part]];
-      if (was !== is) changes.push([part, was, is]);
+    if (hiddenFields.has(name) || before?.[name] === after[name]) continue;
+    const [oldFields, newFields] = [
+      before === undefined ? {} : fieldTextsOf(name, before),
+      fieldTextsOf(name, after),
+    ];
+    for (const field of new Set([...Object.keys(oldFields), ...Object.keys(newFields)])) {
+      const [oldText = '', newText = ''] = [oldFields[field], newFields[field]];
+      if (oldText !== newText) changes.push([field, oldText, newText]);
     }
   }
   return changes;
 }
 
 /** Formats one field of the context as one or more named values. */
-function partsOf(name: keyof ServerContext, context: ServerContext): Known {
+function fieldTextsOf(name: keyof ServerContext, context: ServerContext): FieldTexts {
   switch (name) {
     case 'log': {
       const { firstIndex, lastIndex, lastTerm, length } = context.log;
@@ -62,13 +65,13 @@ function partsOf(name: keyof ServerContext, context: ServerContext): Known {
     case 'configuration':
       return { configuration: context.configuration.members.map(({ id }) => id).join(', ') };
     case 'leadership':
-      return leadershipParts(context);
+      return leadershipTexts(context);
     default:
-      return { [name]: words(context[name]) };
+      return { [name]: formatValue(context[name]) };
   }
 }
 
-function leadershipParts({ leadership }: ServerContext): Known {
+function leadershipTexts({ leadership }: ServerContext): FieldTexts {
   if (leadership === undefined) return {};
   const { noOpIndex, durableIndex, progress, reads, transfer } = leadership;
   const parts: Record<string, string> = {
@@ -77,20 +80,20 @@ function leadershipParts({ leadership }: ServerContext): Known {
   };
   if (reads.length > 0) parts['reads'] = `${reads.length} waiting`;
   if (transfer !== undefined) parts['transfer'] = `to ${transfer.to}`;
-  for (const [id, one] of Object.entries(progress)) parts[`of ${id}`] = progressWords(one);
+  for (const [id, follower] of Object.entries(progress)) parts[`of ${id}`] = progressText(follower);
   return parts;
 }
 
-function progressWords({ state, matchIndex, nextIndex }: Progress): string {
+function progressText({ state, matchIndex, nextIndex }: Progress): string {
   return `${state}, matchIndex ${matchIndex}, nextIndex ${nextIndex}`;
 }
 
-function words(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === undefined) return '';
   if (typeof value === 'string' || typeof value === 'number') return String(value);
-  if (Array.isArray(value) && value.every((one) => typeof one === 'string')) {
+  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) {
     return value.length === 0 ? 'none' : value.join(', ');
   }
   const text = JSON.stringify(value) ?? '';
-  return text.length <= shownMax ? text : `${text.slice(0, shownMax)}...`;
+  return text.length <= valueLengthMax ? text : `${text.slice(0, valueLengthMax)}...`;
 }

@@ -1,5 +1,5 @@
 /** The style sheet that is embedded in the diagram of a run, with the colours of both themes. */
-import { dark, light, type Palette } from './palette.js';
+import { darkPalette, lightPalette, type RunPalette } from './palette.js';
 
 const fonts = "font-family:-apple-system,'Segoe UI',Helvetica,Arial,'DejaVu Sans',sans-serif";
 
@@ -18,14 +18,15 @@ export function svgStyle(): string {
     '.fault{fill-opacity:.13}',
     '.line{fill:none;stroke-width:1.5}',
   ].join('');
-  return `${shapes}${colours(light)}@media(prefers-color-scheme:dark){${colours(dark)}}`;
+  const [light, dark] = [colourRules(lightPalette), colourRules(darkPalette)];
+  return `${shapes}${light}@media(prefers-color-scheme:dark){${dark}}`;
 }
 
-function colours(palette: Palette): string {
-  const of = (...names: (keyof Palette)[]) => names;
-  const roles = of('follower', 'preCandidate', 'candidate', 'leader');
-  const fills = of('paper', 'log', 'committed', 'fault', 'done', 'unknown', 'notDone');
-  const strokes = of('election', 'entries', 'snapshot', 'lost');
+function colourRules(palette: RunPalette): string {
+  const colourNames = (...names: (keyof RunPalette)[]) => names;
+  const roles = colourNames('follower', 'preCandidate', 'candidate', 'leader');
+  const fills = colourNames('paper', 'log', 'committed', 'fault', 'done', 'unknown', 'notDone');
+  const strokes = colourNames('election', 'entries', 'snapshot', 'lost');
   return [
     `text{fill:${palette.ink}}`,
     `.sentence,.small{fill:${palette.muted}}`,

@@ -8,19 +8,19 @@ const escapes: Readonly<Record<string, string>> = {
 };
 
 /** Escapes text for element content or a quoted attribute. */
-export function text(said: string): string {
-  return said.replaceAll(/[&<>"]/gu, (character) => escapes[character]!);
+export function text(content: string): string {
+  return content.replaceAll(/[&<>"]/gu, (character) => escapes[character]!);
 }
 
 /** Returns a generous estimate of the width of text in a 12 px font, in px. */
-export function textWidth(said: string): number {
-  return said.length * 6.6;
+export function textWidth(content: string): number {
+  return content.length * 6.6;
 }
 
 /** Wraps text at spaces into lines of at most `width` px. */
-export function wrapped(said: string, width: number): readonly string[] {
+export function wrapText(content: string, width: number): readonly string[] {
   const lines = [''];
-  for (const word of said.split(' ')) {
+  for (const word of content.split(' ')) {
     const longer = `${lines.at(-1)!} ${word}`.trim();
     if (textWidth(longer) <= width) lines[lines.length - 1] = longer;
     else lines.push(word);

@@ -6,7 +6,7 @@ import { toHtml } from './toHtml.js';
 const broken = brokenFilm();
 const page = toHtml(broken, { command: 'npx raftchart replay a&b.json' });
 
-function runIn(html: string): PageRun {
+function embeddedRun(html: string): PageRun {
   const [, json] = /<script type="application\/json" id="run">(.*?)<\/script>/su.exec(html)!;
   return JSON.parse(json!);
 }
@@ -14,16 +14,10 @@ function runIn(html: string): PageRun {
 describe('the page of a run', () => {
   it('starts with the violated invariant, its statement and the detail', () => {
     const [violation] = broken.run.violations;
-    const places = [
-      '<h1',
-      violation!.sentence,
-      violation!.detail,
-      'replay a&amp;b.json',
-      '<canvas',
-    ];
-    const found = places.map((part) => page.indexOf(part));
-    expect(found).toEqual([...found].sort((a, b) => a - b));
-    expect(found[0]).toBeGreaterThan(0);
+    const parts = ['<h1', violation!.sentence, violation!.detail, 'replay a&amp;b.json', '<canvas'];
+    const offsets = parts.map((part) => page.indexOf(part));
+    expect(offsets).toEqual([...offsets].sort((a, b) => a - b));
+    expect(offsets[0]).toBeGreaterThan(0);
     expect(page).toContain(`<h1 class="broken">${violation!.law} is violated</h1>`);
   });
 
@@ -34,7 +28,7 @@ describe('the page of a run', () => {
   });
 
   it('embeds all events', () => {
-    const run = runIn(page);
+    const run = embeddedRun(page);
     expect(run.events).toHaveLength(broken.trace.length);
     expect(run.violation).toEqual(broken.run.violations[0]);
   });
@@ -54,6 +48,6 @@ describe('the page of a run', () => {
     expect(html).not.toContain('<img');
     expect(html).not.toContain('<!--');
     expect(html.match(/<\/script>/gu)).toHaveLength(2);
-    expect(runIn(html).violation).toEqual(violation);
+    expect(embeddedRun(html).violation).toEqual(violation);
   });
 });

@@ -5,7 +5,7 @@
 import type { Film } from './film.js';
 import { pageScript, pageStyle } from './pageParts.js';
 import { type PageOptions, type PageRun, pageRun } from './pageRun.js';
-import { customProperties, dark, light } from './palette.js';
+import { customProperties, darkPalette, lightPalette } from './palette.js';
 import { text } from './svgText.js';
 
 /** Returns the HTML page of a run. */
@@ -19,13 +19,13 @@ export function toHtml(film: Film, options: PageOptions = {}): string {
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     // Keeps browsers from requesting a favicon.
     '<link rel="icon" href="data:,">',
-    `<title>${text(verdict(run))} - raftchart</title>`,
-    `<style>\n${themes()}\n${pageStyle}</style>`,
+    `<title>${text(verdictText(run))} - raftchart</title>`,
+    `<style>\n${themeStyles()}\n${pageStyle}</style>`,
     '</head>',
     '<body>',
     ...header(run),
-    ...tools(run),
-    ...stage(run),
+    ...toolbar(run),
+    ...timeline(run),
     ...keyTable(),
     `<script type="application/json" id="run">${scriptText(JSON.stringify(run))}</script>`,
     `<script type="module">\n${pageScript}</script>`,
@@ -41,38 +41,41 @@ function scriptText(json: string): string {
 }
 
 /** Follows the system's colour scheme, unless the theme button overrides it. */
-function themes(): string {
-  const [onLight, onDark] = [customProperties(light), customProperties(dark)];
+function themeStyles(): string {
+  const [lightProperties, darkProperties] = [
+    customProperties(lightPalette),
+    customProperties(darkPalette),
+  ];
   return [
-    `:root{color-scheme:light;${onLight}}`,
+    `:root{color-scheme:light;${lightProperties}}`,
     '@media (prefers-color-scheme:dark){',
-    `:root:not([data-theme=light]){color-scheme:dark;${onDark}}`,
+    `:root:not([data-theme=light]){color-scheme:dark;${darkProperties}}`,
     '}',
-    `:root[data-theme=dark]{color-scheme:dark;${onDark}}`,
+    `:root[data-theme=dark]{color-scheme:dark;${darkProperties}}`,
   ].join('\n');
 }
 
-function verdict({ violation }: PageRun): string {
+function verdictText({ violation }: PageRun): string {
   return violation === undefined ? 'All invariants held' : `${violation.law} is violated`;
 }
 
 function header(run: PageRun): string[] {
   const { violation, command, schedule, explanation } = run;
   const kind = violation === undefined ? 'held' : 'broken';
-  const why = violation && [
+  const violationHtml = violation && [
     `<p class="sentence">Invariant: ${text(violation.sentence)}</p>`,
     `<p id="where">Violated at ${violation.at} ms by ${text(violation.server)}: ` +
       `${text(violation.detail)} </p>`,
   ];
   // A linearizability violation already has the explanation as its detail.
-  const stuck = explanation !== undefined && violation?.detail !== explanation;
+  const showsExplanation = explanation !== undefined && violation?.detail !== explanation;
   return [
     '<header>',
-    `<h1 class="${kind}">${text(verdict(run))}</h1>`,
-    ...(why ?? []),
-    ...(stuck ? [`<p>The history is not linearizable: ${text(explanation)}</p>`] : []),
-    `<p class="facts">${text(facts(run))}</p>`,
-    ...(command === undefined ? [] : copied('command', command)),
+    `<h1 class="${kind}">${text(verdictText(run))}</h1>`,
+    ...(violationHtml ?? []),
+    ...(showsExplanation ? [`<p>The history is not linearizable: ${text(explanation)}</p>`] : []),
+    `<p class="facts">${text(statistics(run))}</p>`,
+    ...(command === undefined ? [] : copyableCommand('command', command)),
     '<details><summary>Schedule</summary>',
     `<pre id="schedule" tabindex="0">${text(schedule)}</pre>`,
     '<button type="button" data-copies="schedule">Copy the schedule</button>',
@@ -81,14 +84,14 @@ function header(run: PageRun): string[] {
   ];
 }
 
-function copied(id: string, command: string): string[] {
+function copyableCommand(id: string, command: string): string[] {
   return [
     `<p class="again">To replay: <code id="${id}">${text(command)}</code>`,
     `<button type="button" data-copies="${id}">Copy</button></p>`,
   ];
 }
 
-function facts({
+function statistics({
   seed,
   lanes,
   bars,
@@ -98,7 +101,7 @@ function facts({
   digest,
   linearization,
 }: PageRun): string {
-  const order = {
+  const verdictTexts = {
     linearizable: 'linearizable (dots mark the linearization points)',
     violated: 'not linearizable',
     undecided: 'linearizability undecided',
@@ -110,27 +113,37 @@ function facts({
     `${events.length} events`,
     `${bands.length} faults`,
     `${bars.length} requests`,
-    ...(linearization === undefined || bars.length === 0 ? [] : [order[linearization]]),
+    ...(linearization === undefined || bars.length === 0 ? [] : [verdictTexts[linearization]]),
     `digest ${digest}`,
   ].join(' · ');
 }
 
-function tools({ futures }: PageRun): string[] {
-  const tones = ['follower', 'preCandidate', 'candidate', 'leader', 'log', 'committed', 'fault'];
-  const legend = tones.map((name) => `<span><i style="--tone:var(--${name})"></i>${name}</span>`);
-  const strip = '<span><i style="--tone:var(--broken)"></i>failing forks</span>';
+function toolbar({ futures }: PageRun): string[] {
+  const legendColours = [
+    'follower',
+    'preCandidate',
+    'candidate',
+    'leader',
+    'log',
+    'committed',
+    'fault',
+  ];
+  const legend = legendColours.map(
+    (name) => `<span><i style="--tone:var(--${name})"></i>${name}</span>`,
+  );
+  const forksLegend = '<span><i style="--tone:var(--broken)"></i>failing forks</span>';
   return [
     '<div class="tools" role="search">',
     '<input id="search" type="search" placeholder="Search ( / )" aria-label="Search events">',
     '<output id="found" for="search"></output>',
     '<button id="theme" type="button">Toggle theme</button>',
     '<button id="help" type="button">Keys ( ? )</button>',
-    `<div class="legend">${[...legend, ...(futures ? [strip] : [])].join('')}</div>`,
+    `<div class="legend">${[...legend, ...(futures ? [forksLegend] : [])].join('')}</div>`,
     '</div>',
   ];
 }
 
-function stage({ events, futures }: PageRun): string[] {
+function timeline({ events, futures }: PageRun): string[] {
   const range = `aria-valuemin="1" aria-valuemax="${events.length}"`;
   const forks = futures === undefined ? '' : `, with the failure rate of ${futures.of} forks`;
   return [
@@ -147,7 +160,7 @@ function stage({ events, futures }: PageRun): string[] {
   ];
 }
 
-const keyWords: readonly (readonly [keys: string, what: string])[] = [
+const keyDescriptions: readonly (readonly [keys: string, what: string])[] = [
   ['← →', 'previous or next event'],
   ['Shift ← →', 'previous or next leadership change or fault'],
   ['↑ ↓', 'previous or next event on the same server'],
@@ -162,9 +175,9 @@ const keyWords: readonly (readonly [keys: string, what: string])[] = [
 ];
 
 function keyTable(): string[] {
-  const rows = keyWords.map(([keys, what]) => {
-    const caps = keys.split(' ').map((key) => `<kbd>${text(key)}</kbd>`);
-    return `<tr><th>${caps.join(' ')}</th><td>${text(what)}</td></tr>`;
+  const rows = keyDescriptions.map(([keys, description]) => {
+    const keyCaps = keys.split(' ').map((key) => `<kbd>${text(key)}</kbd>`);
+    return `<tr><th>${keyCaps.join(' ')}</th><td>${text(description)}</td></tr>`;
   });
   return [
     '<dialog id="keys" aria-label="Keys"><h2>Keys</h2>',

@@ -7,8 +7,8 @@ describe('the diagram of a run', () => {
 
   it('names the violated invariant, and shows servers, faults and clients', () => {
     expect(svg).toContain('>Leader Completeness is violated</text>');
-    for (const said of ['s1', 's2', 's3', 'restoreCopy s2', 'isolate s3', 'client 0', 'term 3']) {
-      expect(svg).toContain(`>${said}</text>`);
+    for (const label of ['s1', 's2', 's3', 'restoreCopy s2', 'isolate s3', 'client 0', 'term 3']) {
+      expect(svg).toContain(`>${label}</text>`);
     }
   });
 
@@ -36,22 +36,22 @@ describe('the diagram of a run', () => {
   });
 
   it('omits messages with entries if there are too many, and says how many', () => {
-    const whole = toSvg(eventfulFilm(5_000));
-    const drawn = [...whole.matchAll(/class="arrow (\w+)" d="M([\d.]+) \d/gu)];
+    const fullRange = toSvg(eventfulFilm(5_000));
+    const drawn = [...fullRange.matchAll(/class="arrow (\w+)" d="M([\d.]+) \d/gu)];
     expect(drawn.length).toBeLessThanOrEqual(400);
     expect(drawn.map(([, kind]) => kind)).not.toContain('entries');
-    const places = drawn.map(([, , x]) => Number(x));
-    expect(Math.min(...places)).toBeLessThan(200); // not only the last ones
-    expect(whole).toMatch(/>\d+ messages are omitted for lack of space/u);
+    const xs = drawn.map(([, , x]) => Number(x));
+    expect(Math.min(...xs)).toBeLessThan(200); // not only the last ones
+    expect(fullRange).toMatch(/>\d+ messages are omitted for lack of space/u);
   });
 
   it('lists in its legend only the kinds of messages that it draws', () => {
-    const explained = (picture: string) =>
+    const legendEntries = (picture: string) =>
       ['follower', 'log', 'election', 'entries', 'lost', 'snapshot'].filter((name) =>
         picture.includes(`>${name}</text>`),
       );
-    expect(explained(svg)).toEqual(['follower', 'log', 'election', 'entries', 'lost']);
-    expect(explained(toSvg(eventfulFilm(0)))).toEqual(['follower', 'log']);
+    expect(legendEntries(svg)).toEqual(['follower', 'log', 'election', 'entries', 'lost']);
+    expect(legendEntries(toSvg(eventfulFilm(0)))).toEqual(['follower', 'log']);
   });
 
   it('wraps a long invariant statement', () => {

@@ -11,7 +11,7 @@ import { Scale } from './scale.js';
 import {
   bandShapes,
   barShapes,
-  beyondEnd,
+  labelOverhangPx,
   laneShapes,
   markShapes,
   termShapes,
@@ -35,7 +35,7 @@ export interface LogMark extends TimeRange {
 }
 
 /** Annotations to add to a diagram. */
-export interface Extras {
+export interface Annotations {
   /** Drawn in red under the logs. */
   readonly marks?: readonly LogMark[];
   /** Lines of text under the diagram. */
@@ -47,7 +47,7 @@ const width = 880;
 const margin = 14;
 const left = 54;
 /** Leaves space on the right for the labels of the last events. */
-const right = margin + beyondEnd;
+const right = margin + labelOverhangPx;
 const laneHeight = 76;
 const barHeight = 17;
 const lineHeight = 18;
@@ -61,38 +61,38 @@ const eventsMax = 600;
  * that changed nothing are omitted. If more than 400 remain, those with entries are dropped and the
  * rest sampled, and a note gives the count.
  */
-export function toSvg(film: Film, range?: TimeRange, extras: Extras = {}): string {
+export function toSvg(film: Film, range?: TimeRange, annotations: Annotations = {}): string {
   const run = pageRun(film);
-  const { from, to } = range ?? wholeOf(run);
+  const { from, to } = range ?? defaultRange(run);
   const scale = new Scale({ from, to: Math.max(to, from + 1), left, right: width - right });
   const edges = { left: margin, right: width - margin };
-  const head = headline(run, edges);
-  const top = head.bottom + 46;
+  const heading = headline(run, edges);
+  const top = heading.bottom + 46;
   const bands = bandShapes(run, scale, { top, laneHeight });
   const lanesTop = top + bands.height;
   const messages = messageShapes(run, scale, { top: lanesTop, laneHeight });
   const barsTop = lanesTop + run.lanes.length * laneHeight + 18;
   const bars = barShapes(run, scale, { top: barsTop, barHeight });
   const axisTop = barsTop + bars.height + 8;
-  const end = violationLine(run, scale, lanesTop, axisTop);
-  const lanes = { top: lanesTop, laneHeight, lines: [...messages.lines, ...end] };
-  const below = [...leftOut(messages.leftOut), ...(extras.notes ?? [])];
-  const notes = noteShapes(below, axisTop + axisHeight);
+  const violation = violationLine(run, scale, lanesTop, axisTop);
+  const lanes = { top: lanesTop, laneHeight, lines: [...messages.lines, ...violation] };
+  const noteLines = [...omissionNote(messages.leftOut), ...(annotations.notes ?? [])];
+  const notes = noteShapes(noteLines, axisTop + axisHeight);
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${notes.bottom}" ` +
       `width="${width}" height="${notes.bottom}" role="img">`,
     `<title>${text(summary(run))}</title>`,
     `<style>${svgStyle()}</style>`,
     `<rect class="paper" width="${width}" height="${notes.bottom}"/>`,
-    ...head.shapes,
-    ...legend(messages.kinds, edges, head.bottom + 18),
+    ...heading.shapes,
+    ...legend(messages.kinds, edges, heading.bottom + 18),
     ...axis(scale, top, axisTop),
     ...bands.shapes(lanesTop),
     ...laneShapes(run, scale, lanes),
     ...messages.shapes,
     ...termShapes(run, scale, lanes),
-    ...markShapes(run, extras.marks ?? [], scale, lanes),
-    ...violationShapes(run, end, lanes),
+    ...markShapes(run, annotations.marks ?? [], scale, lanes),
+    ...violationShapes(run, violation, lanes),
     ...bars.shapes,
     ...notes.shapes,
     '</svg>',
@@ -100,7 +100,7 @@ export function toSvg(film: Film, range?: TimeRange, extras: Extras = {}): strin
   ].join('\n');
 }
 
-function wholeOf({ violation, bands, events, endMs }: PageRun): TimeRange {
+function defaultRange({ violation, bands, events, endMs }: PageRun): TimeRange {
   if (violation === undefined) return { from: 0, to: endMs };
   const first = bands[0]?.from ?? 0;
   const earliest = events.at(-eventsMax)?.at ?? 0;
@@ -116,7 +116,7 @@ function axis(scale: Scale, from: number, to: number): string[] {
     ]);
 }
 
-function leftOut(count: number): string[] {
+function omissionNote(count: number): string[] {
   if (count === 0) return [];
   return [`${count} messages are omitted for lack of space, those with entries first.`];
 }

@@ -24,7 +24,7 @@ export const rpcBytes: Scenario = {
   run(lab) {
     agreeAt(lab, 1, 99);
     const before = lab.sent.bytes;
-    for (let index = 2; index <= 11; index++) agreeAt(lab, index, textOf(lab, 5_000));
+    for (let index = 2; index <= 11; index++) agreeAt(lab, index, randomText(lab, 5_000));
     const bytes = lab.sent.bytes - before;
     assertThat(bytes <= 200_000, `ten commands of 5,000 bytes took ${bytes} bytes`);
   },
@@ -42,9 +42,9 @@ export const concurrentStarts: Scenario = {
       const first = lab.start(leader, 1);
       if (first === undefined) continue;
       const started = [100, 101, 102, 103, 104].map((command) => lab.mustStart(leader, command));
-      const found = started.map(({ index }) => lab.wait(index, lab.servers, first.term));
+      const applied = started.map(({ index }) => lab.wait(index, lab.servers, first.term));
       if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
-      const missing = [100, 101, 102, 103, 104].filter((command) => !found.includes(command));
+      const missing = [100, 101, 102, 103, 104].filter((command) => !applied.includes(command));
       assertThat(missing.length === 0, `${missing.join(', ')} is not committed`);
       return;
     }
@@ -83,13 +83,14 @@ function agreeInOneTerm(lab: Lab): boolean {
     if (first === undefined) continue;
     const commands = Array.from({ length: 11 }, () => lab.draw(2 ** 31));
     const started = commands.map((command) => lab.start(leader, command));
-    if (started.some((one) => one === undefined || one.term !== first.term)) continue;
+    if (started.some((position) => position === undefined || position.term !== first.term))
+      continue;
     for (let i = 0; i < 10; i++) {
       const { index } = started[i]!;
       assertThat(index === first.index + 1 + i, `command ${i} was put at ${index}`);
-      const found = lab.wait(index, lab.servers, first.term);
-      if (found === undefined) break;
-      assertThat(found === commands[i], `another command is at ${index}`);
+      const applied = lab.wait(index, lab.servers, first.term);
+      if (applied === undefined) break;
+      assertThat(applied === commands[i], `another command is at ${index}`);
     }
     if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
     const messages = lab.sent.messages - before;
@@ -101,11 +102,11 @@ function agreeInOneTerm(lab: Lab): boolean {
 
 /** Asserts that all servers agree on the command at `index`, without a retry. */
 function agreeAt(lab: Lab, index: number, command: unknown): void {
-  const found = lab.one(command, lab.servers);
-  assertThat(found === index, `a command went to ${found}, not ${index}`);
+  const actualIndex = lab.agreeOn(command, lab.servers);
+  assertThat(actualIndex === index, `a command went to ${actualIndex}, not ${index}`);
 }
 
-function textOf(lab: Lab, length: number): string {
+function randomText(lab: Lab, length: number): string {
   let text = '';
   while (text.length < length) text += lab.draw(2 ** 32).toString(36);
   return text.slice(0, length);

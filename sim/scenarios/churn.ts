@@ -22,9 +22,11 @@ export const unreliableChurn: Scenario = {
 };
 
 function churn(lab: Lab): void {
-  const seen: number[] = [];
-  const crowd = { isOver: false };
-  const clients = [0, 1, 2].map((client) => lab.spawn(submitting(lab, client, seen, crowd)));
+  const seenCommitted: number[] = [];
+  const load = { isOver: false };
+  const clients = [0, 1, 2].map((client) =>
+    lab.spawn(submitLoop(lab, client, seenCommitted, load)),
+  );
   for (let i = 0; i < 20; i++) {
     if (lab.draw(1_000) < 200) lab.disconnect(lab.draw(5));
     if (lab.draw(1_000) < 500) lab.restart(lab.draw(5));
@@ -34,35 +36,38 @@ function churn(lab: Lab): void {
   lab.sleep(electionMs);
   lab.setUnreliable(false);
   lab.restart(...lab.numbers);
-  crowd.isOver = true;
+  load.isOver = true;
   lab.join(clients, electionMs);
   lab.sleep(electionMs);
-  const last = lab.one(lab.draw(2 ** 31), 5, true);
+  const last = lab.agreeOn(lab.draw(2 ** 31), 5, true);
   assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
   const final = new Set(lab.applied.commands.slice(0, last));
-  const lost = seen.filter((command) => !final.has(command));
-  assertThat(seen.length > 0, 'no client has seen anything committed');
-  assertThat(lost.length === 0, `${lost.length} of ${seen.length} committed commands are lost`);
+  const lost = seenCommitted.filter((command) => !final.has(command));
+  assertThat(seenCommitted.length > 0, 'no client has seen anything committed');
+  assertThat(
+    lost.length === 0,
+    `${lost.length} of ${seenCommitted.length} committed commands are lost`,
+  );
 }
 
 /** Submits each command to all servers, and polls the index that the last leader assigned. */
-function* submitting(
+function* submitLoop(
   lab: Lab,
   client: number,
-  seen: number[],
-  crowd: { readonly isOver: boolean },
+  seenCommitted: number[],
+  load: { readonly isOver: boolean },
 ): Task {
-  while (!crowd.isOver) {
+  while (!load.isOver) {
     const command = lab.draw(2 ** 31);
     const started = lab.numbers.map((server) => lab.start(server, command));
-    const index = started.findLast((one) => one !== undefined)?.index;
+    const index = started.findLast((position) => position !== undefined)?.index;
     if (index === undefined) {
       yield 79 + client * 17;
       continue;
     }
     for (const ms of [10, 20, 50, 100, 200]) {
       if (lab.applied.serversAt(index) > 0) {
-        if (lab.applied.commandAt(index) === command) seen.push(command);
+        if (lab.applied.commandAt(index) === command) seenCommitted.push(command);
         break;
       }
       yield ms;

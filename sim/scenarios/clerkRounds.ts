@@ -13,7 +13,7 @@ import type { Task } from './lab/task.js';
 import { checkTokens, token } from './lab/tokens.js';
 import type { Scenario } from './scenario.js';
 
-const rounds = 3;
+const roundCount = 3;
 const roundMs = 5_000;
 /** Calls in flight at the end of a round must complete within this time, in ms. */
 const settledWithinMs = 10_000;
@@ -29,7 +29,7 @@ export const limitedLog = {
 /** Eight times the labs' limit, which is what their test tolerates. */
 export const raftStateBytesMax = 8_000;
 
-interface Rounds {
+interface RoundOptions {
   readonly clients: number;
   readonly servers?: number;
   readonly unreliable?: boolean;
@@ -43,7 +43,7 @@ interface Rounds {
 }
 
 /** Creates one variant of the generic test. */
-export function clerkRounds(row: string, name: string, options: Rounds): Scenario {
+export function clerkRounds(row: string, name: string, options: RoundOptions): Scenario {
   const { servers = 5, unreliable = false, snapshots = false } = options;
   return {
     row,
@@ -52,15 +52,15 @@ export function clerkRounds(row: string, name: string, options: Rounds): Scenari
     unreliable,
     stateMachine: kvMachine,
     ...(snapshots && limitedLog),
-    run: (lab) => run(lab, options),
+    run: (lab) => runRounds(lab, options),
   };
 }
 
-function run(lab: Lab, options: Rounds): void {
+function runRounds(lab: Lab, options: RoundOptions): void {
   const clerks = new Clerks(lab);
   const reader = clerks.clerk();
   const clients = Array.from({ length: options.clients }, () => clerks.clerk());
-  for (let round = 0; round < rounds; round++) {
+  for (let round = 0; round < roundCount; round++) {
     const appended = playRound(lab, options, clients);
     for (const client of clients.keys()) {
       const value = clerks.perform(reader.get(String(client)), settledWithinMs);
@@ -69,24 +69,24 @@ function run(lab: Lab, options: Rounds): void {
     if (options.snapshots === true) lab.checkRaftState(raftStateBytesMax);
   }
   const { snapshots } = lab.applied;
-  const isRight = options.snapshots === true ? snapshots > 0 : snapshots === 0;
-  assertThat(isRight, `${snapshots} snapshots were taken`);
+  const isAsExpected = options.snapshots === true ? snapshots > 0 : snapshots === 0;
+  assertThat(isAsExpected, `${snapshots} snapshots were taken`);
   clerks.checkHistory(options.randomKeys);
 }
 
 /** Runs one round. Returns the number of tokens that each client appended. */
-function playRound(lab: Lab, options: Rounds, clients: readonly Clerk[]): readonly number[] {
+function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): readonly number[] {
   const appended = clients.map(() => 0);
   const round = { isOver: false };
-  const working = clients.map((clerk, client) =>
-    lab.spawn(work(lab, options, { clerk, client, appended, round })),
+  const workers = clients.map((clerk, client) =>
+    lab.spawn(clientLoop(lab, options, { clerk, client, appended, round })),
   );
   if (options.partitions === true) lab.sleep(electionMs);
-  const splitting = options.partitions === true ? [lab.spawn(split(lab, round))] : [];
+  const partitioners = options.partitions === true ? [lab.spawn(partitionLoop(lab, round))] : [];
   lab.sleep(roundMs);
   round.isOver = true;
   if (options.partitions === true) {
-    lab.join(splitting, 2 * electionMs);
+    lab.join(partitioners, 2 * electionMs);
     lab.heal();
     lab.sleep(electionMs);
   }
@@ -95,11 +95,11 @@ function playRound(lab: Lab, options: Rounds, clients: readonly Clerk[]): readon
     lab.sleep(electionMs);
     lab.restart(...lab.numbers);
   }
-  lab.join(working, settledWithinMs);
+  lab.join(workers, settledWithinMs);
   return appended;
 }
 
-interface Worker {
+interface ClientState {
   readonly clerk: Clerk;
   readonly client: number;
   /** The number of tokens that each client has appended. */
@@ -107,10 +107,10 @@ interface Worker {
   readonly round: { readonly isOver: boolean };
 }
 
-function* work(
+function* clientLoop(
   lab: Lab,
-  { clients, randomKeys = false }: Rounds,
-  { clerk, client, appended, round }: Worker,
+  { clients, randomKeys = false }: RoundOptions,
+  { clerk, client, appended, round }: ClientState,
 ): Task {
   let expected = '';
   if (!randomKeys) yield* clerk.put(String(client), expected);
@@ -135,7 +135,7 @@ function* work(
 }
 
 /** Creates a new random partition about once a second. */
-function* split(lab: Lab, round: { readonly isOver: boolean }): Task {
+function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
   while (!round.isOver) {
     lab.partition(lab.numbers.filter(() => lab.draw(2) === 0));
     yield electionMs + lab.draw(200);

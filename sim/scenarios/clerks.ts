@@ -30,7 +30,7 @@ export function clerkOf(call: (input: KvInput) => Task<KvValue>): Clerk {
 export class Clerks {
   readonly #history: CallHistory;
   readonly #lab: Lab;
-  #made = 0;
+  #clerkCount = 0;
 
   constructor(lab: Lab) {
     this.#lab = lab;
@@ -42,10 +42,10 @@ export class Clerks {
    */
   clerk(beside?: number): Clerk {
     const { servers } = this.#lab;
-    const round = this.#made++;
+    const round = this.#clerkCount++;
     const client = round * servers + (beside ?? round % servers);
     const session = new LabClient(this.#lab, client);
-    return clerkOf((input) => this.#history.record(client, input, ask(session, input)));
+    return clerkOf((input) => this.#history.record(client, input, callStore(session, input)));
   }
 
   /** Runs a task to completion while the cluster runs. It must finish within `withinMs`. */
@@ -65,7 +65,7 @@ export class Clerks {
   }
 }
 
-function* ask(session: LabClient, input: KvInput): Task<KvValue> {
+function* callStore(session: LabClient, input: KvInput): Task<KvValue> {
   const kind = input.type === 'get' ? 'query' : 'command';
   const outcome = yield* session.ask(kind, jsonCodec.encode(input));
   assertThat(outcome.type === 'done', `${input.type}: ${outcome.type}`);

@@ -51,10 +51,10 @@ export const manyElections: Scenario = {
   run(lab) {
     lab.checkOneLeader();
     for (let round = 0; round < 9; round++) {
-      const away = [lab.draw(7), lab.draw(7), lab.draw(7)];
-      lab.disconnect(...away);
+      const disconnected = [lab.draw(7), lab.draw(7), lab.draw(7)];
+      lab.disconnect(...disconnected);
       lab.checkOneLeader();
-      lab.connect(...away);
+      lab.connect(...disconnected);
     }
     lab.checkOneLeader();
   },

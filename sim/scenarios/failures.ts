@@ -9,12 +9,12 @@ export const followerFailure: Scenario = {
   name: 'FollowerFailure',
   servers: 3,
   run(lab) {
-    lab.one(101, 3);
+    lab.agreeOn(101, 3);
     const leader = lab.checkOneLeader();
     lab.disconnect(lab.after(leader));
-    lab.one(102, 2);
+    lab.agreeOn(102, 2);
     lab.sleep(electionMs);
-    lab.one(103, 2);
+    lab.agreeOn(103, 2);
     const last = lab.checkOneLeader();
     lab.disconnect(lab.after(last), lab.after(last, 2));
     const { index } = lab.mustStart(last, 104);
@@ -30,11 +30,11 @@ export const leaderFailure: Scenario = {
   name: 'LeaderFailure',
   servers: 3,
   run(lab) {
-    lab.one(101, 3);
+    lab.agreeOn(101, 3);
     lab.disconnect(lab.checkOneLeader());
-    lab.one(102, 2);
+    lab.agreeOn(102, 2);
     lab.sleep(electionMs);
-    lab.one(103, 2);
+    lab.agreeOn(103, 2);
     lab.disconnect(lab.checkOneLeader());
     for (const server of lab.numbers) lab.start(server, 104);
     lab.sleep(2 * electionMs);
@@ -48,18 +48,18 @@ export const failAgree: Scenario = {
   name: 'FailAgree',
   servers: 3,
   run(lab) {
-    lab.one(101, 3);
+    lab.agreeOn(101, 3);
     const follower = lab.after(lab.checkOneLeader());
     lab.disconnect(follower);
-    lab.one(102, 2);
-    lab.one(103, 2);
+    lab.agreeOn(102, 2);
+    lab.agreeOn(103, 2);
     lab.sleep(electionMs);
-    lab.one(104, 2);
-    lab.one(105, 2);
+    lab.agreeOn(104, 2);
+    lab.agreeOn(105, 2);
     lab.connect(follower);
-    lab.one(106, 3, true);
+    lab.agreeOn(106, 3, true);
     lab.sleep(electionMs);
-    lab.one(107, 3, true);
+    lab.agreeOn(107, 3, true);
   },
 };
 
@@ -71,17 +71,17 @@ export const failNoAgree: Scenario = {
   name: 'FailNoAgree',
   servers: 5,
   run(lab) {
-    lab.one(10, 5);
+    lab.agreeOn(10, 5);
     const leader = lab.checkOneLeader();
-    const away = [1, 2, 3].map((by) => lab.after(leader, by));
-    lab.disconnect(...away);
+    const disconnected = [1, 2, 3].map((offset) => lab.after(leader, offset));
+    lab.disconnect(...disconnected);
     const { index } = lab.mustStart(leader, 20);
     assertThat(index === 2, `the command went to ${index}, not 2`);
     lab.sleep(2 * electionMs);
     lab.checkUncommitted(2);
-    lab.connect(...away);
+    lab.connect(...disconnected);
     const next = lab.mustStart(lab.checkOneLeader(), 30).index;
     assertThat(next === 2 || next === 3, `the command went to ${next}, not 2 or 3`);
-    lab.one(1_000, 5, true);
+    lab.agreeOn(1_000, 5, true);
   },
 };

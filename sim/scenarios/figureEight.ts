@@ -10,16 +10,16 @@ export const figure8: Scenario = {
   name: 'Figure8',
   servers: 5,
   run(lab) {
-    lab.one(lab.draw(10_000), 1, true);
+    lab.agreeOn(lab.draw(10_000), 1, true);
     for (let i = 0; i < iterations; i++) {
       const leader = submitEverywhere(lab);
       lab.sleep(pauseMs(lab));
       if (leader !== undefined) lab.crash(leader);
-      const back = lab.draw(5);
-      if (lab.numbers.filter((server) => lab.isUp(server)).length < 3) lab.restart(back);
+      const returning = lab.draw(5);
+      if (lab.numbers.filter((server) => lab.isUp(server)).length < 3) lab.restart(returning);
     }
     lab.restart(...lab.numbers);
-    lab.one(lab.draw(10_000), 5, true);
+    lab.agreeOn(lab.draw(10_000), 5, true);
   },
 };
 
@@ -33,19 +33,19 @@ export const figure8Unreliable: Scenario = {
   servers: 5,
   unreliable: true,
   run(lab) {
-    lab.one(lab.draw(10_000), 1, true);
+    lab.agreeOn(lab.draw(10_000), 1, true);
     for (let i = 0; i < iterations; i++) {
       if (i === 200) lab.setReordering(true);
       const leader = submitEverywhere(lab);
       lab.sleep(pauseMs(lab));
       if (leader !== undefined && lab.isConnected(leader) && lab.draw(1_000) < 500)
         lab.disconnect(leader);
-      const back = lab.draw(5);
+      const returning = lab.draw(5);
       const connected = lab.numbers.filter((server) => lab.isConnected(server));
-      if (connected.length < 3) lab.connect(back);
+      if (connected.length < 3) lab.connect(returning);
     }
     lab.connect(...lab.numbers);
-    lab.one(lab.draw(10_000), 5, true);
+    lab.agreeOn(lab.draw(10_000), 5, true);
   },
 };
 

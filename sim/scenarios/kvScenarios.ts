@@ -9,7 +9,7 @@ const restarts = true;
 const partitions = true;
 const unreliable = true;
 const snapshots = true;
-const crowd = { clients: 15, servers: 7, unreliable, restarts, partitions, randomKeys: true };
+const manyClients = { clients: 15, servers: 7, unreliable, restarts, partitions, randomKeys: true };
 
 export const kvScenarios: readonly Scenario[] = [
   clerkRounds('K1', 'Basic', { clients: 1 }),
@@ -27,7 +27,7 @@ export const kvScenarios: readonly Scenario[] = [
     restarts,
     partitions,
   }),
-  clerkRounds('K11', 'PersistPartitionUnreliableLinearizable', crowd),
+  clerkRounds('K11', 'PersistPartitionUnreliableLinearizable', manyClients),
   clerkRounds('K12', 'SnapshotRecover', { clients: 1, restarts, snapshots }),
   clerkRounds('K13', 'SnapshotRecoverManyClients', { clients: 20, restarts, snapshots }),
   clerkRounds('K14', 'SnapshotUnreliable', { clients: 5, unreliable, snapshots }),
@@ -45,7 +45,7 @@ export const kvScenarios: readonly Scenario[] = [
     snapshots,
   }),
   clerkRounds('K17', 'SnapshotUnreliableRecoverConcurrentPartitionLinearizable', {
-    ...crowd,
+    ...manyClients,
     snapshots,
   }),
   speed,

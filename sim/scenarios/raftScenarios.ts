@@ -5,7 +5,7 @@ import { initialElection, manyElections, reElection } from './elections.js';
 import { failAgree, failNoAgree, followerFailure, leaderFailure } from './failures.js';
 import { figure8, figure8Unreliable } from './figureEight.js';
 import { persist1, persist2, persist3 } from './persistence.js';
-import { backup, rejoin } from './rejoining.js';
+import { backup, rejoinWithStaleEntries } from './rejoining.js';
 import type { Scenario } from './scenario.js';
 import * as snapshotting from './snapshotting.js';
 import { unreliableAgree } from './unreliableAgreement.js';
@@ -21,7 +21,7 @@ export const raftScenarios: readonly Scenario[] = [
   failAgree,
   failNoAgree,
   concurrentStarts,
-  rejoin,
+  rejoinWithStaleEntries,
   backup,
   rpcCount,
   persist1,

@@ -6,11 +6,11 @@ import { electionMs, type Lab } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Scenario } from './scenario.js';
 
-const common = { servers: 3, stateMachine: kvMachine, ...limitedLog } as const;
+const storeSnapshotSettings = { servers: 3, stateMachine: kvMachine, ...limitedLog } as const;
 
 /** A partitioned server receives a snapshot, and forms a majority with an up-to-date server. */
 export const snapshotRpc: Scenario = {
-  ...common,
+  ...storeSnapshotSettings,
   row: 'K21',
   name: 'SnapshotRPC',
   run(lab) {
@@ -30,15 +30,15 @@ export const snapshotRpc: Scenario = {
     for (const [key, value] of Object.entries(values)) clerks.checkValue(clerk, key, value);
     lab.heal();
     clerks.perform(clerk.put('e', 'E'));
-    const later = { c: 'C', d: 'D', e: 'E', 1: '1' };
-    for (const [key, value] of Object.entries(later)) clerks.checkValue(clerk, key, value);
+    const finalValues = { c: 'C', d: 'D', e: 'E', 1: '1' };
+    for (const [key, value] of Object.entries(finalValues)) clerks.checkValue(clerk, key, value);
     clerks.checkHistory();
   },
 };
 
 /** The size of a snapshot depends on the store's contents, not on its history. */
 export const snapshotSize: Scenario = {
-  ...common,
+  ...storeSnapshotSettings,
   row: 'K22',
   name: 'SnapshotSize',
   run(lab) {

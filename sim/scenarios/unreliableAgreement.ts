@@ -8,13 +8,14 @@ export const unreliableAgree: Scenario = {
   servers: 5,
   unreliable: true,
   run(lab) {
-    const beside = [];
+    const background = [];
     for (let round = 1; round < 50; round++) {
-      for (const j of [0, 1, 2, 3]) beside.push(lab.spawn(lab.agreement(100 * round + j, 1, true)));
-      lab.one(round, 1, true);
+      for (const j of [0, 1, 2, 3])
+        background.push(lab.spawn(lab.agreement(100 * round + j, 1, true)));
+      lab.agreeOn(round, 1, true);
     }
     lab.setUnreliable(false);
-    lab.join(beside, 15_000);
-    lab.one(100, 5, true);
+    lab.join(background, 15_000);
+    lab.agreeOn(100, 5, true);
   },
 };

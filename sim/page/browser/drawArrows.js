@@ -5,9 +5,9 @@ import { firstAfter } from './story.js';
 /** @typedef {import('../arrows.js').Arrow} Arrow */
 
 /** The number of causes of the selected event that are highlighted. */
-export const causesMax = 40;
+export const highlightedCausesMax = 40;
 /** With fewer visible messages than this, all are drawn. */
-const fewArrows = 700;
+const drawAllArrowsBelow = 700;
 /** Steps are drawn only if at most this many events are visible. */
 const stepsMax = 1_500;
 
@@ -17,25 +17,25 @@ const stepsMax = 1_500;
  */
 /** @param {Drawing} drawing */
 export function drawArrows(drawing) {
-  const { canvas, sight, colour } = drawing;
+  const { canvas, viewport, colour } = drawing;
   /** @type {Record<string, Path2D>} */
-  const lines = {};
+  const paths = {};
   const drawn = new Set();
-  const inSight = arrowsInSight(drawing);
-  const areFew = inSight.length < fewArrows;
-  for (const arrow of inSight) {
+  const visible = visibleArrows(drawing);
+  const areFew = visible.length < drawAllArrowsBelow;
+  for (const arrow of visible) {
     const { event, from, to, about, isLost } = arrow;
-    const isTold = areFew || drawing.story.run.events[event]?.says !== undefined;
-    if (!isTold && !isLost && about === 'entries') continue;
+    const isSignificant = areFew || drawing.model.run.events[event]?.says !== undefined;
+    if (!isSignificant && !isLost && about === 'entries') continue;
     const name = isLost ? 'lost' : about;
-    const key = `${Math.round(sight.x(arrow.at))} ${from} ${to} ${name}`;
+    const key = `${Math.round(viewport.x(arrow.at))} ${from} ${to} ${name}`;
     if (drawn.has(key)) continue;
     drawn.add(key);
-    trace((lines[name] ??= new Path2D()), drawing, arrow, sight.pxPerMs > 0.3);
+    addArrowPath((paths[name] ??= new Path2D()), drawing, arrow, viewport.pxPerMs > 0.3);
   }
   canvas.lineWidth = 1;
   for (const name of ['entries', 'snapshot', 'election', 'lost']) {
-    const path = lines[name];
+    const path = paths[name];
     if (path === undefined) continue;
     canvas.strokeStyle = colour(name);
     canvas.globalAlpha = areFew || name === 'election' ? 1 : 0.4;
@@ -44,12 +44,12 @@ export function drawArrows(drawing) {
   canvas.globalAlpha = 1;
 }
 
-/** @param {Pick<Drawing, 'story' | 'sight'>} drawing */
-export function arrowsInSight({ story, sight }) {
-  const { arrows } = story.run;
-  const first = firstAfter(arrows, sight.from - 1e-6);
-  const last = firstAfter(arrows, sight.to + story.longestFlight);
-  return arrows.slice(first, last).filter(({ sentAt }) => sentAt <= sight.to);
+/** @param {Pick<Drawing, 'model' | 'viewport'>} drawing */
+export function visibleArrows({ model, viewport }) {
+  const { arrows } = model.run;
+  const first = firstAfter(arrows, viewport.from - 1e-6);
+  const last = firstAfter(arrows, viewport.to + model.longestFlightMs);
+  return arrows.slice(first, last).filter(({ sentAt }) => sentAt <= viewport.to);
 }
 
 /**
@@ -57,31 +57,32 @@ export function arrowsInSight({ story, sight }) {
  * none if many messages are visible, since there would be no gaps between them.
  * @param {Drawing} drawing
  */
-export function passingX(drawing) {
-  const { story, stage } = drawing;
-  const arrows = arrowsInSight(drawing);
-  const lines = arrows.length < fewArrows ? arrows.map((arrow) => lineOf(drawing, arrow)) : [];
-  return story.run.lanes.map((_, lane) => {
-    const y = stage.laneY(lane) - 18;
+export function labelCrossings(drawing) {
+  const { model, layout } = drawing;
+  const arrows = visibleArrows(drawing);
+  const lines =
+    arrows.length < drawAllArrowsBelow ? arrows.map((arrow) => segmentOf(drawing, arrow)) : [];
+  return model.run.lanes.map((_, lane) => {
+    const y = layout.laneY(lane) - 18;
     const crossing = lines.filter(({ y1, y2 }) => Math.min(y1, y2) < y && Math.max(y1, y2) > y);
     return crossing
       .map(({ x1, y1, x2, y2 }) => x1 + ((y - y1) / (y2 - y1)) * (x2 - x1))
-      .sort((one, other) => one - other);
+      .sort((a, b) => a - b);
   });
 }
 
 /** @param {Drawing} drawing @param {Arrow} arrow */
-function lineOf({ sight, stage }, { from, to, sentAt, at, isLost }) {
-  const down = to > from ? 1 : -1;
-  const y1 = stage.laneY(from) + 7 * down;
+function segmentOf({ viewport, layout }, { from, to, sentAt, at, isLost }) {
+  const direction = to > from ? 1 : -1;
+  const y1 = layout.laneY(from) + 7 * direction;
   // A lost message is a short stub that reaches no lane.
-  const y2 = isLost ? y1 + stage.laneHeight * 0.34 * down : stage.laneY(to) - 7 * down;
-  return { x1: sight.x(sentAt), y1, x2: sight.x(at), y2 };
+  const y2 = isLost ? y1 + layout.laneHeight * 0.34 * direction : layout.laneY(to) - 7 * direction;
+  return { x1: viewport.x(sentAt), y1, x2: viewport.x(at), y2 };
 }
 
 /** @param {Path2D} path @param {Drawing} drawing @param {Arrow} arrow @param {boolean} hasHead */
-function trace(path, drawing, arrow, hasHead) {
-  const { x1, y1, x2, y2 } = lineOf(drawing, arrow);
+function addArrowPath(path, drawing, arrow, hasHead) {
+  const { x1, y1, x2, y2 } = segmentOf(drawing, arrow);
   path.moveTo(x1, y1);
   path.lineTo(x2, y2);
   if (arrow.isLost) {
@@ -90,8 +91,8 @@ function trace(path, drawing, arrow, hasHead) {
     path.moveTo(x2 + 4, y2 - 4);
     path.lineTo(x2 - 4, y2 + 4);
   } else if (hasHead) {
-    const long = Math.hypot(x2 - x1, y2 - y1) || 1;
-    const [dx, dy] = [(x2 - x1) / long, (y2 - y1) / long];
+    const length = Math.hypot(x2 - x1, y2 - y1) || 1;
+    const [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
     path.moveTo(x2 - 7 * dx - 3 * dy, y2 - 7 * dy + 3 * dx);
     path.lineTo(x2, y2);
     path.lineTo(x2 - 7 * dx + 3 * dy, y2 - 7 * dy - 3 * dx);
@@ -100,52 +101,57 @@ function trace(path, drawing, arrow, hasHead) {
 
 /** Draws a dot for each visible step, unless there are too many. */
 /** @param {Drawing} drawing */
-export function drawSteps({ canvas, story, sight, stage, colour }) {
-  const { events } = story.run;
-  const first = firstAfter(events, sight.from);
-  const last = firstAfter(events, sight.to);
+export function drawSteps({ canvas, model, viewport, layout, colour }) {
+  const { events } = model.run;
+  const first = firstAfter(events, viewport.from);
+  const last = firstAfter(events, viewport.to);
   if (last - first > stepsMax) return;
-  for (let place = first; place < last; place++) {
-    const event = events[place];
+  for (let index = first; index < last; index++) {
+    const event = events[index];
     if (event?.type !== 'step') continue;
     const hasChanged = event.says !== undefined;
     canvas.fillStyle = colour(hasChanged ? 'ink' : 'muted');
     const size = hasChanged ? 5 : 2;
-    canvas.fillRect(sight.x(event.at) - size / 2, stage.laneY(event.lane) - size / 2, size, size);
+    canvas.fillRect(
+      viewport.x(event.at) - size / 2,
+      layout.laneY(event.lane) - size / 2,
+      size,
+      size,
+    );
   }
 }
 
 /** Draws the cursor, and highlights the events and messages that caused its event. */
 /** @param {Drawing} drawing */
-export function drawChain(drawing) {
-  const { canvas, story, sight, stage, colour, cursor } = drawing;
-  const event = story.run.events[cursor];
+export function drawCauseChain(drawing) {
+  const { canvas, model, viewport, layout, colour, cursor } = drawing;
+  const event = model.run.events[cursor];
   if (event === undefined) return;
-  const x = sight.x(event.at);
+  const x = viewport.x(event.at);
   canvas.strokeStyle = colour('ink');
   canvas.fillStyle = colour('ink');
   canvas.lineWidth = 1;
   canvas.setLineDash([4, 3]);
   canvas.beginPath();
-  canvas.moveTo(x, stage.lanesTop);
-  canvas.lineTo(x, stage.height);
+  canvas.moveTo(x, layout.lanesTop);
+  canvas.lineTo(x, layout.height);
   canvas.stroke();
   canvas.setLineDash([]);
   canvas.lineWidth = 2.2;
   const path = new Path2D();
-  for (const place of story.causes(cursor, causesMax)) {
-    const arrow = story.arrowAt.get(place);
-    if (arrow !== undefined) trace(path, drawing, arrow, true);
-    dot(drawing, place, place === cursor ? 5.5 : 3.5);
+  for (const index of model.causes(cursor, highlightedCausesMax)) {
+    const arrow = model.arrowAt.get(index);
+    if (arrow !== undefined) addArrowPath(path, drawing, arrow, true);
+    drawDot(drawing, index, index === cursor ? 5.5 : 3.5);
   }
   canvas.stroke(path);
 }
 
-/** @param {Drawing} drawing @param {number} place @param {number} radius */
-function dot({ canvas, story, sight, stage }, place, radius) {
-  const event = story.run.events[place];
+/** @param {Drawing} drawing @param {number} index @param {number} radius */
+function drawDot({ canvas, model, viewport, layout }, index, radius) {
+  const event = model.run.events[index];
   if (event === undefined || event.lane < 0) return;
   canvas.beginPath();
-  canvas.arc(sight.x(event.at), stage.laneY(event.lane), radius, 0, 2 * Math.PI);
+  canvas.arc(viewport.x(event.at), layout.laneY(event.lane), radius, 0, 2 * Math.PI);
   canvas.fill();
 }

@@ -5,72 +5,72 @@
 
 import { drawMap, mapHeight } from './drawMap.js';
 import { drawRun } from './drawRun.js';
-import { button, copy, element } from './elements.js';
-import { keys } from './keys.js';
-import { moment, showPanel } from './panel.js';
-import { pointers } from './pointers.js';
+import { copyToClipboard, createButton, elementById } from './elements.js';
+import { bindKeys } from './keys.js';
+import { formatTime, showPanel } from './panel.js';
+import { bindPointers } from './pointers.js';
 import { Search } from './search.js';
-import { Sight } from './sight.js';
-import { colours, font, Stage } from './stage.js';
-import { Story } from './story.js';
+import { Viewport } from './sight.js';
+import { canvasFont, Layout, themeColours } from './stage.js';
+import { RunModel } from './story.js';
 
 export class Page {
   cursor = 0;
-  isDue = false;
-  colour = colours();
+  isDrawPending = false;
+  colour = themeColours();
 
   constructor() {
-    this.story = new Story(JSON.parse(element('run').textContent ?? ''));
-    this.sight = new Sight(this.story.run.endMs);
-    this.stage = new Stage(this.story, 0);
+    this.model = new RunModel(JSON.parse(elementById('run').textContent ?? ''));
+    this.viewport = new Viewport(this.model.run.endMs);
+    this.layout = new Layout(this.model, 0);
     /** The offset of the lanes from the top of the page, in px. Set by `measure`. */
     this.lanesTop = 0;
     /** @type {HTMLCanvasElement} */
-    this.lanes = element('lanes');
+    this.lanes = elementById('lanes');
     /** @type {HTMLCanvasElement} */
-    this.map = element('map');
+    this.map = elementById('map');
     this.search = new Search(
-      this.story,
+      this.model,
       () => this.cursor,
-      (place) => this.go(place),
+      (index) => this.goTo(index),
     );
   }
 
   /** Moves the cursor to an event, and scrolls it into view. */
-  /** @param {number} place */
-  go(place) {
-    const { events } = this.story.run;
-    this.cursor = Math.min(Math.max(place, 0), events.length - 1);
+  /** @param {number} index */
+  goTo(index) {
+    const { events } = this.model.run;
+    this.cursor = Math.min(Math.max(index, 0), events.length - 1);
     const event = events[this.cursor];
     if (event === undefined) return;
-    this.sight.reach(event.at);
+    this.viewport.scrollTo(event.at);
     this.lanes.setAttribute('aria-valuenow', String(this.cursor + 1));
-    const where = this.story.run.lanes[event.lane]?.id ?? '';
-    const said = [moment(event.at), where, event.title, event.says ?? ''].filter(Boolean);
-    this.lanes.setAttribute('aria-valuetext', said.join(', '));
-    showPanel(this.story, this.cursor, (other) => this.go(other));
+    const serverId = this.model.run.lanes[event.lane]?.id ?? '';
+    const label = [formatTime(event.at), serverId, event.title, event.says ?? ''].filter(Boolean);
+    this.lanes.setAttribute('aria-valuetext', label.join(', '));
+    showPanel(this.model, this.cursor, (other) => this.goTo(other));
     this.draw();
   }
 
   /** Schedules one redraw for the next animation frame. */
   draw() {
-    if (this.isDue) return;
-    this.isDue = true;
+    if (this.isDrawPending) return;
+    this.isDrawPending = true;
     requestAnimationFrame(() => {
-      this.isDue = false;
-      this.drawNow();
+      this.isDrawPending = false;
+      this.render();
     });
   }
 
-  drawNow() {
-    const { story, sight, stage, colour, cursor } = this;
+  render() {
+    const { model, viewport, layout, colour, cursor } = this;
     const canvas = this.lanes.getContext('2d');
     const map = this.map.getContext('2d');
     if (canvas === null || map === null) return;
-    const drawing = { canvas, story, sight, stage, colour, cursor };
-    canvas.font = font;
+    const drawing = { canvas, model, viewport, layout, colour, cursor };
+    canvas.font = canvasFont;
     drawRun(drawing);
-    drawMap(drawing, map, this.search.found);
+    drawMap(drawing, map, this.search.matches);
   }
 
   /**
@@ -78,97 +78,101 @@ export class Page {
    * the lanes do not shrink when the schedule is expanded.
    */
   measure() {
-    const { top } = element('stage').getBoundingClientRect();
+    const { top } = elementById('stage').getBoundingClientRect();
     this.lanesTop = top + scrollY + mapHeight + 16;
-    this.fit();
+    this.resizeCanvases();
   }
 
   /** Sizes the canvases to their container and the device pixel ratio. */
-  fit() {
+  resizeCanvases() {
     const width = this.lanes.parentElement?.clientWidth ?? 600;
-    const dots = devicePixelRatio || 1;
-    this.sight.left = 64;
-    this.sight.right = width - 14;
+    const pixelRatio = devicePixelRatio || 1;
+    this.viewport.left = 64;
+    this.viewport.right = width - 14;
     // On a narrow screen the panel is below the lanes, so keep the lanes short.
-    const isBeside = element('panel').offsetLeft > 0;
-    this.stage = new Stage(this.story, isBeside ? innerHeight - this.lanesTop : 0);
+    const isBeside = elementById('panel').offsetLeft > 0;
+    this.layout = new Layout(this.model, isBeside ? innerHeight - this.lanesTop : 0);
     /** @type {[HTMLCanvasElement, number][]} */
     const sizes = [
-      [this.lanes, this.stage.height],
+      [this.lanes, this.layout.height],
       [this.map, mapHeight + 2],
     ];
     for (const [canvas, height] of sizes) {
-      canvas.width = Math.round(width * dots);
-      canvas.height = Math.round(height * dots);
+      canvas.width = Math.round(width * pixelRatio);
+      canvas.height = Math.round(height * pixelRatio);
       canvas.style.height = `${height}px`;
-      canvas.getContext('2d')?.scale(dots, dots);
+      canvas.getContext('2d')?.scale(pixelRatio, pixelRatio);
     }
     this.draw();
   }
 
   /** Goes to the event in the URL fragment, or else to the violation, or else to the start. */
-  open() {
-    const { run } = this.story;
-    const asked = new URLSearchParams(location.hash.slice(1));
-    const at = Number(asked.get('t') ?? Number.NaN);
+  openLocation() {
+    const { run } = this.model;
+    const parameters = new URLSearchParams(location.hash.slice(1));
+    const at = Number(parameters.get('t') ?? Number.NaN);
     if (Number.isFinite(at)) {
-      const number = Number(asked.get('event') ?? Number.NaN);
-      const place = run.events[number - 1]?.at === at ? number - 1 : this.story.placeAt(at);
-      const [from, to] = this.story.around(place, 150);
-      this.sight.show(from, to);
-      return this.go(place);
+      const number = Number(parameters.get('event') ?? Number.NaN);
+      const index = run.events[number - 1]?.at === at ? number - 1 : this.model.indexAt(at);
+      const [from, to] = this.model.rangeAround(index, 150);
+      this.viewport.show(from, to);
+      return this.goTo(index);
     }
-    const place = this.story.brokenPlace;
-    if (place !== undefined) {
+    const index = this.model.violationIndex;
+    if (index !== undefined) {
       const first = run.bands[0]?.from ?? 0;
-      const from = Math.max(first - (run.endMs - first) / 8, this.story.around(place, 600)[0]);
+      const from = Math.max(first - (run.endMs - first) / 8, this.model.rangeAround(index, 600)[0]);
       // Leave space on the right for the labels of the last events.
-      const pxPerMs = (this.sight.right - this.sight.left - 60) / (run.endMs - from);
-      this.sight.show(from, run.endMs + 60 / pxPerMs);
+      const pxPerMs = (this.viewport.right - this.viewport.left - 60) / (run.endMs - from);
+      this.viewport.show(from, run.endMs + 60 / pxPerMs);
     }
-    this.go(place ?? 0);
+    this.goTo(index ?? 0);
   }
 
   showAll() {
-    this.sight.show(0, this.story.run.endMs);
+    this.viewport.show(0, this.model.run.endMs);
     this.draw();
   }
 
   /** Switches between the light and the dark theme. */
-  turnTheme() {
+  toggleTheme() {
     const { dataset } = document.documentElement;
     const isDark = matchMedia('(prefers-color-scheme: dark)').matches;
-    const shown = dataset['theme'] ?? (isDark ? 'dark' : 'light');
-    dataset['theme'] = shown === 'dark' ? 'light' : 'dark';
+    const current = dataset['theme'] ?? (isDark ? 'dark' : 'light');
+    dataset['theme'] = current === 'dark' ? 'light' : 'dark';
     this.recolour();
   }
 
   recolour() {
-    this.colour = colours();
+    this.colour = themeColours();
     this.draw();
   }
 }
 
-function begin() {
+function startPage() {
   const page = new Page();
-  for (const pressed of document.querySelectorAll('button[data-copies]')) {
-    const one = /** @type {HTMLButtonElement} */ (pressed);
-    const source = element(one.dataset['copies'] ?? '');
-    one.addEventListener('click', () => void copy(one, source.textContent ?? ''));
+  for (const copyElement of document.querySelectorAll('button[data-copies]')) {
+    const copyButton = /** @type {HTMLButtonElement} */ (copyElement);
+    const source = elementById(copyButton.dataset['copies'] ?? '');
+    copyButton.addEventListener(
+      'click',
+      () => void copyToClipboard(copyButton, source.textContent ?? ''),
+    );
   }
-  const broken = page.story.brokenPlace;
-  if (broken !== undefined) element('where').append(button('Go there', () => page.go(broken)));
-  element('theme').addEventListener('click', () => page.turnTheme());
-  const dialog = /** @type {HTMLDialogElement} */ (element('keys'));
-  element('help').addEventListener('click', () => dialog.showModal());
-  keys(page);
-  pointers(page);
-  addEventListener('hashchange', () => page.open());
+  const violationAt = page.model.violationIndex;
+  if (violationAt !== undefined)
+    elementById('where').append(createButton('Go there', () => page.goTo(violationAt)));
+  elementById('theme').addEventListener('click', () => page.toggleTheme());
+  const dialog = /** @type {HTMLDialogElement} */ (elementById('keys'));
+  elementById('help').addEventListener('click', () => dialog.showModal());
+  bindKeys(page);
+  bindPointers(page);
+  addEventListener('hashchange', () => page.openLocation());
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => page.recolour());
-  new ResizeObserver(() => page.fit()).observe(element('stage'));
+  new ResizeObserver(() => page.resizeCanvases()).observe(elementById('stage'));
   addEventListener('resize', () => page.measure());
   page.measure();
-  page.open();
+  page.openLocation();
 }
 
-begin();
+startPage();

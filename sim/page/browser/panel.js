@@ -1,166 +1,178 @@
 /** The side panel: the event at the cursor, its changes and its causes. */
-import { button, element, make } from './elements.js';
+import { createButton, createElement, elementById } from './elements.js';
 
-/** @typedef {import('./story.js').Story} Story */
+/** @typedef {import('./story.js').RunModel} RunModel */
 /** @typedef {import('../events.js').PageEvent} PageEvent */
 /** @typedef {import('../charts.js').ChartNode} ChartNode */
 
 /** Maximum length of the listed chain of causes. */
-const listedMax = 12;
+const listedCausesMax = 12;
 
 /** @param {number} at */
-export function moment(at) {
+export function formatTime(at) {
   return `${Math.round(at * 10_000) / 10_000} ms`;
 }
 
-/** @param {Story} story @param {number} place @param {(place: number) => void} go */
-export function showPanel(story, place, go) {
-  const event = story.run.events[place];
+/** @param {RunModel} model @param {number} index @param {(index: number) => void} goTo */
+export function showPanel(model, index, goTo) {
+  const event = model.run.events[index];
   if (event === undefined) return;
-  const scroll = element('panel').scrollTop;
-  element('panel').replaceChildren(
-    head(story, event, place),
-    ...change(event),
-    ...operation(story, event),
-    ...chart(story, event),
-    servers(story, place),
-    causes(story, place, go),
-    ...guards(event),
-    ...futures(story, event),
+  const scroll = elementById('panel').scrollTop;
+  elementById('panel').replaceChildren(
+    headingSection(model, event, index),
+    ...changeSections(event),
+    ...operationSections(model, event),
+    ...chartSections(model, event),
+    serversSection(model, index),
+    causesSection(model, index, goTo),
+    ...guardSections(event),
+    ...forkSections(model, event),
   );
-  element('panel').scrollTop = scroll;
+  elementById('panel').scrollTop = scroll;
 }
 
-/** @param {Story} story @param {PageEvent} event @param {number} place */
-function head({ run }, event, place) {
-  const where = run.lanes[event.lane]?.id;
-  const link = /** @type {HTMLAnchorElement} */ (make('a', 'link', 'link to this event'));
-  link.href = `#t=${event.at}&event=${place + 1}`;
-  const when = `event ${place + 1} of ${run.events.length}, ${moment(event.at)}`;
-  return make(
+/** @param {RunModel} model @param {PageEvent} event @param {number} index */
+function headingSection({ run }, event, index) {
+  const serverId = run.lanes[event.lane]?.id;
+  const link = /** @type {HTMLAnchorElement} */ (createElement('a', 'link', 'link to this event'));
+  link.href = `#t=${event.at}&event=${index + 1}`;
+  const when = `event ${index + 1} of ${run.events.length}, ${formatTime(event.at)}`;
+  return createElement(
     'section',
     'event',
-    make('p', 'when', when, ' · ', link),
-    make('h2', '', where === undefined ? event.title : `${where}: ${event.title}`),
-    ...(event.says === undefined ? [] : [make('p', 'says', event.says)]),
+    createElement('p', 'when', when, ' · ', link),
+    createElement('h2', '', serverId === undefined ? event.title : `${serverId}: ${event.title}`),
+    ...(event.says === undefined ? [] : [createElement('p', 'says', event.says)]),
   );
 }
 
 /** @param {PageEvent} event */
-function change({ changes, type }) {
+function changeSections({ changes, type }) {
   if (type !== 'step') return [];
-  if (changes === undefined) return [make('p', 'quiet', 'No state changed.')];
+  if (changes === undefined) return [createElement('p', 'quiet', 'No state changed.')];
   const rows = changes.map(([name, before, after]) =>
-    make(
+    createElement(
       'tr',
       '',
-      make('th', '', name),
-      make('td', 'before', before === '' ? '–' : before),
-      make('td', 'after', after === '' ? '–' : after),
+      createElement('th', '', name),
+      createElement('td', 'before', before === '' ? '–' : before),
+      createElement('td', 'after', after === '' ? '–' : after),
     ),
   );
-  const titles = ['', 'before', 'after'].map((said) => make('th', '', said));
-  return [section('Changes', table(make('tr', '', ...titles), rows))];
+  const titles = ['', 'before', 'after'].map((label) => createElement('th', '', label));
+  return [panelSection('Changes', panelTable(createElement('tr', '', ...titles), rows))];
 }
 
-/** @param {Story} story @param {PageEvent} event */
-function operation({ run }, { operation: number }) {
+/** @param {RunModel} model @param {PageEvent} event */
+function operationSections({ run }, { operation: number }) {
   const bar = number === undefined ? undefined : run.bars[number];
   if (bar === undefined) return [];
-  const { client, title, output, from, to, outcome, moment: effect, isStuck } = bar;
+  const { client, title, output, from, to, outcome, moment: linearizedAt, isStuck } = bar;
   const lines = [
-    `client ${client} requested ${title} at ${moment(from)}`,
-    to === undefined ? 'still pending' : `outcome ${outcome} at ${moment(to)}`,
+    `client ${client} requested ${title} at ${formatTime(from)}`,
+    to === undefined ? 'still pending' : `outcome ${outcome} at ${formatTime(to)}`,
     ...(output === undefined ? [] : [`result: ${output}`]),
-    ...(effect === undefined ? [] : [`linearized at ${moment(effect)}`]),
+    ...(linearizedAt === undefined ? [] : [`linearized at ${formatTime(linearizedAt)}`]),
     ...(isStuck ? ['no linearization explains this result'] : []),
   ];
-  return [section('Client operation', ...lines.map((line) => make('p', '', line)))];
+  return [panelSection('Client operation', ...lines.map((line) => createElement('p', '', line)))];
 }
 
-/** @param {Story} story @param {PageEvent} event */
-function chart({ run }, { state, lane }) {
+/** @param {RunModel} model @param {PageEvent} event */
+function chartSections({ run }, { state, lane }) {
   if (state === undefined) return [];
   const title = `Statechart of ${run.lanes[lane]?.id}`;
-  return [section(title, make('div', 'chart', ...run.chart.map((node) => box(node, '', state))))];
+  return [
+    panelSection(
+      title,
+      createElement('div', 'chart', ...run.chart.map((node) => stateBox(node, '', state))),
+    ),
+  ];
 }
 
-/** @param {ChartNode} node @param {string} around @param {string} state @returns {HTMLElement} */
-function box({ name, inner }, around, state) {
-  const whole = around === '' ? name : `${around}.${name}`;
-  const isActive = state === whole || state.startsWith(`${whole}.`);
-  const made = make(
+/** @param {ChartNode} node @param {string} parent @param {string} state @returns {HTMLElement} */
+function stateBox({ name, inner }, parent, state) {
+  const path = parent === '' ? name : `${parent}.${name}`;
+  const isActive = state === path || state.startsWith(`${path}.`);
+  const node = createElement(
     'div',
     `state${isActive ? ' active' : ''}`,
-    make('span', '', name),
-    ...inner.map((one) => box(one, whole, state)),
+    createElement('span', '', name),
+    ...inner.map((child) => stateBox(child, path, state)),
   );
-  made.style.setProperty('--tone', `var(--${around === '' ? name : around.split('.')[0]})`);
-  if (isActive) made.setAttribute('aria-current', 'true');
-  return made;
+  node.style.setProperty('--tone', `var(--${parent === '' ? name : parent.split('.')[0]})`);
+  if (isActive) node.setAttribute('aria-current', 'true');
+  return node;
 }
 
-/** @param {Story} story @param {number} place */
-function servers(story, place) {
-  const at = story.run.events[place]?.at ?? 0;
-  const rows = story.run.lanes.map(({ id, spans }, lane) => {
-    const last = story.run.events[story.lastStep(lane, place) ?? -1];
+/** @param {RunModel} model @param {number} index */
+function serversSection(model, index) {
+  const at = model.run.events[index]?.at ?? 0;
+  const rows = model.run.lanes.map(({ id, spans }, lane) => {
+    const last = model.run.events[model.lastStep(lane, index) ?? -1];
     const isUp = spans.some(({ from, to }) => from <= at && at <= to);
     const cells = isUp && last ? [last.state, last.term, last.lastIndex, last.commitIndex] : [];
     const shown = cells.length === 0 ? ['down', '', '', ''] : cells;
-    return make(
+    return createElement(
       'tr',
       last?.role === 'leader' && isUp ? 'leads' : '',
-      make('th', '', id),
-      ...shown.map((cell) => make('td', '', String(cell))),
+      createElement('th', '', id),
+      ...shown.map((cell) => createElement('td', '', String(cell))),
     );
   });
-  const titles = ['', 'state', 'term', 'log', 'committed'].map((said) => make('th', '', said));
-  return section('Servers at this time', table(make('tr', '', ...titles), rows));
+  const titles = ['', 'state', 'term', 'log', 'committed'].map((label) =>
+    createElement('th', '', label),
+  );
+  return panelSection('Servers at this time', panelTable(createElement('tr', '', ...titles), rows));
 }
 
 /** @param {PageEvent} event */
-function guards({ guards: asked = [] }) {
-  if (asked.length === 0) return [];
-  const lines = asked.map(({ guard, holds }) =>
-    make('li', '', `${guard}: ${holds ? 'yes' : 'no'}`),
+function guardSections({ guards: results = [] }) {
+  if (results.length === 0) return [];
+  const lines = results.map(({ guard, holds }) =>
+    createElement('li', '', `${guard}: ${holds ? 'yes' : 'no'}`),
   );
-  return [section('Guards', make('ul', '', ...lines))];
+  return [panelSection('Guards', createElement('ul', '', ...lines))];
 }
 
-/** @param {Story} story @param {PageEvent} event */
-function futures({ run }, { at }) {
-  const last = run.futures?.moments.findLast((one) => one.at <= at);
+/** @param {RunModel} model @param {PageEvent} event */
+function forkSections({ run }, { at }) {
+  const last = run.futures?.moments.findLast((point) => point.at <= at);
   if (run.futures === undefined || last === undefined) return [];
-  const said = `${last.broken} of ${run.futures.of} forks at ${moment(last.at)} violate an invariant.`;
-  return [section('Forks', make('p', '', said))];
+  const label = `${last.broken} of ${run.futures.of} forks at ${formatTime(last.at)} fail.`;
+  return [panelSection('Forks', createElement('p', '', label))];
 }
 
-/** @param {Story} story @param {number} place @param {(place: number) => void} go */
-function causes(story, place, go) {
-  const chain = story.causes(place, listedMax).slice(1);
+/** @param {RunModel} model @param {number} index @param {(index: number) => void} goTo */
+function causesSection(model, index, goTo) {
+  const chain = model.causes(index, listedCausesMax).slice(1);
   if (chain.length === 0)
-    return section('Causes', make('p', 'quiet', 'None: this is a root event.'));
+    return panelSection('Causes', createElement('p', 'quiet', 'None: this is a root event.'));
   const lines = chain.map((cause) => {
-    const event = story.run.events[cause];
-    const where = story.run.lanes[event?.lane ?? -1]?.id;
-    const said = `${where === undefined ? '' : `${where}: `}${event?.title}`;
-    const follow = button(said, () => {
-      go(cause);
+    const event = model.run.events[cause];
+    const serverId = model.run.lanes[event?.lane ?? -1]?.id;
+    const label = `${serverId === undefined ? '' : `${serverId}: `}${event?.title}`;
+    const causeButton = createButton(label, () => {
+      goTo(cause);
       // The panel was rebuilt, so this button is gone.
-      element('lanes').focus();
+      elementById('lanes').focus();
     });
-    return make('li', '', follow, ` ${moment(event?.at ?? 0)}`);
+    return createElement('li', '', causeButton, ` ${formatTime(event?.at ?? 0)}`);
   });
-  return section('Causes', make('ol', 'causes', ...lines));
+  return panelSection('Causes', createElement('ol', 'causes', ...lines));
 }
 
 /** @param {string} title @param {(Node | string)[]} inner */
-function section(title, ...inner) {
-  return make('section', '', make('h3', '', title), ...inner);
+function panelSection(title, ...inner) {
+  return createElement('section', '', createElement('h3', '', title), ...inner);
 }
 
-/** @param {Node} head @param {Node[]} rows */
-function table(head, rows) {
-  return make('table', '', make('thead', '', head), make('tbody', '', ...rows));
+/** @param {Node} headingSection @param {Node[]} rows */
+function panelTable(headingSection, rows) {
+  return createElement(
+    'table',
+    '',
+    createElement('thead', '', headingSection),
+    createElement('tbody', '', ...rows),
+  );
 }

@@ -1,143 +1,147 @@
 /** Pointer input: panning, zooming, tooltips and selection. */
 
-import { arrowsInSight } from './drawArrows.js';
-import { element } from './elements.js';
+import { visibleArrows } from './drawArrows.js';
+import { elementById } from './elements.js';
 import { firstAfter } from './story.js';
 
 /** @typedef {import('./page.js').Page} Page */
 
 /** A pointer that moves less than this has clicked, in px. */
-const clickPx = 4;
+const clickTolerancePx = 4;
 /** The hit radius, in px. */
-const nearPx = 14;
+const hitRadiusPx = 14;
 
 /** @param {Page} page */
-export function pointers(page) {
-  const { lanes, map, sight } = page;
+export function bindPointers(page) {
+  const { lanes, map, viewport } = page;
   lanes.addEventListener(
     'wheel',
-    (turned) => {
-      const isSideways = Math.abs(turned.deltaX) > Math.abs(turned.deltaY) || turned.shiftKey;
-      if (isSideways) sight.pan(turned.deltaX || turned.deltaY);
-      else sight.zoom(1.0018 ** -turned.deltaY, turned.offsetX);
-      turned.preventDefault();
+    (wheelEvent) => {
+      const isSideways =
+        Math.abs(wheelEvent.deltaX) > Math.abs(wheelEvent.deltaY) || wheelEvent.shiftKey;
+      if (isSideways) viewport.pan(wheelEvent.deltaX || wheelEvent.deltaY);
+      else viewport.zoom(1.0018 ** -wheelEvent.deltaY, wheelEvent.offsetX);
+      wheelEvent.preventDefault();
       page.draw();
     },
     { passive: false },
   );
-  drag(page);
-  lanes.addEventListener('pointerleave', () => tell(undefined, 0, 0));
-  const toPlace = (/** @type {PointerEvent} */ { offsetX }) => {
-    const part = (offsetX - sight.left) / (sight.right - sight.left);
-    const [at, half] = [part * sight.endMs, (sight.to - sight.from) / 2];
-    sight.show(at - half, at + half);
+  bindDragging(page);
+  lanes.addEventListener('pointerleave', () => showTooltip(undefined, 0, 0));
+  const centreOnPointer = (/** @type {PointerEvent} */ { offsetX }) => {
+    const fraction = (offsetX - viewport.left) / (viewport.right - viewport.left);
+    const [at, half] = [fraction * viewport.endMs, (viewport.to - viewport.from) / 2];
+    viewport.show(at - half, at + half);
     page.draw();
   };
-  map.addEventListener('pointerdown', (pressed) => {
-    map.setPointerCapture(pressed.pointerId);
-    toPlace(pressed);
+  map.addEventListener('pointerdown', (downEvent) => {
+    map.setPointerCapture(downEvent.pointerId);
+    centreOnPointer(downEvent);
   });
-  map.addEventListener('pointermove', (moved) => {
-    if (moved.buttons > 0) toPlace(moved);
+  map.addEventListener('pointermove', (moveEvent) => {
+    if (moveEvent.buttons > 0) centreOnPointer(moveEvent);
   });
 }
 
 /** Pans with one pointer, and zooms with a two-finger pinch. */
 /** @param {Page} page */
-function drag(page) {
-  const { lanes, sight } = page;
+function bindDragging(page) {
+  const { lanes, viewport } = page;
   /** @type {Map<number, number>} */
-  const fingers = new Map();
-  let moved = 0;
+  const pointerXs = new Map();
+  let movedPx = 0;
   lanes.addEventListener('pointerdown', ({ pointerId, offsetX }) => {
     lanes.setPointerCapture(pointerId);
-    fingers.set(pointerId, offsetX);
-    moved = 0;
+    pointerXs.set(pointerId, offsetX);
+    movedPx = 0;
   });
   lanes.addEventListener('pointermove', ({ pointerId, offsetX, offsetY }) => {
-    const before = fingers.get(pointerId);
-    if (before === undefined) return tell(nearest(page, offsetX, offsetY), offsetX, offsetY, page);
-    const [other] = [...fingers].filter(([id]) => id !== pointerId);
-    fingers.set(pointerId, offsetX);
-    moved += Math.abs(offsetX - before);
-    if (other === undefined) sight.pan(before - offsetX);
+    const before = pointerXs.get(pointerId);
+    if (before === undefined)
+      return showTooltip(eventAtPoint(page, offsetX, offsetY), offsetX, offsetY, page);
+    const [other] = [...pointerXs].filter(([id]) => id !== pointerId);
+    pointerXs.set(pointerId, offsetX);
+    movedPx += Math.abs(offsetX - before);
+    if (other === undefined) viewport.pan(before - offsetX);
     else {
-      const apart = Math.max(Math.abs(before - other[1]), 1);
-      sight.zoom(Math.max(Math.abs(offsetX - other[1]), 1) / apart, other[1]);
+      const distance = Math.max(Math.abs(before - other[1]), 1);
+      viewport.zoom(Math.max(Math.abs(offsetX - other[1]), 1) / distance, other[1]);
     }
     page.draw();
   });
   lanes.addEventListener('pointerup', ({ pointerId, offsetX, offsetY }) => {
-    if (fingers.delete(pointerId) && moved < clickPx) {
-      const place = nearest(page, offsetX, offsetY) ?? page.story.placeAt(sight.msAt(offsetX));
-      page.go(place);
+    if (pointerXs.delete(pointerId) && movedPx < clickTolerancePx) {
+      const index =
+        eventAtPoint(page, offsetX, offsetY) ?? page.model.indexAt(viewport.msAt(offsetX));
+      page.goTo(index);
     }
   });
-  lanes.addEventListener('pointercancel', ({ pointerId }) => fingers.delete(pointerId));
+  lanes.addEventListener('pointercancel', ({ pointerId }) => pointerXs.delete(pointerId));
 }
 
 /** Returns the index of the event at a point: a client operation, a step or a message. */
 /** @param {Page} page @param {number} x @param {number} y */
-function nearest(page, x, y) {
-  if (y >= page.stage.barsTop) return nearestBar(page, x, y);
-  const near = [nearestStep(page, x, y), nearestArrow(page, x, y)];
-  const [best] = near.filter(({ px }) => px < nearPx).sort((a, b) => a.px - b.px);
-  return best?.place;
+function eventAtPoint(page, x, y) {
+  if (y >= page.layout.barsTop) return nearestBar(page, x, y);
+  const hits = [nearestStep(page, x, y), nearestArrow(page, x, y)];
+  const [best] = hits.filter(({ px }) => px < hitRadiusPx).sort((a, b) => a.px - b.px);
+  return best?.index;
 }
 
 /** Returns the index of the event that issued the operation at a point. */
 /** @param {Page} page @param {number} x @param {number} y */
-function nearestBar({ story, sight, stage }, x, y) {
-  const { events, bars, endMs } = story.run;
-  const row = Math.floor((y - stage.barsTop) / stage.barHeight);
-  const at = sight.msAt(x);
-  const slack = nearPx / 2 / sight.pxPerMs;
-  const number = bars.findIndex((bar) => {
+function nearestBar({ model, viewport, layout }, x, y) {
+  const { events, bars, endMs } = model.run;
+  const row = Math.floor((y - layout.barsTop) / layout.barHeight);
+  const at = viewport.msAt(x);
+  const slack = hitRadiusPx / 2 / viewport.pxPerMs;
+  const barIndex = bars.findIndex((bar) => {
     return bar.row === row && bar.from - slack <= at && at <= (bar.to ?? endMs) + slack;
   });
-  const place = events.findIndex(({ operation }) => operation === number);
-  return place < 0 ? undefined : place;
+  const index = events.findIndex(({ operation }) => operation === barIndex);
+  return index < 0 ? undefined : index;
 }
 
 /** @param {Page} page @param {number} x @param {number} y */
-function nearestStep({ story, sight, stage }, x, y) {
-  const { events } = story.run;
-  const best = { place: -1, px: Number.POSITIVE_INFINITY };
-  const first = firstAfter(events, sight.msAt(x - nearPx));
-  const last = firstAfter(events, sight.msAt(x + nearPx));
-  for (let place = first; place < last; place++) {
-    const event = events[place];
-    if (event?.lane !== stage.laneAt(y) || event.type === 'lost') continue;
-    const px = Math.hypot(sight.x(event.at) - x, (stage.laneY(event.lane) - y) / 2);
-    if (px < best.px) Object.assign(best, { place, px });
+function nearestStep({ model, viewport, layout }, x, y) {
+  const { events } = model.run;
+  const best = { index: -1, px: Number.POSITIVE_INFINITY };
+  const first = firstAfter(events, viewport.msAt(x - hitRadiusPx));
+  const last = firstAfter(events, viewport.msAt(x + hitRadiusPx));
+  for (let index = first; index < last; index++) {
+    const event = events[index];
+    if (event?.lane !== layout.laneAt(y) || event.type === 'lost') continue;
+    const px = Math.hypot(viewport.x(event.at) - x, (layout.laneY(event.lane) - y) / 2);
+    if (px < best.px) Object.assign(best, { index, px });
   }
   return best;
 }
 
 /** @param {Page} page @param {number} x @param {number} y */
 function nearestArrow(page, x, y) {
-  const { sight, stage } = page;
-  const best = { place: -1, px: Number.POSITIVE_INFINITY };
-  for (const { event, from, to, sentAt, at } of arrowsInSight(page)) {
-    const [y1, y2] = [stage.laneY(from), stage.laneY(to)];
-    const part = (y - y1) / (y2 - y1);
-    if (part < 0 || part > 1) continue;
-    const px = Math.abs(sight.x(sentAt) + part * (sight.x(at) - sight.x(sentAt)) - x) + 1;
-    if (px < best.px) Object.assign(best, { place: event, px });
+  const { viewport, layout } = page;
+  const best = { index: -1, px: Number.POSITIVE_INFINITY };
+  for (const { event, from, to, sentAt, at } of visibleArrows(page)) {
+    const [y1, y2] = [layout.laneY(from), layout.laneY(to)];
+    const fraction = (y - y1) / (y2 - y1);
+    if (fraction < 0 || fraction > 1) continue;
+    const px =
+      Math.abs(viewport.x(sentAt) + fraction * (viewport.x(at) - viewport.x(sentAt)) - x) + 1;
+    if (px < best.px) Object.assign(best, { index: event, px });
   }
   return best;
 }
 
 /** Shows the tooltip for an event next to the pointer, or hides it. */
-/** @type {(place: number | undefined, x: number, y: number, page?: Page) => void} */
-function tell(place, x, y, page) {
-  const tip = element('tip');
-  const event = place === undefined ? undefined : page?.story.run.events[place];
+/** @type {(index: number | undefined, x: number, y: number, page?: Page) => void} */
+function showTooltip(index, x, y, page) {
+  const tip = elementById('tip');
+  const event = index === undefined ? undefined : page?.model.run.events[index];
   tip.hidden = event === undefined;
   if (event === undefined || page === undefined) return;
-  const where = page.story.run.lanes[event.lane]?.id;
-  const said = where === undefined ? event.title : `${where}: ${event.title}`;
-  tip.textContent = event.says === undefined ? said : `${said} – ${event.says}`;
-  const room = page.sight.right - x;
-  tip.style.transform = `translate(${room < 280 ? x - 290 : x + 14}px, ${y + 16}px)`;
+  const serverId = page.model.run.lanes[event.lane]?.id;
+  const label = serverId === undefined ? event.title : `${serverId}: ${event.title}`;
+  tip.textContent = event.says === undefined ? label : `${label} – ${event.says}`;
+  const availablePx = page.viewport.right - x;
+  tip.style.transform = `translate(${availablePx < 280 ? x - 290 : x + 14}px, ${y + 16}px)`;
 }

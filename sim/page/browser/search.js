@@ -1,57 +1,57 @@
 /** The search field: finds the events that contain all words, and steps through them. */
-import { element } from './elements.js';
+import { elementById } from './elements.js';
 
-/** @typedef {import('./story.js').Story} Story */
+/** @typedef {import('./story.js').RunModel} RunModel */
 
 export class Search {
   /** @type {readonly number[]} */
-  found = [];
+  matches = [];
 
-  /** @param {Story} story @param {() => number} cursor @param {(place: number) => void} go */
-  constructor(story, cursor, go) {
-    this.story = story;
+  /** @param {RunModel} model @param {() => number} cursor @param {(index: number) => void} goTo */
+  constructor(model, cursor, goTo) {
+    this.model = model;
     this.cursor = cursor;
-    this.go = go;
+    this.goTo = goTo;
     /** @type {HTMLInputElement} */
-    this.field = element('search');
-    this.field.addEventListener('input', () => this.look());
-    this.field.addEventListener('keydown', (pressed) => this.press(pressed));
+    this.field = elementById('search');
+    this.field.addEventListener('input', () => this.update());
+    this.field.addEventListener('keydown', (keyEvent) => this.onKeyDown(keyEvent));
   }
 
-  look() {
-    this.found = this.story.find(this.field.value);
-    this.tell();
-    if (this.found.length > 0 && !this.found.includes(this.cursor())) this.next(1);
-    else this.go(this.cursor());
+  update() {
+    this.matches = this.model.find(this.field.value);
+    this.showCount();
+    if (this.matches.length > 0 && !this.matches.includes(this.cursor())) this.next(1);
+    else this.goTo(this.cursor());
   }
 
-  /** @param {KeyboardEvent} pressed */
-  press(pressed) {
-    if (pressed.key === 'Escape') {
+  /** @param {KeyboardEvent} keyEvent */
+  onKeyDown(keyEvent) {
+    if (keyEvent.key === 'Escape') {
       this.field.value = '';
-      this.look();
-      element('lanes').focus();
-    } else if (pressed.key === 'Enter') this.next(pressed.shiftKey ? -1 : 1);
+      this.update();
+      elementById('lanes').focus();
+    } else if (keyEvent.key === 'Enter') this.next(keyEvent.shiftKey ? -1 : 1);
     else return;
-    pressed.preventDefault();
+    keyEvent.preventDefault();
   }
 
   /** Goes to the next or previous match, wrapping around at the ends. */
-  /** @param {1 | -1} way */
-  next(way) {
-    const { found } = this;
-    if (found.length === 0) return;
+  /** @param {1 | -1} direction */
+  next(direction) {
+    const { matches } = this;
+    if (matches.length === 0) return;
     const cursor = this.cursor();
-    const later = found.find((place) => place > cursor) ?? found[0];
-    const earlier = found.findLast((place) => place < cursor) ?? found.at(-1);
-    this.go(/** @type {number} */ (way > 0 ? later : earlier));
-    this.tell();
+    const later = matches.find((index) => index > cursor) ?? matches[0];
+    const earlier = matches.findLast((index) => index < cursor) ?? matches.at(-1);
+    this.goTo(/** @type {number} */ (direction > 0 ? later : earlier));
+    this.showCount();
   }
 
-  tell() {
-    const { found, field } = this;
-    const at = found.indexOf(this.cursor()) + 1;
-    const said = at > 0 ? `${at} of ${found.length}` : `${found.length} found`;
-    element('found').textContent = field.value.trim() === '' ? '' : said;
+  showCount() {
+    const { matches, field } = this;
+    const position = matches.indexOf(this.cursor()) + 1;
+    const label = position > 0 ? `${position} of ${matches.length}` : `${matches.length} found`;
+    elementById('found').textContent = field.value.trim() === '' ? '' : label;
   }
 }

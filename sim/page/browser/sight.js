@@ -1,14 +1,14 @@
 /** The viewport: the visible time range, and its mapping to x coordinates. */
 
 /** The shortest visible range, in ms. */
-const leastMs = 0.05;
+const visibleMinMs = 0.05;
 /** The margin that may be shown before and after the run, as a fraction of its length. */
-const beyond = 0.08;
+const marginFraction = 0.08;
 
-export class Sight {
+export class Viewport {
   /** @param {number} endMs The duration of the run. */
   constructor(endMs) {
-    this.endMs = Math.max(endMs, leastMs);
+    this.endMs = Math.max(endMs, visibleMinMs);
     this.from = 0;
     this.to = this.endMs;
     /** The x range of the timeline, in px. */
@@ -32,18 +32,18 @@ export class Sight {
 
   /** @param {number} from @param {number} to */
   show(from, to) {
-    const span = Math.min(Math.max(to - from, leastMs), this.endMs * (1 + 2 * beyond));
-    const room = this.endMs * beyond;
-    this.from = Math.min(Math.max(from, -room), this.endMs + room - span);
+    const span = Math.min(Math.max(to - from, visibleMinMs), this.endMs * (1 + 2 * marginFraction));
+    const marginMs = this.endMs * marginFraction;
+    this.from = Math.min(Math.max(from, -marginMs), this.endMs + marginMs - span);
     this.to = this.from + span;
   }
 
   /** Zooms in by `factor` around x, or out if it is below 1. */
   /** @param {number} factor @param {number} x */
   zoom(factor, x) {
-    const fixed = this.msAt(x);
-    const [before, after] = [(fixed - this.from) / factor, (this.to - fixed) / factor];
-    this.show(fixed - before, fixed + after);
+    const anchorMs = this.msAt(x);
+    const [before, after] = [(anchorMs - this.from) / factor, (this.to - anchorMs) / factor];
+    this.show(anchorMs - before, anchorMs + after);
   }
 
   /** @param {number} px */
@@ -54,7 +54,7 @@ export class Sight {
 
   /** Scrolls a time into view, with some context, if it is not visible. */
   /** @param {number} ms */
-  reach(ms) {
+  scrollTo(ms) {
     const span = this.to - this.from;
     if (ms < this.from) this.show(ms - span * 0.3, ms + span * 0.7);
     else if (ms > this.to) this.show(ms - span * 0.7, ms + span * 0.3);
@@ -62,10 +62,10 @@ export class Sight {
 
   /** Returns round times that are at least 100 px apart. */
   ticks() {
-    const least = 100 / this.pxPerMs;
+    const stepMinMs = 100 / this.pxPerMs;
     let unit = 0.001;
-    while (unit * 10 < least) unit *= 10;
-    const step = unit * ([1, 2, 5].find((times) => unit * times >= least) ?? 10);
+    while (unit * 10 < stepMinMs) unit *= 10;
+    const step = unit * ([1, 2, 5].find((factor) => unit * factor >= stepMinMs) ?? 10);
     const ticks = [];
     for (let at = Math.ceil(this.from / step) * step; at <= this.to; at += step) ticks.push(at);
     return ticks;

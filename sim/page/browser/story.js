@@ -2,32 +2,32 @@
 
 /** @typedef {import('../pageRun.js').PageRun} PageRun */
 
-export class Story {
+export class RunModel {
   /** @param {PageRun} run */
   constructor(run) {
     this.run = run;
     /** The indexes of the events at which leadership changed, or a fault started or healed. */
-    this.turns = run.events.flatMap((event, place) => (event.isTurn ? [place] : []));
+    this.milestones = run.events.flatMap((event, index) => (event.isTurn ? [index] : []));
     /** The indexes of the steps in each lane. */
     this.steps = run.lanes.map((_, lane) =>
-      run.events.flatMap((event, place) =>
-        event.lane === lane && event.type === 'step' ? [place] : [],
+      run.events.flatMap((event, index) =>
+        event.lane === lane && event.type === 'step' ? [index] : [],
       ),
     );
     /** The longest time that a message was in flight, in ms. */
-    this.longestFlight = run.arrows.reduce((most, arrow) => {
-      return Math.max(most, arrow.at - arrow.sentAt);
+    this.longestFlightMs = run.arrows.reduce((longest, arrow) => {
+      return Math.max(longest, arrow.at - arrow.sentAt);
     }, 0);
     /** The arrow that ends at each event, by event index. */
     this.arrowAt = new Map(run.arrows.map((arrow) => [arrow.event, arrow]));
-    this.bandRows = rowsOf(run.bands);
-    this.barRows = run.bars.reduce((most, bar) => Math.max(most, bar.row + 1), 0);
-    this.barFree = freeAfter(run);
+    this.bandRows = assignBandRows(run.bands);
+    this.barRows = run.bars.reduce((rowCount, bar) => Math.max(rowCount, bar.row + 1), 0);
+    this.nextBarStartMs = nextBarStarts(run);
   }
 
   /** Returns the index of the last event at or before a time; 0 if there is none. */
   /** @param {number} at */
-  placeAt(at) {
+  indexAt(at) {
     return Math.max(0, firstAfter(this.run.events, at) - 1);
   }
 
@@ -35,52 +35,55 @@ export class Story {
    * The index of the violating server's last step, or else of the last event. Undefined if all
    * held.
    */
-  get brokenPlace() {
+  get violationIndex() {
     const { violation, lanes } = this.run;
     if (violation === undefined) return undefined;
-    const last = this.placeAt(violation.at);
+    const last = this.indexAt(violation.at);
     const lane = lanes.findIndex(({ id }) => id === violation.server);
     return this.lastStep(lane, last) ?? last;
   }
 
   /** Returns the time range from `count` events before an event to `count` events after it. */
-  /** @param {number} place @param {number} count @returns {[number, number]} */
-  around(place, count) {
+  /** @param {number} index @param {number} count @returns {[number, number]} */
+  rangeAround(index, count) {
     const { events, endMs } = this.run;
-    return [events[place - count]?.at ?? 0, events[place + count]?.at ?? endMs];
+    return [events[index - count]?.at ?? 0, events[index + count]?.at ?? endMs];
   }
 
   /** Returns the index of the last step in a lane at or before an event. */
-  /** @param {number} lane @param {number} place */
-  lastStep(lane, place) {
+  /** @param {number} lane @param {number} index */
+  lastStep(lane, index) {
     const steps = this.steps[lane] ?? [];
-    const count = firstWhere(steps.length, (at) => /** @type {number} */ (steps[at]) > place);
+    const count = firstWhere(
+      steps.length,
+      (position) => /** @type {number} */ (steps[position]) > index,
+    );
     return steps[count - 1];
   }
 
   /** Returns an event followed by its chain of causes, newest first. */
-  /** @param {number} place @param {number} most */
-  causes(place, most) {
-    const chain = [place];
-    for (let at = place; chain.length < most; ) {
-      const cause = (this.run.events[at]?.cause ?? 0) - 1;
-      if (cause < 0 || cause >= at) break;
+  /** @param {number} index @param {number} lengthMax */
+  causes(index, lengthMax) {
+    const chain = [index];
+    for (let current = index; chain.length < lengthMax; ) {
+      const cause = (this.run.events[current]?.cause ?? 0) - 1;
+      if (cause < 0 || cause >= current) break;
       chain.push(cause);
-      at = cause;
+      current = cause;
     }
     return chain;
   }
 
   /** Returns the indexes of the events whose descriptions contain all words of the query. */
-  /** @param {string} asked */
-  find(asked) {
-    const words = asked.toLowerCase().split(/\s+/u).filter(Boolean);
+  /** @param {string} query */
+  find(query) {
+    const words = query.toLowerCase().split(/\s+/u).filter(Boolean);
     if (words.length === 0) return [];
-    return this.run.events.flatMap((event, place) => {
+    return this.run.events.flatMap((event, index) => {
       const server = this.run.lanes[event.lane]?.id ?? '';
       const parts = [event.title, event.says ?? '', server, event.type, event.state ?? ''];
-      const said = parts.join(' ').toLowerCase();
-      return words.every((word) => said.includes(word)) ? [place] : [];
+      const label = parts.join(' ').toLowerCase();
+      return words.every((word) => label.includes(word)) ? [index] : [];
     });
   }
 }
@@ -88,17 +91,17 @@ export class Story {
 /** Returns the index of the first item later than `at`, in a list sorted by time. */
 /** @param {readonly { readonly at: number }[]} list @param {number} at */
 export function firstAfter(list, at) {
-  return firstWhere(list.length, (place) => /** @type {{ at: number }} */ (list[place]).at > at);
+  return firstWhere(list.length, (index) => /** @type {{ at: number }} */ (list[index]).at > at);
 }
 
 /** Binary search: returns the first index below `count` that satisfies a monotonic predicate. */
-/** @param {number} count @param {(place: number) => boolean} isSo */
-export function firstWhere(count, isSo) {
+/** @param {number} count @param {(index: number) => boolean} predicate */
+export function firstWhere(count, predicate) {
   let low = 0;
   let high = count;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (isSo(middle)) high = middle;
+    if (predicate(middle)) high = middle;
     else low = middle + 1;
   }
   return low;
@@ -106,28 +109,28 @@ export function firstWhere(count, isSo) {
 
 /** Returns, for each bar, the start time of the next bar in its row, in ms. */
 /** @param {PageRun} run */
-function freeAfter({ bars, endMs }) {
+function nextBarStarts({ bars, endMs }) {
   /** @type {Map<number, number>} */
-  const next = new Map();
-  const free = bars.map(() => endMs * 2);
-  for (let place = bars.length - 1; place >= 0; place--) {
-    const bar = bars[place];
+  const nextStartByRow = new Map();
+  const nextStarts = bars.map(() => endMs * 2);
+  for (let index = bars.length - 1; index >= 0; index--) {
+    const bar = bars[index];
     if (bar === undefined) continue;
-    free[place] = next.get(bar.row) ?? endMs * 2;
-    next.set(bar.row, bar.from);
+    nextStarts[index] = nextStartByRow.get(bar.row) ?? endMs * 2;
+    nextStartByRow.set(bar.row, bar.from);
   }
-  return free;
+  return nextStarts;
 }
 
 /** Assigns each band a row in which it overlaps no other. */
 /** @param {PageRun['bands']} bands */
-function rowsOf(bands) {
+function assignBandRows(bands) {
   /** @type {number[]} */
-  const free = [];
+  const rowEnds = [];
   return bands.map(({ from, to }) => {
-    const at = free.findIndex((end) => end <= from);
-    const row = at < 0 ? free.length : at;
-    free[row] = to;
+    const freeRow = rowEnds.findIndex((end) => end <= from);
+    const row = freeRow < 0 ? rowEnds.length : freeRow;
+    rowEnds[row] = to;
     return row;
   });
 }

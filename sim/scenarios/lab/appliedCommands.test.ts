@@ -15,13 +15,13 @@ function started(index: number) {
 
 describe('the applied commands of a lab', () => {
   it('have lab indexes, which count only commands', () => {
-    const told: unknown[] = [];
-    const commands = new AppliedCommands(true, (...what) => told.push(what));
+    const reported: unknown[] = [];
+    const commands = new AppliedCommands(true, (...args) => reported.push(args));
     commands.started('s1', started(0));
     expect(commands.applied('s1', applied(1, undefined, undefined, 'noOp'))).toBeUndefined();
     expect(commands.applied('s1', applied(2, 'a', 1))).toBeUndefined();
     expect(commands.applied('s1', applied(3, 'b', 2))).toBeUndefined();
-    expect(told).toEqual([
+    expect(reported).toEqual([
       ['s1', 1],
       ['s1', 2],
     ]);

@@ -26,7 +26,7 @@ export class AppliedCommands implements Watch {
   /** The applied commands in order. The first has lab index 1. */
   readonly #commands: Entry[] = [];
   readonly #lastIndex = new Map<ServerId, number>();
-  #snapshots = 0;
+  #snapshotCount = 0;
 
   constructor(isCounting: boolean, onCommand: (server: ServerId, count: number) => void) {
     this.#isCounting = isCounting;
@@ -66,30 +66,30 @@ export class AppliedCommands implements Watch {
 
   /** The number of snapshots that servers have taken or received. */
   get snapshots(): number {
-    return this.#snapshots;
+    return this.#snapshotCount;
   }
 
   started(server: ServerId, { after }: Step): string | undefined {
-    return this.#beginAt(server, after.context.snapshot.base.index);
+    return this.#resetTo(server, after.context.snapshot.base.index);
   }
 
   step(server: ServerId, { effects }: Step): string | undefined {
     for (const effect of effects) {
-      if (effect.type === 'restore') return this.#beginAt(server, effect.base.index);
+      if (effect.type === 'restore') return this.#resetTo(server, effect.base.index);
     }
     return undefined;
   }
 
   snapshotPlaced(): undefined {
-    this.#snapshots++;
+    this.#snapshotCount++;
   }
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
     const { index, kind } = entry;
     const last = this.#lastIndex.get(server) ?? 0;
     if (index !== last + 1) return `${server} applied entry ${index} after entry ${last}`;
-    const known = this.#entries[index] ?? this.#note(entry);
-    if (!isSame(known, entry))
+    const expected = this.#entries[index] ?? this.#record(entry);
+    if (!isSameEntry(expected, entry))
       return `${server} applied a different entry at ${index} than other servers`;
     this.#lastIndex.set(server, index);
     if (kind !== 'command') return undefined;
@@ -102,7 +102,7 @@ export class AppliedCommands implements Watch {
     return undefined;
   }
 
-  #beginAt(server: ServerId, index: number): string | undefined {
+  #resetTo(server: ServerId, index: number): string | undefined {
     if (index > 0 && this.#entries[index] === undefined) {
       return `${server} has a snapshot of entry ${index}, which no server has applied`;
     }
@@ -110,7 +110,7 @@ export class AppliedCommands implements Watch {
     return undefined;
   }
 
-  #note(entry: Entry): Entry {
+  #record(entry: Entry): Entry {
     const isCommand = entry.kind === 'command';
     this.#entries[entry.index] = entry;
     this.#counts[entry.index] = this.countAt(entry.index - 1) + (isCommand ? 1 : 0);
@@ -119,8 +119,8 @@ export class AppliedCommands implements Watch {
   }
 }
 
-function isSame(one: Entry, other: Entry): boolean {
-  if (one === other) return true;
-  const isAlike = one.kind === other.kind && one.bytes.length === other.bytes.length;
-  return isAlike && one.bytes.every((byte, at) => byte === other.bytes[at]);
+function isSameEntry(first: Entry, second: Entry): boolean {
+  if (first === second) return true;
+  const hasSameShape = first.kind === second.kind && first.bytes.length === second.bytes.length;
+  return hasSameShape && first.bytes.every((byte, offset) => byte === second.bytes[offset]);
 }

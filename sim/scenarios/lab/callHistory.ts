@@ -42,8 +42,9 @@ export class CallHistory {
     const model = isContended ? kv : { ...kv, mayAnswer: () => true };
     const verdict = checkLinearizable(this.#operations, model);
     if (verdict.verdict === 'linearizable') return;
-    const why = verdict.verdict === 'violated' ? verdict.explanation : `${verdict.states} states`;
+    const reason =
+      verdict.verdict === 'violated' ? verdict.explanation : `${verdict.states} states`;
     const count = this.#operations.length;
-    assertThat(false, `the history of ${count} operations: ${verdict.verdict}, ${why}`);
+    assertThat(false, `the history of ${count} operations: ${verdict.verdict}, ${reason}`);
   }
 }

@@ -13,26 +13,26 @@ export function kvMachine(): StateMachine<KvCommand, null, KvQuery, KvValue> {
       return null;
     },
     query: ({ key }) => values.get(key) ?? null,
-    snapshot: () => encodeLater([...values]),
+    snapshot: () => encodeLazily([...values]),
     restore(chunks) {
       values.clear();
-      for (const [key, value] of decoded(chunks)) values.set(key, value);
+      for (const [key, value] of decodeEntries(chunks)) values.set(key, value);
     },
   };
 }
 
 /** Encodes a copy of the entries lazily, when the snapshot is read. */
-function* encodeLater(entries: readonly (readonly [string, string])[]): Generator<Uint8Array> {
+function* encodeLazily(entries: readonly (readonly [string, string])[]): Generator<Uint8Array> {
   yield jsonCodec.encode(entries);
 }
 
-function decoded(chunks: Iterable<Uint8Array>): [string, string][] {
+function decodeEntries(chunks: Iterable<Uint8Array>): [string, string][] {
   const parts = [...chunks];
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
+  const joined = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
+  let offset = 0;
   for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
+    joined.set(part, offset);
+    offset += part.length;
   }
-  return jsonCodec.decode(whole) as [string, string][];
+  return jsonCodec.decode(joined) as [string, string][];
 }

@@ -3,18 +3,18 @@ import type { Scenario } from '../scenario.js';
 import { Lab } from './lab.js';
 import { ScenarioFailed } from './scenarioFailed.js';
 
-function labOf(change: Partial<Scenario> = {}): Lab {
-  const scenario: Scenario = { row: 'X', name: 'None', servers: 3, run: () => {}, ...change };
+function labOf(overrides: Partial<Scenario> = {}): Lab {
+  const scenario: Scenario = { row: 'X', name: 'None', servers: 3, run: () => {}, ...overrides };
   return new Lab({ scenario, seed: 1, laws: [] });
 }
 
 describe('the indexes of a lab', () => {
   it('count only commands', () => {
     const lab = labOf();
-    expect(lab.one('a', 3)).toBe(1);
+    expect(lab.agreeOn('a', 3)).toBe(1);
     lab.crash(...lab.numbers);
     lab.restart(...lab.numbers);
-    expect(lab.one('b', 3, true)).toBe(2);
+    expect(lab.agreeOn('b', 3, true)).toBe(2);
     expect(lab.applied.commands).toEqual(['a', 'b']);
     const { lastIndex } = lab.actor(lab.leaders[0]!)!.snapshot!.context.log;
     expect(lastIndex).toBeGreaterThan(2);
@@ -31,13 +31,13 @@ describe('the indexes of a lab', () => {
 
   it('continue after a snapshot', () => {
     const lab = labOf({ snapshotEvery: 10, settings: { trailingEntriesMax: 0 } });
-    for (let index = 1; index <= 25; index++) expect(lab.one(index, 3, true)).toBe(index);
+    for (let index = 1; index <= 25; index++) expect(lab.agreeOn(index, 3, true)).toBe(index);
     const [leader] = lab.leaders;
     expect(lab.actor(leader!)!.snapshot!.context.log.base.index).toBeGreaterThan(10);
     lab.crash(leader!);
-    expect(lab.one(26, 2, true)).toBe(26);
+    expect(lab.agreeOn(26, 2, true)).toBe(26);
     lab.restart(leader!);
-    expect(lab.one(27, 3, true)).toBe(27);
+    expect(lab.agreeOn(27, 3, true)).toBe(27);
   });
 });
 
@@ -45,8 +45,8 @@ describe('the assertions of a lab', () => {
   it('fail if too few servers agree', () => {
     const lab = labOf();
     lab.disconnect(lab.checkOneLeader());
-    expect(() => lab.one('a', 3)).toThrow(ScenarioFailed);
-    expect(() => lab.one('b', 2)).not.toThrow();
+    expect(() => lab.agreeOn('a', 3)).toThrow(ScenarioFailed);
+    expect(() => lab.agreeOn('b', 2)).not.toThrow();
   });
 
   it('fail if a leader is expected but cannot be elected', () => {
@@ -65,8 +65,8 @@ describe('the assertions of a lab', () => {
     lab.sleep(100);
     lab.disconnect(0);
     lab.crash(1);
-    const known = lab.numbers.map((server) => [lab.isConnected(server), lab.isUp(server)]);
-    expect(known).toEqual([
+    const states = lab.numbers.map((server) => [lab.isConnected(server), lab.isUp(server)]);
+    expect(states).toEqual([
       [false, true],
       [false, false],
       [true, true],
@@ -79,9 +79,9 @@ describe('the assertions of a lab', () => {
   it('measure the Raft state as its size on disk', () => {
     const lab = labOf();
     const leader = lab.checkOneLeader();
-    lab.one('a', 3);
+    lab.agreeOn('a', 3);
     const before = lab.raftStateBytes(leader);
-    lab.one('b'.repeat(100), 3);
+    lab.agreeOn('b'.repeat(100), 3);
     // The quoted string, a 53-byte entry header, and 5 bytes of record framing.
     expect(lab.raftStateBytes(leader) - before).toBe(102 + 53 + 5);
     lab.crash(leader);
@@ -92,17 +92,17 @@ describe('the assertions of a lab', () => {
 describe('tasks', () => {
   it('run concurrently with a scenario, in virtual time', () => {
     const lab = labOf();
-    const seen: number[] = [];
+    const wakeTimes: number[] = [];
     const running = lab.spawn(
       (function* () {
         for (const ms of [10, 20, 30]) {
-          seen.push(lab.nowMs);
+          wakeTimes.push(lab.nowMs);
           yield ms;
         }
       })(),
     );
     lab.sleep(40);
-    expect([seen, running.isOver]).toEqual([[0, 10, 30], false]);
+    expect([wakeTimes, running.isOver]).toEqual([[0, 10, 30], false]);
     lab.join([running], 100);
     expect(lab.nowMs).toBe(60);
   });

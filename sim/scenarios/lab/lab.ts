@@ -17,7 +17,7 @@ export class Lab extends LabCluster {
 
   /** Returns the connected leader with the highest term, polling up to ten times. */
   checkOneLeader(): number {
-    for (let look = 0; look < 10; look++) {
+    for (let attempt = 0; attempt < 10; attempt++) {
       this.sleep(450 + this.draw(100));
       const { leaders } = this;
       const terms = leaders.map((server) => this.term(server));
@@ -48,14 +48,14 @@ export class Lab extends LabCluster {
    * Submits a command, waits until `servers` servers have applied it, and returns its index. An
    * attempt times out after two seconds; with `retry`, attempts are repeated for ten.
    */
-  one(command: unknown, servers: number, retry = false): number {
+  agreeOn(command: unknown, servers: number, retry = false): number {
     return this.perform(this.agreement(command, servers, retry));
   }
 
   *agreement(command: unknown, servers: number, retry = false): Task<number> {
     const { applied } = this;
-    const untilMs = this.nowMs + 10_000;
-    while (this.nowMs < untilMs) {
+    const deadlineMs = this.nowMs + 10_000;
+    while (this.nowMs < deadlineMs) {
       const index = this.#startAnywhere(command);
       for (let waited = 0; index !== undefined && waited < 2_000; waited += 20) {
         const isEnough = applied.serversAt(index) >= servers;
@@ -73,13 +73,13 @@ export class Lab extends LabCluster {
    * given, returns undefined as soon as a server is in a later term.
    */
   wait(index: number, servers: number, term?: number): unknown {
-    for (let look = 0, ms = 10; look < 30; look++, ms = Math.min(2 * ms, electionMs)) {
+    for (let attempt = 0, ms = 10; attempt < 30; attempt++, ms = Math.min(2 * ms, electionMs)) {
       if (this.applied.serversAt(index) >= servers) return this.applied.commandAt(index);
       this.sleep(ms);
-      const hasMoved = this.numbers.some(
+      const hasLaterTerm = this.numbers.some(
         (server) => this.term(server) > (term ?? this.term(server)),
       );
-      if (hasMoved) return undefined;
+      if (hasLaterTerm) return undefined;
     }
     throw new ScenarioFailed(`fewer than ${servers} servers have applied anything at ${index}`);
   }

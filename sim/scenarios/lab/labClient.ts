@@ -8,16 +8,16 @@ import type { LabCluster } from './labCluster.js';
 import type { Task } from './task.js';
 
 /** Shorter retry intervals than in production, because runs are short. */
-const settings = { patienceMs: 300, retryMaxMs: 80 };
+const clientSettings = { patienceMs: 300, retryMaxMs: 80 };
 /** A timeout longer than any scenario. */
-const neverMs = 600_000;
+const defaultTimeoutMs = 600_000;
 
 export class LabClient {
   readonly #lab: LabCluster;
   readonly #client: number;
   readonly #session: SessionClient;
   /** The ids under which each pending command was sent, keyed by the identity of its bytes. */
-  readonly #names = new Map<Uint8Array, CommandName[]>();
+  readonly #commandIds = new Map<Uint8Array, CommandName[]>();
 
   /** `client` must be unique within the cluster. For `beside`, see {@link ClientPort}. */
   constructor(lab: LabCluster, client: number, beside?: number) {
@@ -31,33 +31,33 @@ export class LabClient {
       clock,
       network,
       sending: ({ bytes, sessionId, sequence }) => {
-        this.#names.get(bytes)?.push({ sessionId, sequence });
+        this.#commandIds.get(bytes)?.push({ sessionId, sequence });
       },
       moved: () => observer.client({ type: 'moved', client }),
     });
-    this.#session = new SessionClient({ port, clock: rightClock(clock), settings });
+    this.#session = new SessionClient({ port, clock: rightClock(clock), settings: clientSettings });
   }
 
   /** Sends a request, and retries until it has an outcome or `timeoutMs` has passed. */
   *ask(
     kind: 'command' | 'query',
     bytes: Uint8Array,
-    timeoutMs: number = neverMs,
+    timeoutMs: number = defaultTimeoutMs,
   ): Task<CallOutcome> {
     let outcome: CallOutcome | undefined;
-    if (kind === 'command') this.#names.set(bytes, []);
+    if (kind === 'command') this.#commandIds.set(bytes, []);
     yield (resume) =>
-      this.#session.ask(kind, bytes, timeoutMs, (given) => {
-        outcome = given;
+      this.#session.ask(kind, bytes, timeoutMs, (result) => {
+        outcome = result;
         resume();
       });
-    if (kind === 'command') this.#tellLaws(bytes, outcome!);
+    if (kind === 'command') this.#reportSettled(bytes, outcome!);
     return outcome!;
   }
 
-  #tellLaws(bytes: Uint8Array, outcome: CallOutcome): void {
-    const names = this.#names.get(bytes)!;
-    this.#names.delete(bytes);
+  #reportSettled(bytes: Uint8Array, outcome: CallOutcome): void {
+    const names = this.#commandIds.get(bytes)!;
+    this.#commandIds.delete(bytes);
     this.#lab.surroundings.observer.client({
       type: 'settled',
       client: this.#client,

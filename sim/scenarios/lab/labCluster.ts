@@ -27,7 +27,7 @@ import { LabTime } from './labTime.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 
 /** The lab index and term that a leader assigned to a command. */
-export interface Started {
+export interface AcceptedCommand {
   readonly index: number;
   readonly term: number;
 }
@@ -49,12 +49,12 @@ export class LabCluster extends LabTime {
   readonly simulation: Simulation<any, any>;
   readonly #hosts: readonly SimulatedServer[];
   readonly #codec: Codec;
-  readonly #cuts: (Heal | undefined)[] = [];
-  readonly #downs: (Heal | undefined)[] = [];
-  #unreliable: Heal | undefined;
-  #reordering: Heal | undefined;
-  #partition: Heal | undefined;
-  #rpcs = 0;
+  readonly #isolations: (Heal | undefined)[] = [];
+  readonly #crashes: (Heal | undefined)[] = [];
+  #healUnreliable: Heal | undefined;
+  #healReordering: Heal | undefined;
+  #healPartition: Heal | undefined;
+  #rpcCount = 0;
 
   constructor({ scenario, seed, laws, machine, clock = new VirtualClock() }: LabOptions) {
     super(seed, clock);
@@ -79,8 +79,8 @@ export class LabCluster extends LabTime {
 
   checkLaws(): void {
     if (!this.simulation.isBroken) return;
-    const [broken] = this.result().violations;
-    throw new ScenarioFailed(`${broken!.law}: ${broken!.detail}`);
+    const [violation] = this.result().violations;
+    throw new ScenarioFailed(`${violation!.law}: ${violation!.detail}`);
   }
 
   // ---- Faults
@@ -91,42 +91,42 @@ export class LabCluster extends LabTime {
   }
 
   /** Returns the server `offset` positions after this one, wrapping around. */
-  after(server: number, by = 1): number {
-    return (server + by) % this.servers;
+  after(server: number, offset = 1): number {
+    return (server + offset) % this.servers;
   }
 
   isConnected(server: number): boolean {
-    return this.#cuts[server] === undefined && this.#downs[server] === undefined;
+    return this.#isolations[server] === undefined && this.#crashes[server] === undefined;
   }
 
   isUp(server: number): boolean {
-    return this.#downs[server] === undefined;
+    return this.#crashes[server] === undefined;
   }
 
   /** Isolates these servers. */
   disconnect(...servers: readonly number[]): void {
     for (const server of servers)
-      this.#cuts[server] ??= this.simulation.begin({ kind: 'isolate', server });
+      this.#isolations[server] ??= this.simulation.begin({ kind: 'isolate', server });
   }
 
   connect(...servers: readonly number[]): void {
     for (const server of servers) {
-      this.#cuts[server]?.();
-      this.#cuts[server] = undefined;
+      this.#isolations[server]?.();
+      this.#isolations[server] = undefined;
     }
   }
 
   /** Cuts the power of these servers, which may lose unsynced writes. */
   crash(...servers: readonly number[]): void {
     for (const server of servers)
-      this.#downs[server] ??= this.simulation.begin({ kind: 'crash', server });
+      this.#crashes[server] ??= this.simulation.begin({ kind: 'crash', server });
   }
 
   /** Restarts those of these servers that are down, and reconnects all of them. */
   restart(...servers: readonly number[]): void {
     for (const server of servers) {
-      this.#downs[server]?.();
-      this.#downs[server] = undefined;
+      this.#crashes[server]?.();
+      this.#crashes[server] = undefined;
       this.connect(server);
     }
   }
@@ -134,24 +134,28 @@ export class LabCluster extends LabTime {
   /** Partitions `side` from the other servers, replacing any earlier partition. */
   partition(side: readonly number[]): void {
     this.heal();
-    this.#partition = this.simulation.begin({ kind: 'partition', side });
+    this.#healPartition = this.simulation.begin({ kind: 'partition', side });
   }
 
   heal(): void {
-    this.#partition?.();
-    this.#partition = undefined;
+    this.#healPartition?.();
+    this.#healPartition = undefined;
   }
 
   setUnreliable(isUnreliable: boolean): void {
-    this.#unreliable?.();
-    const { weather } = this.surroundings;
-    this.#unreliable = isUnreliable ? weather.add(unreliableNetwork(this.seed)) : undefined;
+    this.#healUnreliable?.();
+    const { weather: activeFaults } = this.surroundings;
+    this.#healUnreliable = isUnreliable
+      ? activeFaults.add(unreliableNetwork(this.seed))
+      : undefined;
   }
 
   setReordering(isReordering: boolean): void {
-    this.#reordering?.();
-    const { weather } = this.surroundings;
-    this.#reordering = isReordering ? weather.add(reorderingNetwork(this.seed)) : undefined;
+    this.#healReordering?.();
+    const { weather: activeFaults } = this.surroundings;
+    this.#healReordering = isReordering
+      ? activeFaults.add(reorderingNetwork(this.seed))
+      : undefined;
   }
 
   // ---- Queries and requests
@@ -170,23 +174,23 @@ export class LabCluster extends LabTime {
   }
 
   /** Proposes a command to a server. Returns undefined if the server rejects it. */
-  start(server: number, command: unknown): Started | undefined {
+  start(server: number, command: unknown): AcceptedCommand | undefined {
     const actor = this.actor(server);
     if (actor === undefined) return undefined;
     const { observer } = this.surroundings;
-    const place = actor.propose(proposal('command', this.#codec.encode(command)), (outcome) => {
+    const position = actor.propose(proposal('command', this.#codec.encode(command)), (outcome) => {
       const { type } = outcome;
       if (type !== 'done' && type !== 'notDone' && type !== 'unknown') return;
       const index = type === 'done' ? outcome.index : undefined;
-      observer.client({ type: 'settled', client: 0, names: [name], index, outcome: type });
+      observer.client({ type: 'settled', client: 0, names: [commandId], index, outcome: type });
     });
-    if ('refusal' in place) return undefined;
-    const name = { index: place.index, term: place.term };
-    return { index: this.#labIndex(actor, place.index), term: place.term };
+    if ('refusal' in position) return undefined;
+    const commandId = { index: position.index, term: position.term };
+    return { index: this.#labIndex(actor, position.index), term: position.term };
   }
 
   /** Like `start`, but asserts that the server accepts the command. */
-  mustStart(server: number, command: unknown): Started {
+  mustStart(server: number, command: unknown): AcceptedCommand {
     const started = this.start(server, command);
     assertThat(started !== undefined, `leader ${server} refused ${String(command)}`);
     return started;
@@ -194,7 +198,7 @@ export class LabCluster extends LabTime {
 
   /** The number of requests that servers have sent each other. */
   get rpcs(): number {
-    return this.#rpcs;
+    return this.#rpcCount;
   }
 
   /** The number of messages and bytes that servers have sent each other, including responses. */
@@ -216,8 +220,8 @@ export class LabCluster extends LabTime {
   /** Returns the total size of the snapshots on a server's disk. */
   snapshotBytes(server: number): number {
     let sum = 0;
-    for (const [name, { length }] of this.#hosts[server]!.disk.image()) {
-      if (snapshotBase(0, name) !== undefined) sum += length;
+    for (const [commandId, { length }] of this.#hosts[server]!.disk.image()) {
+      if (snapshotBase(0, commandId) !== undefined) sum += length;
     }
     return sum;
   }
@@ -229,14 +233,14 @@ export class LabCluster extends LabTime {
   /** Converts a leader's log index to a lab index. The newest entries may not be in its log yet. */
   #labIndex({ snapshot, lastApplied }: ServerActor, logIndex: number): number {
     const { log } = snapshot!.context;
-    const waiting = log.slice(lastApplied + 1, log.length);
-    const commands = waiting.filter(({ kind }) => kind === 'command').length;
+    const unapplied = log.slice(lastApplied + 1, log.length);
+    const commands = unapplied.filter(({ kind }) => kind === 'command').length;
     return this.applied.countAt(lastApplied) + commands + logIndex - log.lastIndex;
   }
 
   #countRpcs(): void {
     const touches = ({ type }: { readonly type: string }) => {
-      if (isRequest(type)) this.#rpcs++;
+      if (isRequest(type)) this.#rpcCount++;
       return false;
     };
     this.surroundings.weather.add({ touches, mattered: () => {} });

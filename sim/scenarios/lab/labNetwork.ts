@@ -14,18 +14,18 @@ const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as 
  */
 export function unreliableNetwork(seed: number): NetworkFault {
   return {
-    touches(passage) {
-      const { type, link, number } = passage;
-      const late = draw(seed, purposes.lateness, link, number) % (requestDelayMaxMs + 1);
-      const extraMs = isRequest(type) ? late : 0;
-      passage.extraMs += extraMs;
+    touches(message) {
+      const { type, link, number } = message;
+      const delayMs = draw(seed, purposes.lateness, link, number) % (requestDelayMaxMs + 1);
+      const extraMs = isRequest(type) ? delayMs : 0;
+      message.extraMs += extraMs;
       const isLost = happens(lossPercent, draw(seed, purposes.loss, link, number));
-      passage.isLost ||= isLost;
+      message.isLost ||= isLost;
       return isLost || extraMs > 0;
     },
-    strains(strain) {
-      strain.extraMs += (strain.drawn >>> 4) % (requestDelayMaxMs + 1);
-      strain.isBroken ||= happens(lossPercent, strain.drawn);
+    strains(message) {
+      message.extraMs += (message.drawn >>> 4) % (requestDelayMaxMs + 1);
+      message.isBroken ||= happens(lossPercent, message.drawn);
       return true;
     },
     mattered: () => {},
@@ -35,12 +35,12 @@ export function unreliableNetwork(seed: number): NetworkFault {
 /** Delays two in three responses by 200 ms plus up to two seconds, skewed towards short delays. */
 export function reorderingNetwork(seed: number): NetworkFault {
   return {
-    touches(passage) {
-      const { type, link, number } = passage;
+    touches(message) {
+      const { type, link, number } = message;
       if (isRequest(type)) return false;
       if (draw(seed, purposes.holding, link, number) % 900 >= 600) return false;
-      const belowMs = 1 + (draw(seed, purposes.reordering, link, number) % 2_000);
-      passage.extraMs += 200 + (draw(seed, purposes.reordering, link, number, 1) % belowMs);
+      const boundMs = 1 + (draw(seed, purposes.reordering, link, number) % 2_000);
+      message.extraMs += 200 + (draw(seed, purposes.reordering, link, number, 1) % boundMs);
       return true;
     },
     mattered: () => {},

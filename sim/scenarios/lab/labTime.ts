@@ -5,7 +5,7 @@
 import { draw } from '../../chance.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
-import { begin, type Running, type Task } from './task.js';
+import { type Running, startTask, type Task } from './task.js';
 
 /** A draw purpose that the simulator itself does not use. */
 const labPurpose = 100;
@@ -13,7 +13,7 @@ const labPurpose = 100;
 export abstract class LabTime {
   readonly seed: number;
   readonly clock: VirtualClock;
-  #draws = 0;
+  #drawCount = 0;
 
   constructor(seed: number, clock: VirtualClock) {
     this.seed = seed;
@@ -30,29 +30,29 @@ export abstract class LabTime {
   /** Runs the simulation for `ms` virtual ms. */
   sleep(ms: number): void {
     const { clock } = this;
-    const untilMs = clock.nowMs + ms;
-    for (let at = clock.nextMs; at !== undefined && at <= untilMs; at = clock.nextMs) {
+    const deadlineMs = clock.nowMs + ms;
+    for (let at = clock.nextMs; at !== undefined && at <= deadlineMs; at = clock.nextMs) {
       clock.step();
       this.checkLaws();
     }
-    clock.runUntil(untilMs);
+    clock.runUntil(deadlineMs);
   }
 
   /** Returns the next random integer from 0 to `below` - 1. */
   draw(below: number): number {
-    return draw(this.seed, labPurpose, 0, ++this.#draws) % below;
+    return draw(this.seed, labPurpose, 0, ++this.#drawCount) % below;
   }
 
   /** Starts a task that runs concurrently with the scenario. */
   spawn(task: Task<unknown>): Running {
-    return begin(this.clock, task);
+    return startTask(this.clock, task);
   }
 
   /** Waits for all tasks to finish, which must happen within `withinMs`. */
   join(tasks: readonly Running[], withinMs: number): void {
-    const untilMs = this.nowMs + withinMs;
+    const deadlineMs = this.nowMs + withinMs;
     while (!tasks.every(({ isOver }) => isOver)) {
-      assertThat(this.nowMs < untilMs, `tasks did not finish within ${withinMs} ms`);
+      assertThat(this.nowMs < deadlineMs, `tasks did not finish within ${withinMs} ms`);
       this.sleep(10);
     }
   }
@@ -69,10 +69,10 @@ export abstract class LabTime {
   /** Spawns a task, waits up to `withinMs` for it, and returns its result. */
   finish<T>(task: Task<T>, withinMs = 30_000): T {
     let result: T | undefined;
-    const keep = function* (): Task {
+    const captureResult = function* (): Task {
       result = yield* task;
     };
-    this.join([this.spawn(keep())], withinMs);
+    this.join([this.spawn(captureResult())], withinMs);
     return result as T;
   }
 }

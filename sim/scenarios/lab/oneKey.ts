@@ -24,8 +24,13 @@ export const unreliableOneKey: Scenario = {
     lab.join(appending, 60_000);
     const value = clerks.perform(reader.get('k'));
     for (const client of clients) checkTokens(client, value, 10);
-    const all = clients.flatMap((client) => [...Array(10).keys()].map((i) => token(client, i)));
-    assertThat(value?.length === all.join('').length, 'the value contains more than was appended');
+    const allTokens = clients.flatMap((client) =>
+      [...Array(10).keys()].map((i) => token(client, i)),
+    );
+    assertThat(
+      value?.length === allTokens.join('').length,
+      'the value contains more than was appended',
+    );
     clerks.checkHistory(true);
   },
 };
@@ -42,16 +47,16 @@ export const onePartition: Scenario = {
     const leader = lab.checkOneLeader();
     const minority = [leader, lab.after(leader)];
     lab.partition(minority);
-    const inside = clerks.clerk(lab.after(leader, 2));
-    clerks.perform(inside.put('1', '14'));
-    clerks.checkValue(inside, '1', '14');
+    const majorityClerk = clerks.clerk(lab.after(leader, 2));
+    clerks.perform(majorityClerk.put('1', '14'));
+    clerks.checkValue(majorityClerk, '1', '14');
     const putting = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
     const getting = lab.spawn(clerks.clerk(minority[1]).get('1'));
     lab.sleep(electionMs);
     assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
-    clerks.checkValue(inside, '1', '14');
-    clerks.perform(inside.put('1', '16'));
-    clerks.checkValue(inside, '1', '16');
+    clerks.checkValue(majorityClerk, '1', '14');
+    clerks.perform(majorityClerk.put('1', '16'));
+    clerks.checkValue(majorityClerk, '1', '16');
     assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
     lab.heal();
     lab.sleep(electionMs);

@@ -9,6 +9,9 @@ export class ScenarioFailed extends Error {
 }
 
 /** Throws {@link ScenarioFailed} with `message` unless `condition` is true. */
-export function assertThat(holds: boolean, what: string | (() => string)): asserts holds {
-  if (!holds) throw new ScenarioFailed(typeof what === 'string' ? what : what());
+export function assertThat(
+  condition: boolean,
+  message: string | (() => string),
+): asserts condition {
+  if (!condition) throw new ScenarioFailed(typeof message === 'string' ? message : message());
 }

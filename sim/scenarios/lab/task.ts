@@ -14,14 +14,14 @@ export interface Running {
 }
 
 /** Starts a task. An error that it throws propagates out of the clock's `step`. */
-export function begin(clock: VirtualClock, task: Task<unknown>): Running {
-  const running = { isOver: false };
-  const goOn = (): void => {
+export function startTask(clock: VirtualClock, task: Task<unknown>): Running {
+  const handle = { isOver: false };
+  const advance = (): void => {
     const { done, value } = task.next();
-    if (done === true) running.isOver = true;
-    else if (typeof value === 'number') clock.schedule(value, goOn);
-    else (value as Exclude<Pause, number>)(() => clock.schedule(0, goOn));
+    if (done === true) handle.isOver = true;
+    else if (typeof value === 'number') clock.schedule(value, advance);
+    else (value as Exclude<Pause, number>)(() => clock.schedule(0, advance));
   };
-  clock.schedule(0, goOn);
-  return running;
+  clock.schedule(0, advance);
+  return handle;
 }

@@ -8,8 +8,8 @@ import { assertThat } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
 /** Returns the token of a client with this sequence number, starting at 0. */
-export function token(client: number, number: number): string {
-  return `x ${client} ${number} y`;
+export function token(client: number, sequence: number): string {
+  return `x ${client} ${sequence} y`;
 }
 
 /** Appends `count` tokens of a client sequentially. */
@@ -20,13 +20,13 @@ export function* appendTokens(clerk: Clerk, client: number, key: string, count: 
 /** Asserts that `value` contains the client's first `count` tokens, each once and in order. */
 export function checkTokens(client: number, value: KvValue, count: number): void {
   const text = value ?? '';
-  let last = -1;
-  for (let number = 0; number < count; number++) {
-    const one = token(client, number);
-    const at = text.indexOf(one);
-    assertThat(at >= 0, `${one} is lost`);
-    assertThat(text.lastIndexOf(one) === at, `${one} is duplicated`);
-    assertThat(at > last, `${one} is out of order`);
-    last = at;
+  let previousOffset = -1;
+  for (let sequence = 0; sequence < count; sequence++) {
+    const expected = token(client, sequence);
+    const offset = text.indexOf(expected);
+    assertThat(offset >= 0, `${expected} is lost`);
+    assertThat(text.lastIndexOf(expected) === offset, `${expected} is duplicated`);
+    assertThat(offset > previousOffset, `${expected} is out of order`);
+    previousOffset = offset;
   }
 }
