@@ -3,24 +3,26 @@
  * that runs the production `ServerActor`. Faults of one machine are injected here: power loss,
  * process death, pauses, full or failing disks, clock errors and replaced data folders.
  */
+
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
+import { found, randomName } from '../actors/founding.js';
 import type { RaftErrorCode } from '../actors/raftError.js';
 import { Router } from '../actors/routing/router.js';
 import { ServerActor, type Step } from '../actors/serverActor.js';
 import { memoryNetwork } from '../actors/transport/memoryTransport.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
-import { draw, purposes } from './chance.js';
+import { draw, purposes, serverRandom } from './chance.js';
 import { SectorDisk } from './disks/disk.js';
-import type { DiskOperation } from './disks/diskRules.js';
+import type { DiskImage, DiskOperation } from './disks/diskRules.js';
 import { ActiveDiskFaults } from './disks/diskTroubles.js';
 import { DataFolder, type FolderContents } from './disks/folder.js';
 import { watchLog } from './disks/watchLog.js';
 import { type Heal, nothingToHeal } from './faults/heal.js';
 import { addOneShotFault, type OnFaultEffect } from './faults/lasting.js';
-import { bootstrapFolder, bootstrappedFiles } from './founding.js';
 import {
   type HostResources,
+  hostStore,
   pausableTransport,
   processOptions,
   requestTimeoutMs,
@@ -31,6 +33,48 @@ import type { SimulatedServer } from './simulatedServer.js';
 import { LocalTime } from './time/localTime.js';
 import { ProcessScheduler } from './time/pace.js';
 import type { HostEnvironment } from './world.js';
+
+const clusterId = 'simulated';
+
+/**
+ * Bootstraps an empty folder. An initial member gets the first log entry; any other server gets
+ * only an identity. The store id differs for each `incarnation` of the host.
+ */
+function bootstrapFolder<C, R>(
+  world: HostEnvironment<C, R>,
+  host: Pick<HostResources, 'id' | 'number' | 'disk'>,
+  incarnation: number,
+  done: () => void,
+): void {
+  const { id: serverId, number } = host;
+  const { seed, addresses, schedule } = world;
+  const random = serverRandom(seed, number + incarnation * 64);
+  const servers = Object.fromEntries(Object.entries(addresses).slice(0, schedule.founders));
+  const store = hostStore(world, host);
+  const onBootstrapped = (failure: Error | undefined) => {
+    if (failure !== undefined) throw failure;
+    store.close(done);
+  };
+  store.open((error) => {
+    if (error !== undefined) throw error;
+    if (Object.hasOwn(servers, serverId)) {
+      found(store, { clusterId, serverId, servers }, random, onBootstrapped);
+    } else {
+      store.found({ clusterId, serverId, storeId: randomName(random) }, 0, [], onBootstrapped);
+    }
+  });
+}
+
+/** Returns the files of a freshly bootstrapped folder for the given incarnation of a host. */
+function bootstrappedFiles<C, R>(
+  world: HostEnvironment<C, R>,
+  { id, number }: Pick<HostResources, 'id' | 'number'>,
+  incarnation: number,
+): DiskImage {
+  const disk = new SectorDisk((_kind, _file, run) => run(), `new disk of ${id}`);
+  bootstrapFolder(world, { id, number, disk }, incarnation, () => {});
+  return disk.image();
+}
 
 /** Minimum duration of an fsync, in ms. Up to 1 ms of jitter is added. */
 const minSyncMs = 0.5;

@@ -1,22 +1,23 @@
 /**
  * Builds the options of one simulated process: the production server on its host's simulated parts.
  */
+
 import { type BytesStateMachine, onBytes } from '../actors/applying/bytesStateMachine.js';
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
 import type { Random } from '../actors/random.js';
 import type { ServerActorOptions } from '../actors/serverActorOptions.js';
-import type { LogStore } from '../actors/store/logStore.js';
+import type { LogStore, SnapshotWriter } from '../actors/store/logStore.js';
 import { walStore } from '../actors/store/wal/walStore.js';
 import type { Clock } from '../actors/time/clock.js';
 import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
 import { serverRandom } from './chance.js';
-import { withSnapshotDigests } from './digestingSnapshots.js';
+import { Digest } from './digest.js';
 import type { SectorDisk } from './disks/disk.js';
 import { type OnFaultEffect, reportMattered } from './faults/lasting.js';
 import type { LocalTime } from './time/localTime.js';
+import { processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/pace.js';
-import { processClock } from './time/processClock.js';
 import type { HostEnvironment } from './world.js';
 
 /** Segments are small, so that a run of a few seconds rolls over several times. */
@@ -129,5 +130,43 @@ function withApplyHook(
       beforeApply(entry);
       return stateMachine.apply(bytes, entry);
     },
+  };
+}
+
+/**
+ * Patches `store` to call `onCommitted` with the index and digest of each snapshot that it commits.
+ */
+function withSnapshotDigests(
+  store: LogStore,
+  onCommitted: (index: number, digest: string) => void,
+): LogStore {
+  const create: LogStore['createSnapshot'] = store.createSnapshot.bind(store);
+  store.createSnapshot = (base, done) =>
+    create(base, (error, writer) => {
+      if (error !== undefined) return done(error, writer);
+      done(
+        undefined,
+        digestingWriter(writer, (digest) => onCommitted(base.index, digest)),
+      );
+    });
+  return store;
+}
+
+function digestingWriter(
+  writer: SnapshotWriter,
+  onCommitted: (digest: string) => void,
+): SnapshotWriter {
+  const digest = new Digest();
+  return {
+    write(bytes, done) {
+      digest.addBytes(bytes);
+      writer.write(bytes, done);
+    },
+    commit: (done) =>
+      writer.commit((error) => {
+        if (error === undefined) onCommitted(digest.toString());
+        done(error);
+      }),
+    abandon: () => writer.abandon(),
   };
 }

@@ -2,11 +2,12 @@
  * The quiet period at the end of a run: no new faults begin, and the liveness properties are
  * checked.
  */
+
 import { changeState } from '../machines/change.js';
 import type { ServerContext } from '../machines/context.js';
-import { proposal } from '../machines/entry.js';
+import { proposal, type ServerId } from '../machines/entry.js';
+import { type Halves, isQuorum } from '../machines/quorum.js';
 import type { Clients } from './clients/clients.js';
-import { hasConnectedQuorum } from './core.js';
 import type { FaultScheduler } from './faults/faultScheduler.js';
 import type { Host } from './host.js';
 import type { MembershipTracker } from './members.js';
@@ -110,4 +111,36 @@ function highestCommit(hosts: readonly Host<any, any>[]): number {
 function isJoint(hosts: readonly Host<any, any>[]): boolean {
   const context = leaderOf(hosts)?.actor?.snapshot?.context;
   return context !== undefined && changeState(context.configuration) === 'joint';
+}
+
+interface QuorumCandidate {
+  readonly number: number;
+  readonly id: ServerId;
+  /** Whether the server is running and its disk accepts writes. */
+  readonly isHealthy: boolean;
+}
+
+/** Whether some quorum of healthy servers is fully connected in both directions. */
+function hasConnectedQuorum(
+  servers: readonly QuorumCandidate[],
+  activeFaults: Weather,
+  halves: Halves,
+): boolean {
+  const healthy = servers.filter(
+    ({ id, isHealthy }) => isHealthy && halves.some((half) => half.includes(id)),
+  );
+  const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
+    activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
+  /** Whether the fully connected set `clique` can be extended to a quorum with `candidates`. */
+  const extendsToQuorum = (
+    clique: readonly QuorumCandidate[],
+    candidates: readonly QuorumCandidate[],
+  ): boolean => {
+    if (isQuorum(halves, (id) => clique.some((member) => member.id === id))) return true;
+    return candidates.some((next, index) => {
+      const reachesAll = clique.every((member) => areConnected(member, next));
+      return reachesAll && extendsToQuorum([...clique, next], candidates.slice(index + 1));
+    });
+  };
+  return extendsToQuorum([], healthy);
 }

@@ -9,7 +9,7 @@
  *
  * Parts:
  * - `time/virtualClock.ts`: the event queue. Time jumps from one event to the next.
- * - `chance.ts`: random draws, keyed by purpose so that unrelated draws are independent.
+ * - `random.ts`: random draws, keyed by purpose so that unrelated draws are independent.
  * - `host.ts`: one machine, with its disk (`disks/`), local clock and current process.
  * - `network/`: Raft messages, which may be lost, duplicated or reordered, and ordered connections
  *   for client and forwarded requests.

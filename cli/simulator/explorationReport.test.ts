@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Exploration } from '../../sim/explore/explore.js';
-import { explorationDocument, explorationLines } from './explorationReport.js';
+import { explorationDocument, explorationLines } from './explore.js';
 
 const exhausted: Exploration = {
   end: 'exhausted',

@@ -9,7 +9,73 @@ import { PrefixError } from '../../sim/explore/prefix.js';
 import { inputText } from '../inputFile.js';
 import { Refusal } from '../refusal.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
-import { depthLine, explorationDocument, explorationLines } from './explorationReport.js';
+
+/** Describes why a search without a violation ended. */
+const endReasons: Readonly<Record<Exploration['end'], string>> = {
+  exhausted: 'the search is complete within its bounds',
+  depth: 'stopped at the depth limit',
+  states: 'stopped at the state limit',
+  milliseconds: 'stopped at the time limit',
+  broken: '',
+};
+
+/** Formats the verdict, followed by the statistics. */
+export function explorationLines(exploration: Exploration): string[] {
+  return [
+    ...verdictLines(exploration),
+    ...prunedLines(exploration),
+    sizeLine(exploration),
+    ...coverageLines(exploration),
+  ];
+}
+
+/** Returns the JSON result of an exploration. */
+export function explorationDocument(exploration: Exploration): object {
+  const { milliseconds, ...rest } = exploration;
+  return { ok: exploration.violation === undefined, ...rest, wallMs: Math.round(milliseconds) };
+}
+
+/** Formats the progress of a search. */
+function depthLine({ depth, states }: { depth: number; states: number }): string {
+  return `depth ${depth}, ${formatCount(states)} states`;
+}
+
+function verdictLines({ end, states, violation }: Exploration): string[] {
+  if (violation === undefined) {
+    return [`No invariant was violated in ${formatCount(states)} states: ${endReasons[end]}.`];
+  }
+  const { law, detail, trace } = violation;
+  const width = String(trace.length).length;
+  const steps = trace.map((line, i) => `  ${String(i + 1).padStart(width)} ${line}`);
+  return [`${law} is violated: ${detail}.`, ...steps];
+}
+
+function prunedLines({ cuts }: Exploration): string[] {
+  const parts = Object.entries(cuts).map(([bound, count]) => `${formatCount(count)} by ${bound}`);
+  return parts.length === 0 ? [] : [`Pruned by bounds: ${parts.join(', ')}.`];
+}
+
+function sizeLine(exploration: Exploration): string {
+  const { states, steps, depth, serverStates, messages, milliseconds } = exploration;
+  const { statesPerSecond, tableBytes, frontierBytes } = exploration;
+  const megabytes = Math.ceil((tableBytes + frontierBytes) / 2 ** 20);
+  return (
+    `${formatCount(states)} states of ${formatCount(serverStates)} server states and ` +
+    `${formatCount(messages)} messages, ${formatCount(steps)} actions, depth ${depth}; ` +
+    `${(milliseconds / 1_000).toFixed(1)} s, ${formatCount(statesPerSecond)} states/s, ` +
+    `${Math.round(tableBytes / states)} bytes per state, ${megabytes} MiB in total.`
+  );
+}
+
+function coverageLines({ sometimes }: Exploration): string[] {
+  const missed = Object.entries(sometimes).flatMap(([name, count]) => (count === 0 ? name : []));
+  return missed.length === 0 ? [] : [`It never happened that ${missed.join(', or that ')}.`];
+}
+
+/** Formats an integer with thousands separators. */
+function formatCount(count: number): string {
+  return String(count).replaceAll(/\B(?=(\d{3})+$)/gu, ',');
+}
 
 /** The initial state and the limits of the search; see {@link Bounds}. */
 export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {

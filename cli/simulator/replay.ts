@@ -1,13 +1,19 @@
 /** `raftchart replay`: runs one schedule and shows its trace. */
+
+import { writeFileSync } from 'node:fs';
 import process from 'node:process';
+import { filmCase } from '../../properties/search/filmCase.js';
 import { playForTrace } from '../../properties/search/play.js';
-import { parseSchedule } from '../../sim/format/scheduleFormat.js';
+import { type Case, parseSchedule } from '../../sim/format/scheduleFormat.js';
 import { traceText } from '../../sim/format/traceFormat.js';
+import { toHtml } from '../../sim/page/toHtml.js';
+import { toSvg } from '../../sim/page/toSvg.js';
 import type { Run } from '../../sim/run.js';
 import { spaceTime } from '../../sim/spaceTime.js';
 import { inputName, inputText, understood } from '../inputFile.js';
-import { runLines, runResult, verdictCode } from './campaignReport.js';
-import { type PageFilesOptions, writePageFiles } from './pageFiles.js';
+import { Refusal } from '../refusal.js';
+import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
+import { runFutures } from './triedFutures.js';
 
 export interface ReplayOptions extends PageFilesOptions {
   /** Prints the trace as JSON lines, with the result as the last line. */
@@ -36,4 +42,47 @@ export async function replay(file: string, options: ReplayOptions): Promise<void
 
 function violatedLaws({ violations }: Run): string[] {
   return violations.map(({ law }) => law);
+}
+
+export interface PageFilesOptions {
+  /** The path of the HTML page. */
+  readonly html?: string;
+  /** The path of the SVG diagram. */
+  readonly svg?: string;
+  /** The number of forks to run from each of 60 points in time. The page shows how many fail. */
+  readonly futures?: number;
+  /** Stops at this virtual time, in ms. */
+  readonly until?: number;
+}
+
+/**
+ * Runs a case and writes the requested files. `command` is the replay command that the page shows.
+ * @throws Refusal if a file cannot be written, or `futures` is set without `html`
+ */
+export async function writePageFiles(
+  testCase: Case,
+  command: string,
+  options: PageFilesOptions,
+): Promise<void> {
+  const { html, svg, futures: count, until } = options;
+  if (count !== undefined && html === undefined) {
+    const message = '--futures are shown on the page: name a file for it with --html';
+    throw new Refusal(message, { exitCode: verdictCodes.badInput });
+  }
+  if (html === undefined && svg === undefined) return;
+  const film = filmCase(testCase, { until, guards: true });
+  const futures = count === undefined ? undefined : await runFutures(film, count);
+  if (html !== undefined) writeOrRefuse(html, toHtml(film, { command, futures }));
+  if (svg !== undefined) writeOrRefuse(svg, toSvg(film));
+}
+
+function writeOrRefuse(file: string, text: string): void {
+  try {
+    writeFileSync(file, text);
+  } catch (error) {
+    const { code = 'an error' } = error as NodeJS.ErrnoException;
+    const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
+    const message = `${file}: ${reason}; name a file that can be written`;
+    throw new Refusal(message, { exitCode: verdictCodes.badInput, cause: error });
+  }
 }

@@ -1,13 +1,13 @@
 /** Tests of segment change reports, and of recovery from a copy of the folder. */
 import { describe, expect, it } from 'vitest';
+import type { DiskFile } from '../../actors/store/disk.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { load, stateMachine } from '../../properties/support/busyRun.js';
 import type { Law } from '../law.js';
 import { benign } from '../schedule.js';
 import { simulate } from '../simulation.js';
 import { SectorDisk } from './disk.js';
-import { watchSegmentChanges } from './segmentChanges.js';
-import { recoverCopy } from './watchLog.js';
+import { recoverCopy, watchSegmentChanges, watchTornTails } from './watchLog.js';
 
 const ignore = () => {};
 const name = 'wal-0000000007.log';
@@ -63,5 +63,43 @@ describe('the copy of a folder that is recovered at each segment change', () => 
     disk.create(name, 2_048, ignore);
     disk.replace('identity', new Uint8Array(9), ignore);
     expect(() => recoverCopy(disk)).toThrow(/a copy of simulated disk/u);
+  });
+});
+
+/** Returns a disk with one reopened file of four bytes. */
+function reopenedFile() {
+  const disk = new SectorDisk((_kind, _file, run) => run());
+  const reported: number[] = [];
+  watchTornTails(disk, (bytes) => reported.push(bytes));
+  disk.replace('log', Uint8Array.of(1, 2, 3, 4), () => {});
+  let file: DiskFile | undefined;
+  disk.open('log', (_error, opened) => {
+    file = opened;
+  });
+  const write = (offset: number, ...bytes: number[]) =>
+    file!.write(offset, Uint8Array.from(bytes), () => {});
+  return { disk, write, cut: reported };
+}
+
+describe('a torn tail', () => {
+  it('is reported as the number of bytes that the first write changes', () => {
+    const { write, cut: reported } = reopenedFile();
+    write(1, 2, 3, 0);
+    expect(reported).toEqual([1]);
+  });
+
+  it('is not reported if the first write changes nothing, or for later writes', () => {
+    const { write, cut: reported } = reopenedFile();
+    write(1, 2, 3, 4);
+    write(0, 9, 9, 9);
+    expect(reported).toEqual([]);
+  });
+
+  it('is not reported for a missing file', () => {
+    const { disk, cut: reported } = reopenedFile();
+    const errors: unknown[] = [];
+    disk.open('other', (error) => errors.push(error));
+    expect(errors[0]).toBeInstanceOf(Error);
+    expect(reported).toEqual([]);
   });
 });

@@ -3,14 +3,14 @@
  * recovery on a copy of the disk whenever a segment is created, first written to, or deleted.
  * Random crashes rarely hit these moments.
  */
+import type { Disk, DiskFile } from '../../actors/store/disk.js';
 import type { Recovered } from '../../actors/store/logStore.js';
+import { segmentHeaderBytes, segmentNumber } from '../../actors/store/wal/walFormat.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { HostEnvironment } from '../world.js';
 import { SectorDisk } from './disk.js';
 import type { DataFolder } from './folder.js';
-import { watchSegmentChanges } from './segmentChanges.js';
-import { watchTornTails } from './tornTails.js';
 
 interface LogOwner {
   readonly number: number;
@@ -49,4 +49,67 @@ export function recoverCopy(disk: SectorDisk): Recovered {
     result = recovered;
   });
   return result!;
+}
+
+/** The fault trigger for a segment change; undefined for the creation of a spare segment. */
+export type SegmentTrigger = 'turner' | 'remover' | undefined;
+
+/** Patches `disk` to call `onChange` for every segment change. */
+export function watchSegmentChanges(disk: Disk, onChange: (trigger: SegmentTrigger) => void): void {
+  const create = disk.create.bind(disk);
+  const remove = disk.remove.bind(disk);
+  disk.create = (name, size, done) =>
+    create(name, size, (error, file) => {
+      const isSegment = error === undefined && segmentNumber(name) !== undefined;
+      if (isSegment) onChange(undefined);
+      done(error, isSegment ? watchFirstBatch(file, () => onChange('turner')) : file);
+    });
+  disk.remove = (name, done) =>
+    remove(name, (error) => {
+      if (error === undefined && segmentNumber(name) !== undefined) onChange('remover');
+      done(error);
+    });
+}
+
+/** Calls `onFirstBatch` for a write directly after the segment header. */
+function watchFirstBatch(file: DiskFile, onFirstBatch: () => void): DiskFile {
+  return {
+    ...file,
+    write: (offset, bytes, done) => {
+      if (offset === segmentHeaderBytes) onFirstBatch();
+      file.write(offset, bytes, done);
+    },
+  };
+}
+
+/**
+ * Patches `disk` to call `onTruncated` with the number of bytes that recovery changes in a file.
+ */
+export function watchTornTails(disk: SectorDisk, onTruncated: (bytes: number) => void): void {
+  const open = disk.open.bind(disk);
+  disk.open = (name, done) =>
+    open(name, (error, file) => {
+      const original = error === undefined ? disk.image().get(name)! : undefined;
+      done(error, original === undefined ? file : watchFirstWrite(file, original, onTruncated));
+    });
+}
+
+/** Only the first write to a reopened file belongs to recovery. */
+function watchFirstWrite(
+  file: DiskFile,
+  original: Uint8Array,
+  onTruncated: (bytes: number) => void,
+): DiskFile {
+  let hasBeenWritten = false;
+  return {
+    ...file,
+    write: (offset, bytes, done) => {
+      const differing = hasBeenWritten
+        ? 0
+        : bytes.filter((byte, n) => byte !== original[offset + n]).length;
+      hasBeenWritten = true;
+      if (differing > 0) onTruncated(differing);
+      file.write(offset, bytes, done);
+    },
+  };
 }

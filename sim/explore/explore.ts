@@ -19,8 +19,10 @@
  * and which bounds pruned states. Visited states are stored as fingerprints only, and a collision
  * would hide a state. Snapshots, reads, leases and liveness are not explored.
  */
+
 import { firstEntry } from '../../actors/founding.js';
-import { server as productionMachine } from '../../machines/server.js';
+import type { Leadership } from '../../machines/leadership.js';
+import { server as productionMachine, type ServerSnapshot } from '../../machines/server.js';
 import { defaultSettings, type Settings } from '../../machines/settings.js';
 import type { ServerView } from '../run.js';
 import { type Bounds, defaultBounds, type PruningBound } from './bounds.js';
@@ -33,11 +35,8 @@ import {
 import { figureThreeInvariants, type StateInvariant } from './figureThree.js';
 import { Fingerprints } from './fingerprint.js';
 import { historyFromSnapshots } from './history.js';
-import { followPrefix } from './prefix.js';
+import { followPrefix, traceOf } from './prefix.js';
 import { BreadthFirstSearch, type SearchEnd, type SearchProgress } from './search.js';
-import { coverageOf } from './sometimes.js';
-import { withoutTimes } from './timeless.js';
-import { traceOf } from './trace.js';
 import { StateSpace } from './worlds.js';
 
 export interface ExploreOptions {
@@ -164,4 +163,50 @@ function runningServers(steps: ServerStepper, views: readonly ServerView[]): Ser
     if (snapshot !== undefined) return steps.resume(withoutTimes(snapshot));
     throw new RangeError(`${id} is down: choose a moment of the run at which every server is up`);
   });
+}
+
+/** Counts the distinct server steps, or histories, of each interesting kind. */
+function coverageOf({ steps, histories }: StateSpace): Record<string, number> {
+  const counts = {
+    'a leader was elected': 0,
+    'an entry was committed': 0,
+    'a suffix was overwritten': 0,
+    'a leader was elected after a commit': 0,
+  };
+  for (const { before, after, historyDelta } of steps.all()) {
+    if (historyDelta?.election !== undefined) counts['a leader was elected']++;
+    if (historyDelta !== undefined && historyDelta.commits.length > 0)
+      counts['an entry was committed']++;
+    const logBefore = steps.servers.values[before]!.snapshot.context.log;
+    const logAfter = steps.servers.values[after]!.snapshot.context.log;
+    const index = Math.min(logBefore.lastIndex, logAfter.lastIndex);
+    if (logBefore.termAt(index) !== logAfter.termAt(index)) counts['a suffix was overwritten']++;
+  }
+  for (const { elections, commits } of histories.values) {
+    const isElectedAfterCommit = elections.some(({ term }) =>
+      commits.some(({ inTerm }) => inTerm < term),
+    );
+    if (isElectedAfterCommit) counts['a leader was elected after a commit']++;
+  }
+  return counts;
+}
+
+/** Returns the snapshot with every recorded time set to 0. */
+function withoutTimes(snapshot: ServerSnapshot): ServerSnapshot {
+  const { leaderContactMs, leadership } = snapshot.context;
+  const context = {
+    ...snapshot.context,
+    leaderContactMs: Math.min(leaderContactMs, 0),
+    leadership: leadership && leadershipWithoutTimes(leadership),
+  };
+  return { ...snapshot, context } as ServerSnapshot;
+}
+
+function leadershipWithoutTimes(leadership: Leadership): Leadership {
+  const followers = Object.entries(leadership.progress).map(([id, progress]) => {
+    const { installing } = progress;
+    const times = { movedMs: 0, contactMs: 0, answeredSentMs: 0 };
+    return [id, { ...progress, ...times, installing: installing && { ...installing, sentMs: 0 } }];
+  });
+  return { ...leadership, progress: Object.fromEntries(followers) };
 }

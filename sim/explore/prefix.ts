@@ -5,7 +5,8 @@
  * it. The extra action `DropMessages` drops all messages in flight. A `#` starts a comment, and a
  * leading number is ignored.
  */
-import { actionLine } from './trace.js';
+import { actionIndexOf, actionNameOf, isMessageAction } from './action.js';
+import { describeMessage } from './fact.js';
 import type { ClusterState, StateSpace } from './worlds.js';
 
 /** A prefix line that matches no enabled action. The message lists the enabled ones. */
@@ -57,4 +58,28 @@ function takeLine(
   if ('state' in successor) return successor.state;
   const { detail } = 'broken' in successor ? successor.broken : { detail: successor.cut };
   throw new PrefixError(`${location}: ${detail}`);
+}
+
+/** Formats an action: its name, its servers, and the contents of its message. */
+function actionLine(stateSpace: StateSpace, { messages }: ClusterState, action: number): string {
+  const name = actionNameOf(action);
+  const index = actionIndexOf(action);
+  if (!isMessageAction(name)) return `${name} ${stateSpace.ids[index]}`;
+  const { to, message } = stateSpace.steps.envelopes.values[messages[index]!]!;
+  return `${name} ${message.from} -> ${stateSpace.ids[to]} ${describeMessage(message)}`;
+}
+
+/** Formats a path of actions that starts at `initial`. */
+export function traceOf(
+  stateSpace: StateSpace,
+  initial: ClusterState,
+  path: readonly number[],
+): string[] {
+  let state = initial;
+  return path.map((action) => {
+    const line = actionLine(stateSpace, state, action);
+    const successor = stateSpace.successor(state, action);
+    if ('state' in successor) ({ state } = successor);
+    return line;
+  });
 }

@@ -2,11 +2,142 @@
  * Breadth-first search of the state space, which finds a shortest counterexample. States get ids in
  * the order of discovery, and each symmetry class is checked once.
  */
+
 import type { Bounds, PruningBound } from './bounds.js';
 import type { StateInvariant } from './figureThree.js';
-import { Frontier } from './frontier.js';
-import { noState, StateTable } from './stateTable.js';
 import type { ClusterState, StateSpace } from './worlds.js';
+
+/** The parent of the initial state, and the result of adding a duplicate. */
+export const noState = -1;
+
+/**
+ * The visited set: the fingerprint, parent and incoming action of each state. These take 16 bytes a
+ * state and the open-addressing index 8 to 16 more, up to twice that just after growing.
+ */
+export class StateTable {
+  /** Four words for each state: the two halves of its fingerprint, its parent and its action. */
+  #states: Int32Array = new Int32Array(4 * 1_024);
+  /** The hash index: a state id plus one, or 0 if free. At most half full. */
+  #slots: Int32Array = new Int32Array(4 * 1_024);
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Memory used, in bytes. */
+  get bytes(): number {
+    return this.#states.byteLength + this.#slots.byteLength;
+  }
+
+  /**
+   * Adds a state and returns its id, starting at 0. Returns `noState` if it was already visited.
+   */
+  add(high: number, low: number, parent: number, action: number): number {
+    const mask = this.#slots.length - 1;
+    let slot = (high ^ (low >>> 7)) & mask;
+    for (let entry = this.#slots[slot]!; entry !== 0; entry = this.#slots[slot]!) {
+      const offset = 4 * (entry - 1);
+      if (this.#states[offset] === high && this.#states[offset + 1] === low) return noState;
+      slot = (slot + 1) & mask;
+    }
+    const stateId = this.#size++;
+    if (4 * this.#size > this.#states.length) this.#states = doubled(this.#states);
+    this.#states.set([high, low, parent, action], 4 * stateId);
+    this.#slots[slot] = stateId + 1;
+    if (2 * this.#size > this.#slots.length) this.#rehash();
+    return stateId;
+  }
+
+  parentOf(stateId: number): number {
+    return this.#states[4 * stateId + 2]!;
+  }
+
+  /** Returns the actions that lead from the initial state to this one. */
+  pathTo(stateId: number): number[] {
+    const actions: number[] = [];
+    for (
+      let ancestor = stateId;
+      this.parentOf(ancestor) !== noState;
+      ancestor = this.parentOf(ancestor)
+    ) {
+      actions.push(this.#states[4 * ancestor + 3]!);
+    }
+    return actions.toReversed();
+  }
+
+  #rehash(): void {
+    const slots = new Int32Array(2 * this.#slots.length);
+    const mask = slots.length - 1;
+    for (let stateId = 0; stateId < this.#size; stateId++) {
+      const [high, low] = [this.#states[4 * stateId]!, this.#states[4 * stateId + 1]!];
+      let slot = (high ^ (low >>> 7)) & mask;
+      while (slots[slot] !== 0) slot = (slot + 1) & mask;
+      slots[slot] = stateId + 1;
+    }
+    this.#slots = slots;
+  }
+}
+
+function doubled(array: Int32Array): Int32Array {
+  const larger = new Int32Array(2 * array.length);
+  larger.set(array);
+  return larger;
+}
+
+/** The states of one depth in the order of discovery, packed at about 50 bytes each. */
+class Frontier {
+  #words = new Int32Array(1_024);
+  #end = 0;
+  #size = 0;
+  readonly #servers: number;
+
+  constructor(servers: number) {
+    this.#servers = servers;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get bytes(): number {
+    return this.#words.byteLength;
+  }
+
+  push(stateId: number, { servers, messages, history }: ClusterState): void {
+    const end = this.#end + 3 + servers.length + messages.length;
+    if (end > this.#words.length) {
+      const longer = new Int32Array(Math.max(end, 2 * this.#words.length));
+      longer.set(this.#words);
+      this.#words = longer;
+    }
+    let offset = this.#end;
+    this.#words[offset++] = stateId;
+    this.#words[offset++] = history;
+    this.#words[offset++] = messages.length;
+    for (const server of servers) this.#words[offset++] = server;
+    for (const envelopeId of messages) this.#words[offset++] = envelopeId;
+    this.#end = end;
+    this.#size++;
+  }
+
+  /** Yields each state with its id, in order. */
+  *entries(): Generator<{ readonly stateId: number; readonly state: ClusterState }> {
+    const words = this.#words;
+    for (let offset = 0; offset < this.#end; ) {
+      const stateId = words[offset]!;
+      const history = words[offset + 1]!;
+      const serversStart = offset + 3;
+      const messagesStart = serversStart + this.#servers;
+      offset = messagesStart + words[serversStart - 1]!;
+      const servers = [...words.subarray(serversStart, messagesStart)];
+      yield {
+        stateId,
+        state: { servers, messages: [...words.subarray(messagesStart, offset)], history },
+      };
+    }
+  }
+}
 
 /** Why a search ended: it exhausted the states, found a violation, or reached the named bound. */
 export type SearchEnd = 'exhausted' | 'broken' | 'depth' | 'states' | 'milliseconds';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { noState, StateTable } from './stateTable.js';
+import { noState, StateTable } from './search.js';
 
 describe('the table of visited states', () => {
   it('adds each fingerprint once, even if halves collide', () => {

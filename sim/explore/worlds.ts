@@ -26,8 +26,7 @@ import {
   withActionCounted,
   withDelta,
 } from './history.js';
-import { type BrokenInvariant, StepCache } from './knownSteps.js';
-import { InternTable } from './parts.js';
+import { type BrokenInvariant, InternTable, StepCache } from './knownSteps.js';
 
 /** A cluster state, as the ids of its interned components. */
 export interface ClusterState {

@@ -1,18 +1,168 @@
-/** Disk faults that leave the stored data intact. */
+/** Faults of a host's process, clock and disk that leave its synced data intact. */
+
 import type { DiskOperation } from '../disks/diskRules.js';
 import type { Fault } from './fault.js';
-import type { FaultRules } from './onset.js';
+import { type Heal, nothingToHeal } from './heal.js';
+import { addFaultCallback } from './lasting.js';
+import type { FaultOf, FaultRules } from './onset.js';
 
-type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
+// ---- Processes
 
-export const slowDisk: FaultRules<Of<'slowDisk'>> = {
+const processWasRunning = 'the process was running';
+
+export const crash: FaultRules<FaultOf<'crash'>> = {
+  ids: ['P1', 'P2', 'D1', 'D2', 'D3', 'D12'],
+  expected: 'masked',
+  mattersWhen: processWasRunning,
+  begin: ({ host, mattered }) => host!.crash(mattered),
+};
+
+export const kill: FaultRules<FaultOf<'kill'>> = {
+  ids: ['P1', 'P2'],
+  expected: 'masked',
+  mattersWhen: processWasRunning,
+  begin: ({ host, mattered }) => host!.kill(mattered),
+};
+
+export const pause: FaultRules<FaultOf<'pause'>> = {
+  ids: ['P6', 'P8', 'C5', 'K7'],
+  expected: 'masked',
+  mattersWhen: 'a timer or a message had to wait',
+  begin: ({ host, mattered }) => host!.scheduler.pause(mattered),
+};
+
+export const crashLoop: FaultRules<FaultOf<'crashLoop'>> = {
+  ids: ['P3', 'P1', 'S2'],
+  expected: 'masked',
+  mattersWhen: processWasRunning,
+  begin: ({ host, clock, fault: { everyMs }, mattered }) => {
+    let heal = host!.crash(mattered);
+    let isHealed = false;
+    const restartAndCrash = () => {
+      if (isHealed) return;
+      heal();
+      clock.schedule(everyMs, () => {
+        if (isHealed) return;
+        heal = host!.crash(mattered);
+        clock.schedule(0, restartAndCrash);
+      });
+    };
+    clock.schedule(0, restartAndCrash);
+    return () => {
+      if (isHealed) return;
+      isHealed = true;
+      heal();
+    };
+  },
+};
+
+export const crashAll: FaultRules<FaultOf<'crashAll'>> = {
+  ids: ['P4'],
+  expected: 'masked',
+  mattersWhen: processWasRunning,
+  begin: ({ hosts, clock, fault: { everyMs }, mattered }) => {
+    const heals: Heal[] = [];
+    let isHealed = false;
+    hosts.forEach((host, position) => {
+      const crashHost = () => {
+        if (isHealed) return;
+        const heal = host.crash(mattered);
+        heals.push(heal);
+        if (everyMs > 0) clock.schedule(everyMs, heal);
+      };
+      if (everyMs === 0) crashHost();
+      else clock.schedule(position * everyMs, crashHost);
+    });
+    return () => {
+      isHealed = true;
+      for (const heal of heals) heal();
+    };
+  },
+};
+
+export const sluggish: FaultRules<FaultOf<'sluggish'>> = {
+  ids: ['P7'],
+  expected: 'masked',
+  mattersWhen: 'an input or timer was delayed',
+  begin: ({ host, fault: { extraMs }, mattered }) => host!.scheduler.slow(extraMs, mattered),
+};
+
+export const stall: FaultRules<FaultOf<'stall'>> = {
+  ids: ['P8', 'P2'],
+  expected: 'masked',
+  mattersWhen: 'an input or output of the server had to wait',
+  begin: ({ host, mattered }) => host!.stall(mattered),
+};
+
+export const outOfMemory: FaultRules<FaultOf<'outOfMemory'>> = {
+  ids: ['P13', 'P2'],
+  expected: 'masked',
+  mattersWhen: 'the server applied a command',
+  begin: ({ host, mattered }) => host!.exhaustMemory(mattered),
+};
+
+export const transfer: FaultRules<FaultOf<'transfer'>> = {
+  ids: ['M6', 'B2'],
+  expected: 'masked',
+  mattersWhen: 'the server was leader and accepted the request',
+  begin: ({ host, mattered }) => {
+    if (host!.actor?.transferLeadership(undefined) === undefined) mattered();
+    return nothingToHeal;
+  },
+};
+
+export const secondProcess: FaultRules<FaultOf<'secondProcess'>> = {
+  ids: ['P1'],
+  expected: 'detected',
+  mattersWhen: 'a first process was running',
+  begin: ({ host, mattered }) => {
+    host!.startSecondProcess(mattered);
+    return nothingToHeal;
+  },
+};
+
+// ---- Clocks and timers
+
+const wallClockWasRead = 'the server read its wall clock while it was wrong';
+
+export const clockJump: FaultRules<FaultOf<'clockJump'>> = {
+  ids: ['C1', 'C3', 'K5'],
+  expected: 'masked',
+  mattersWhen: wallClockWasRead,
+  begin: ({ host, fault, mattered }) => host!.time.jump(fault.ms, mattered),
+};
+
+export const strobe: FaultRules<FaultOf<'strobe'>> = {
+  ids: ['C4', 'C3'],
+  expected: 'masked',
+  mattersWhen: wallClockWasRead,
+  begin: ({ host, fault: { ms, everyMs }, mattered }) => host!.time.strobe(ms, everyMs, mattered),
+};
+
+export const drift: FaultRules<FaultOf<'drift'>> = {
+  ids: ['C2'],
+  expected: 'masked',
+  mattersWhen: 'the server set a timer during the drift',
+  begin: ({ host, fault, mattered }) => host!.time.drift(fault.percent, mattered),
+};
+
+export const impatient: FaultRules<FaultOf<'impatient'>> = {
+  ids: ['C5', 'B2'],
+  expected: 'masked',
+  mattersWhen: 'a timer would have been longer',
+  begin: ({ host, mattered }) => addFaultCallback(host!.shortTimerFaults, mattered, () => {}),
+};
+
+// ---- Disks
+
+export const slowDisk: FaultRules<FaultOf<'slowDisk'>> = {
   ids: ['D10', 'P7'],
   expected: 'masked',
   mattersWhen: 'a sync took longer',
   begin: ({ host, fault, mattered }) => host!.diskFaults.slow(fault.extraMs, mattered),
 };
 
-export const stallDisk: FaultRules<Of<'stallDisk'>> = {
+export const stallDisk: FaultRules<FaultOf<'stallDisk'>> = {
   ids: ['D10'],
   expected: 'masked',
   mattersWhen: 'a sync had to wait',
@@ -34,11 +184,11 @@ function failureRules<F extends Fault>(operation: DiskOperation, ids: readonly s
   return rules;
 }
 
-export const failSync = failureRules<Of<'failSync'>>('sync', ['D4']);
-export const failWrite = failureRules<Of<'failWrite'>>('write', ['D5']);
-export const failRead = failureRules<Of<'failRead'>>('read', ['D5']);
+export const failSync = failureRules<FaultOf<'failSync'>>('sync', ['D4']);
+export const failWrite = failureRules<FaultOf<'failWrite'>>('write', ['D5']);
+export const failRead = failureRules<FaultOf<'failRead'>>('read', ['D5']);
 
-export const fullDisk: FaultRules<Of<'fullDisk'>> = {
+export const fullDisk: FaultRules<FaultOf<'fullDisk'>> = {
   ids: ['D6'],
   expected: 'masked',
   mattersWhen: 'a write found no space',

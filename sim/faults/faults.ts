@@ -2,29 +2,52 @@
 
 import { type Halves, isQuorum } from '../../machines/quorum.js';
 import type { MembershipTracker } from '../members.js';
-import { change, rejoin } from './changes.js';
-import { clockJump, drift, impatient, strobe } from './clocks.js';
-import { bridge, deafen, flap, isolate, mute, partition, ring } from './cuts.js';
-import { clog, delay, latency, slowLink, throttle } from './delays.js';
-import { failRead, failSync, failWrite, fullDisk, slowDisk, stallDisk } from './disks.js';
-import type { Fault, FaultKind } from './fault.js';
-import { restoreCopy, swap, wipe } from './folders.js';
-import { bitRot, loseFile, misdirected, truncateFile } from './harm.js';
-import type { Heal } from './heal.js';
-import { corruption, duplication, loss, lossOf, replay } from './messages.js';
-import type { FaultContext, FaultRules } from './onset.js';
 import {
+  clockJump,
   crash,
   crashAll,
   crashLoop,
+  drift,
+  failRead,
+  failSync,
+  failWrite,
+  fullDisk,
+  impatient,
   kill,
   outOfMemory,
   pause,
   secondProcess,
+  slowDisk,
   sluggish,
   stall,
+  stallDisk,
+  strobe,
   transfer,
-} from './processes.js';
+} from './disks.js';
+import type { Fault, FaultKind } from './fault.js';
+import { bitRot, loseFile, misdirected, restoreCopy, swap, truncateFile, wipe } from './harm.js';
+import type { Heal } from './heal.js';
+import { change, rejoin } from './memberChangeRequests.js';
+import {
+  bridge,
+  clog,
+  corruption,
+  deafen,
+  delay,
+  duplication,
+  flap,
+  isolate,
+  latency,
+  loss,
+  lossOf,
+  mute,
+  partition,
+  replay,
+  ring,
+  slowLink,
+  throttle,
+} from './messages.js';
+import type { FaultContext, FaultRules } from './onset.js';
 
 export const faults: {
   readonly [K in FaultKind]: FaultRules<Extract<Fault, { kind: K }>>;

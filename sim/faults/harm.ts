@@ -1,4 +1,5 @@
-/** Faults that corrupt stored data: bit rot, misdirected writes, and lost or truncated files. */
+/** Faults that destroy stored data: wiped, swapped or restored folders, and corrupt files. */
+
 import { draw, purposes } from '../chance.js';
 import {
   flipBit,
@@ -8,10 +9,59 @@ import {
   withTruncatedFile,
 } from '../disks/diskHarm.js';
 import type { DiskImage } from '../disks/diskRules.js';
+import { emptyFolder } from '../disks/folder.js';
 import type { Fault } from './fault.js';
-import type { FaultContext, FaultRules } from './onset.js';
+import type { FaultContext, FaultOf, FaultRules } from './onset.js';
 
-type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
+export const wipe: FaultRules<FaultOf<'wipe'>> = {
+  ids: ['P10', 'D13'],
+  expected: 'detected',
+  mattersWhen: 'always',
+  ruins: ({ host }) => [host!],
+  begin: ({ host, mattered }) => {
+    mattered();
+    return host!.replaceFolder(emptyFolder);
+  },
+};
+
+type SwapContext = Pick<FaultContext<FaultOf<'swap'>>, 'fault' | 'host' | 'hosts'>;
+
+function swapPartner({ fault, host, hosts }: SwapContext) {
+  return hosts[(fault.with ?? host!.number + 1) % hosts.length]!;
+}
+
+export const swap: FaultRules<FaultOf<'swap'>> = {
+  ids: ['N20', 'P10', 'D13'],
+  expected: 'detected',
+  mattersWhen: 'the two servers were different',
+  ruins: (context) => [context.host!, swapPartner(context)],
+  begin: (context) => {
+    const [first, second] = [context.host!, swapPartner(context)];
+    const folder = first.folder.copy();
+    const heal = first.replaceFolder(second.folder.copy());
+    if (second === first) return heal;
+    context.mattered();
+    const healOther = second.replaceFolder(folder);
+    return () => {
+      heal();
+      healOther();
+    };
+  },
+};
+
+export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
+  ids: ['P11'],
+  expected: 'outside',
+  mattersWhen: 'always',
+  ruins: ({ host }) => [host!],
+  begin: ({ host, mattered }) => {
+    const copy = host!.folder.copy();
+    return () => {
+      mattered();
+      host!.replaceFolder({ ...copy, damage: { isCorrupt: false, mattered } })();
+    };
+  },
+};
 
 const damageWasDetected = 'the server detected it, and stopped or refused to start';
 
@@ -61,7 +111,7 @@ function alterFilesRules<F extends Fault>(
   return rules;
 }
 
-export const bitRot = overwriteRules<Of<'bitRot'>>('D7', flipBit);
-export const misdirected = overwriteRules<Of<'misdirected'>>('D8', misdirectSector);
-export const loseFile = alterFilesRules<Of<'loseFile'>>('D9', withoutFile);
-export const truncateFile = alterFilesRules<Of<'truncateFile'>>('D9', withTruncatedFile);
+export const bitRot = overwriteRules<FaultOf<'bitRot'>>('D7', flipBit);
+export const misdirected = overwriteRules<FaultOf<'misdirected'>>('D8', misdirectSector);
+export const loseFile = alterFilesRules<FaultOf<'loseFile'>>('D9', withoutFile);
+export const truncateFile = alterFilesRules<FaultOf<'truncateFile'>>('D9', withTruncatedFile);

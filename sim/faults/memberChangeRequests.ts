@@ -1,4 +1,8 @@
-/** Simulates an operator who requests a membership change until a leader accepts it. */
+/**
+ * Membership faults: an operator who requests a change until a leader accepts it, and a server that
+ * rejoins without its state.
+ */
+
 import type { MembersChange } from '../../actors/membersFormat.js';
 import { votersOf } from '../../machines/change.js';
 import type { Configuration } from '../../machines/configuration.js';
@@ -7,6 +11,25 @@ import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Heal } from './heal.js';
 import type { OnFaultEffect } from './lasting.js';
+import type { FaultOf, FaultRules } from './onset.js';
+
+export const change: FaultRules<FaultOf<'change'>> = {
+  ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],
+  expected: 'masked',
+  mattersWhen: 'the change began',
+  begin: ({ fault: { to }, wishForMembers, mattered }) => wishForMembers(to, mattered),
+};
+
+export const rejoin: FaultRules<FaultOf<'rejoin'>> = {
+  ids: ['P10', 'D13'],
+  expected: 'masked',
+  mattersWhen: 'always',
+  ruins: ({ host }) => [host!],
+  begin: ({ host, mattered }) => {
+    mattered();
+    return host!.rebootstrap(mattered);
+  },
+};
 
 /** Retry interval, in ms. */
 const retryIntervalMs = 10;

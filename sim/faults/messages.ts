@@ -1,15 +1,213 @@
-/** Faults that affect single messages: loss, duplication and corruption. */
+/** Network faults: partitions, delays, rate limits, loss, duplication and corruption. */
+
 import { ByteReader } from '../../actors/wire/bytes.js';
 import { decodeMessage } from '../../actors/wire/wire.js';
 import { WireError } from '../../actors/wire/wireError.js';
 import { draw, happens, purposes } from '../chance.js';
 import type { ConnectionMessage } from '../network/activeFaults.js';
 import type { Fault } from './fault.js';
-import type { FaultContext, FaultRules } from './onset.js';
+import type { FaultContext, FaultOf, FaultRules } from './onset.js';
 
-type Of<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
+// ---- Partitions
 
-export const loss: FaultRules<Of<'loss'>> = {
+type LinkPredicate = (from: number, to: number) => boolean;
+
+function partitionRules<F extends Fault>(
+  ids: readonly string[],
+  cutsOf: (context: FaultContext<F>) => LinkPredicate,
+) {
+  const rules: FaultRules<F> = {
+    ids,
+    expected: 'masked',
+    mattersWhen: 'it dropped a message',
+    begin: (context) => context.weather.add({ cuts: cutsOf(context), mattered: context.mattered }),
+  };
+  return rules;
+}
+
+export const partition = partitionRules<FaultOf<'partition'>>(
+  ['N7', 'N12'],
+  ({ fault: { side } }) => {
+    return (from, to) => side.includes(from) !== side.includes(to);
+  },
+);
+
+export const isolate = partitionRules<FaultOf<'isolate'>>(['N8'], ({ host }) =>
+  linksOf(host!.number),
+);
+
+export const mute = partitionRules<FaultOf<'mute'>>(['N9'], ({ host }) => {
+  const { number } = host!;
+  return (from) => from === number;
+});
+
+export const deafen = partitionRules<FaultOf<'deafen'>>(['N9'], ({ host }) => {
+  const { number } = host!;
+  return (_from, to) => to === number;
+});
+
+export const bridge = partitionRules<FaultOf<'bridge'>>(['N10'], ({ host, hosts }) => {
+  const { number } = host!;
+  const half = Math.floor(hosts.length / 2);
+  /** Counts from the bridge, so that any server can be the bridge. */
+  const isInFirstHalf = (server: number) => (server - number + hosts.length) % hosts.length <= half;
+  return (from, to) =>
+    from !== number && to !== number && isInFirstHalf(from) !== isInFirstHalf(to);
+});
+
+export const ring = partitionRules<FaultOf<'ring'>>(['N11'], ({ hosts: { length } }) => {
+  /** The number of neighbours on each side that, with the server itself, form a majority. */
+  const reach = Math.ceil(Math.floor(length / 2) / 2);
+  return (from, to) => {
+    const distance = Math.abs(from - to);
+    // A ring of three would be fully connected, so three servers form a line.
+    return Math.min(distance, length > 3 ? length - distance : distance) > reach;
+  };
+});
+
+export const flap: FaultRules<FaultOf<'flap'>> = {
+  ids: ['N13', 'N8'],
+  expected: 'masked',
+  mattersWhen: 'it dropped a message',
+  begin: ({ host, fault: { everyMs }, clock, weather: activeFaults, mattered }) => {
+    const startMs = clock.nowMs;
+    const impairs = linksOf(host!.number);
+    const isCut = () => Math.floor((clock.nowMs - startMs) / everyMs) % 2 === 0;
+    return activeFaults.add({
+      impairs,
+      cuts: (from, to) => impairs(from, to) && isCut(),
+      mattered,
+    });
+  },
+};
+
+function linksOf(server: number): LinkPredicate {
+  return (from, to) => from === server || to === server;
+}
+
+// ---- Delays and rate limits
+
+const messageWasDelayed = 'a message was delayed';
+
+export const delay: FaultRules<FaultOf<'delay'>> = {
+  ids: ['N3', 'N4', 'N19'],
+  expected: 'masked',
+  mattersWhen: messageWasDelayed,
+  begin: ({ fault: { percent, maxMs }, weather: activeFaults, seed, mattered }) =>
+    activeFaults.add({
+      impairs: () => true,
+      touches: (message) => {
+        const { link, number } = message;
+        if (!happens(percent, draw(seed, purposes.delay, link, number))) return false;
+        const ms = draw(seed, purposes.delay, link, number, 1) % (maxMs + 1);
+        message.extraMs += ms;
+        return ms > 0;
+      },
+      strains: (message) => {
+        if (!happens(percent, message.drawn >>> 8)) return false;
+        const ms = (message.drawn >>> 4) % (maxMs + 1);
+        message.extraMs += ms;
+        return ms > 0;
+      },
+      mattered,
+    }),
+};
+
+export const slowLink: FaultRules<FaultOf<'slowLink'>> = {
+  ids: ['N5'],
+  expected: 'masked',
+  mattersWhen: messageWasDelayed,
+  begin: ({ host, hosts, fault: { to, extraMs }, weather: activeFaults, mattered }) => {
+    const isAffected = (message: { from: number; to: number }) =>
+      message.from === host!.number && message.to === to % hosts.length;
+    const addDelay = (message: { from: number; to: number; extraMs: number }) => {
+      if (!isAffected(message)) return false;
+      message.extraMs += extraMs;
+      return extraMs > 0;
+    };
+    const impairs = (from: number, other: number) => isAffected({ from, to: other });
+    return activeFaults.add({ impairs, touches: addDelay, strains: addDelay, mattered });
+  },
+};
+
+/** The midpoints of 16 quantiles of an exponential distribution, in sixteenths of the mean. */
+const exponentialQuantiles = [1, 2, 3, 4, 5, 7, 8, 10, 12, 14, 17, 21, 25, 31, 40, 58] as const;
+
+export const latency: FaultRules<FaultOf<'latency'>> = {
+  ids: ['N4', 'N3'],
+  expected: 'masked',
+  mattersWhen: messageWasDelayed,
+  begin: ({ fault: { meanMs }, weather: activeFaults, seed, mattered }) => {
+    const drawnMs = (drawn: number) =>
+      Math.floor((meanMs * exponentialQuantiles[drawn % 16]!) / 16);
+    return activeFaults.add({
+      impairs: () => true,
+      touches: (message) => {
+        const { link, number } = message;
+        const ms = drawnMs(draw(seed, purposes.delay, link, number, 2));
+        message.extraMs += ms;
+        return ms > 0;
+      },
+      strains: (message) => {
+        const ms = drawnMs(message.drawn >>> 12);
+        message.extraMs += ms;
+        return ms > 0;
+      },
+      mattered,
+    });
+  },
+};
+
+const throttleSlotMs = 100;
+
+export const throttle: FaultRules<FaultOf<'throttle'>> = {
+  ids: ['N6'],
+  expected: 'masked',
+  mattersWhen: 'a message exceeded the limit',
+  begin: ({ fault: { messages }, clock, weather: activeFaults, mattered }) => {
+    /** For each link, the current time slot and the number of messages sent in it. */
+    const links: { slot: number; count: number }[] = [];
+    return activeFaults.add({
+      impairs: () => true,
+      touches: (message) => {
+        const slot = Math.floor(clock.nowMs / throttleSlotMs);
+        const link = (links[message.link] ??= { slot, count: 0 });
+        if (link.slot !== slot) Object.assign(link, { slot, count: 0 });
+        message.isLost = ++link.count > messages;
+        return message.isLost;
+      },
+      mattered,
+    });
+  },
+};
+
+export const clog: FaultRules<FaultOf<'clog'>> = {
+  ids: ['N14', 'N15'],
+  expected: 'masked',
+  mattersWhen: messageWasDelayed,
+  begin: ({ host, clock, weather: activeFaults, mattered }) => {
+    const { number } = host!;
+    const waiting: { readonly resume: () => void; readonly origin: number }[] = [];
+    const isAffected = (_from: number, to: number) => to === number;
+    const removeFault = activeFaults.add({
+      impairs: isAffected,
+      holds: (from, to, resume) => {
+        if (!isAffected(from, to)) return false;
+        waiting.push({ resume, origin: clock.origin });
+        return true;
+      },
+      mattered,
+    });
+    return () => {
+      removeFault();
+      for (const { resume, origin } of waiting.splice(0)) clock.schedule(0, resume, origin);
+    };
+  },
+};
+
+// ---- Loss, duplication and corruption
+
+export const loss: FaultRules<FaultOf<'loss'>> = {
   ids: ['N1'],
   expected: 'masked',
   mattersWhen: 'a message was lost, or a connection broke',
@@ -26,7 +224,7 @@ export const loss: FaultRules<Of<'loss'>> = {
     }),
 };
 
-export const lossOf: FaultRules<Of<'lossOf'>> = {
+export const lossOf: FaultRules<FaultOf<'lossOf'>> = {
   ids: ['N16', 'S3', 'M6'],
   expected: 'masked',
   mattersWhen: 'a message was lost',
@@ -43,14 +241,14 @@ export const lossOf: FaultRules<Of<'lossOf'>> = {
     }),
 };
 
-export const duplication: FaultRules<Of<'duplication'>> = {
+export const duplication: FaultRules<FaultOf<'duplication'>> = {
   ids: ['N2', 'K2', 'S3'],
   expected: 'masked',
   mattersWhen: 'a message was delivered twice',
   begin: (context) => addDuplication(context, context.fault.percent, purposes.duplicate, 64),
 };
 
-export const replay: FaultRules<Of<'replay'>> = {
+export const replay: FaultRules<FaultOf<'replay'>> = {
   ids: ['N2', 'N19', 'S4'],
   expected: 'masked',
   mattersWhen: 'a message was delivered again',
@@ -81,7 +279,7 @@ function addDuplication(
  * closes the connection. A damaged message is therefore dropped. Deliberate tampering is not
  * modelled.
  */
-export const corruption: FaultRules<Of<'corruption'>> = {
+export const corruption: FaultRules<FaultOf<'corruption'>> = {
   ids: ['N17'],
   expected: 'masked',
   mattersWhen: 'a damaged message was dropped, or a connection broke',

@@ -6,6 +6,9 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 import type { Heal } from './heal.js';
 
+/** The faults of one kind. */
+export type FaultOf<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
+
 export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
   /** Duration, in virtual ms; infinite if the caller heals the fault. */

@@ -4,7 +4,7 @@
  * semantics.
  */
 import type { Operation } from '../linearizability/operation.js';
-import type { SumInput } from '../linearizability/sum.js';
+import type { SumInput } from '../linearizability/runningSum.js';
 import type { Operation as RunOperation } from '../run.js';
 import type { Transaction } from '../transactions/transaction.js';
 import { type HistoryModel, historySchemas } from './historySchema.js';

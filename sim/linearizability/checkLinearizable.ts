@@ -7,7 +7,7 @@
  * (2017). If the model names a key for each operation, each key is checked separately.
  *
  * Parts:
- * - `model.ts`: the sequential specification. `register.ts`, `kv.ts`, `runningSum.ts`, `sum.ts` and
+ * - `model.ts`: the sequential specification. `register.ts`, `kv.ts`, `runningSum.ts` and
  *   `reducerModel.ts` implement it.
  * - `search.ts`: the search over one partition, with look-ahead pruning.
  * - `timeline.ts`: the remaining calls and returns. `visited.ts`: the visited configurations.

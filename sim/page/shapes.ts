@@ -1,10 +1,257 @@
-/** Draws the lanes, faults, client operations and violation in the SVG diagram of a run. */
-import type { Bar } from './bars.js';
-import { freeLabelX, type Segment } from './labelRoom.js';
-import type { Lane, RoleSpan } from './lanes.js';
-import type { PageRun } from './pageRun.js';
-import type { Scale } from './scale.js';
-import { text, textWidth } from './svgText.js';
+/**
+ * The parts of the SVG diagram of a run: time scale, label placement, heading, messages, lanes,
+ * faults and client operations.
+ */
+import type { Arrow, Bar, Lane, PageRun, RoleSpan } from './pageRun.js';
+import { text, textWidth, wrapText } from './svgText.js';
+
+export interface ScaleOptions {
+  /** The time range, in virtual ms. */
+  readonly from: number;
+  readonly to: number;
+  /** The x range, in px. */
+  readonly left: number;
+  readonly right: number;
+}
+
+/** The minimum distance between ticks, in px. */
+const tickPx = 110;
+
+/** Maps virtual time to x coordinates. */
+export class Scale {
+  readonly from: number;
+  readonly to: number;
+  readonly left: number;
+  readonly right: number;
+
+  constructor({ from, to, left, right }: ScaleOptions) {
+    this.from = from;
+    this.to = to;
+    this.left = left;
+    this.right = right;
+  }
+
+  /** Returns the x of a time, rounded to 0.1 px and clamped to the range. */
+  x(ms: number): number {
+    const clamped = Math.min(Math.max(ms, this.from), this.to);
+    const fraction = (clamped - this.from) / (this.to - this.from);
+    return Math.round((this.left + fraction * (this.right - this.left)) * 10) / 10;
+  }
+
+  /** Whether any part of a time range is visible. */
+  shows(from: number, to: number): boolean {
+    return to >= this.from && from <= this.to;
+  }
+
+  /** Returns the ticks of the axis, at round times. */
+  ticks(): { readonly x: number; readonly label: string }[] {
+    const step = roundUpStep(((this.to - this.from) * tickPx) / (this.right - this.left));
+    const ticks: { x: number; label: string }[] = [];
+    for (let ms = Math.ceil(this.from / step) * step; ms <= this.to; ms += step) {
+      ticks.push({ x: this.x(ms), label: `${Math.round(ms * 1_000) / 1_000} ms` });
+    }
+    return ticks;
+  }
+}
+
+/** Rounds up to the next of 1, 2, 5, 10, 20, ... */
+function roundUpStep(minimum: number): number {
+  let unit = 0.001;
+  while (unit * 10 < minimum) unit *= 10;
+  return unit * ([1, 2, 5].find((factor) => unit * factor >= minimum) ?? 10);
+}
+
+/** A line segment, in px. */
+export interface Segment {
+  readonly x1: number;
+  readonly y1: number;
+  readonly x2: number;
+  readonly y2: number;
+}
+
+/** The preferred position and the size of a label, in px. */
+export interface LabelBox {
+  readonly x: number;
+  readonly width: number;
+  readonly top: number;
+  readonly bottom: number;
+}
+
+/** The maximum shift of a label, and its minimum distance from a line, in px. */
+const shiftMaxPx = 90;
+const clearancePx = 4;
+
+/**
+ * Returns the first x from the preferred one where no line crosses the label, or else the preferred
+ * x.
+ */
+export function freeLabelX(lines: readonly Segment[], { x, width, top, bottom }: LabelBox): number {
+  const blocked = lines
+    .flatMap((line) => spanWithin(line, top, bottom))
+    .sort((a, b) => a[0] - b[0]);
+  let freeX = x;
+  for (const [from, to] of blocked) {
+    if (from - clearancePx < freeX + width && to + clearancePx > freeX) freeX = to + clearancePx;
+  }
+  return freeX - x > shiftMaxPx ? x : Math.round(freeX * 10) / 10;
+}
+
+/** Returns the x range in which a line crosses a horizontal strip; empty if it does not. */
+function spanWithin({ x1, y1, x2, y2 }: Segment, top: number, bottom: number): [number, number][] {
+  const [upper, lower] = [Math.max(Math.min(y1, y2), top), Math.min(Math.max(y1, y2), bottom)];
+  if (upper > lower) return [];
+  const xAt = (y: number) => (y1 === y2 ? x2 : x1 + ((y - y1) / (y2 - y1)) * (x2 - x1));
+  const [upperX, lowerX] = [xAt(upper), xAt(lower)];
+  return [[Math.min(upperX, lowerX), Math.max(upperX, lowerX)]];
+}
+
+/** The horizontal extent of the heading, in px. */
+export interface HeadlineBounds {
+  readonly left: number;
+  readonly right: number;
+}
+
+const lineHeight = 18;
+/** The detail of a violation may contain user values of any length, so it is cut to two lines. */
+const detailLinesMax = 2;
+
+/** Summarizes the result of a run. */
+export function summary({ violation, seed, endMs }: PageRun): string {
+  const verdict = violation === undefined ? 'All invariants held' : `Violated: ${violation.law}`;
+  return `${verdict}; seed ${seed}, ${Math.round(endMs)} virtual ms`;
+}
+
+/** Draws the verdict and, for a violation, the invariant's statement and the detail. */
+export function headline(run: PageRun, { left, right }: HeadlineBounds) {
+  const { violation } = run;
+  const textLine = (kind: string, line: string, row: number) =>
+    `<text class="${kind}" x="${left}" y="${30 + (row + 1) * lineHeight}">${text(line)}</text>`;
+  if (violation === undefined) {
+    const title = `<text class="title held" x="${left}" y="28">${text(summary(run))}</text>`;
+    return { shapes: [title], bottom: 36 };
+  }
+  const verdict = `${violation.law} is violated`;
+  const sentence = wrapText(violation.sentence, right - left);
+  const detail = truncateLines(wrapText(violationDetail(violation), right - left));
+  return {
+    shapes: [
+      `<text class="title broken" x="${left}" y="28">${text(verdict)}</text>`,
+      ...sentence.map((line, row) => textLine('sentence', line, row)),
+      ...detail.map((line, row) => textLine('said broken', line, sentence.length + row)),
+    ],
+    bottom: 36 + (sentence.length + detail.length) * lineHeight,
+  };
+}
+
+function violationDetail({ at, server, detail }: NonNullable<PageRun['violation']>): string {
+  return `At ${Math.round(at * 10) / 10} ms ${server}: ${detail}`;
+}
+
+function truncateLines(lines: readonly string[]): readonly string[] {
+  if (lines.length <= detailLinesMax) return lines;
+  return [...lines.slice(0, detailLinesMax - 1), `${lines[detailLinesMax - 1]} ...`];
+}
+
+/** Draws the legend of roles, logs and the given kinds of messages, in one row. */
+export function legend(kinds: ReadonlySet<string>, { left }: HeadlineBounds, y: number): string[] {
+  const roles = ['follower', 'preCandidate', 'candidate', 'leader'];
+  const entries: (readonly [said: string, sign: (x: number) => string])[] = [
+    ...roles.map((role) => {
+      return [role, (x: number) => `<path class="role ${role}" d="M${x} ${y - 4}h16"/>`] as const;
+    }),
+    ['log', (x) => `<rect class="log" x="${x}" y="${y - 10}" width="16" height="11"/>`],
+    ['committed', (x) => `<rect class="committed" x="${x}" y="${y - 10}" width="16" height="11"/>`],
+    ...(['election', 'entries', 'snapshot', 'lost'] as const)
+      .filter((kind) => kinds.has(kind))
+      .map((kind) => [kind, (x: number) => messageSymbol(kind, x, y - 4)] as const),
+  ];
+  let x = left;
+  return entries.flatMap(([label, drawSymbol]) => {
+    const shapes = [drawSymbol(x), `<text class="small" x="${x + 21}" y="${y}">${label}</text>`];
+    x = Math.round(x + 21 + textWidth(label) + 14);
+    return shapes;
+  });
+}
+
+function messageSymbol(kind: string, x: number, y: number): string {
+  const line = `<path class="arrow ${kind}" d="M${x} ${y}h13`;
+  if (kind === 'lost') return `${line}m-3 -3l6 6m0 -6l-6 6"/>`;
+  return `${line}"/><path class="head ${kind}" d="M${x + 16} ${y}l-5 -2.6v5.2z"/>`;
+}
+
+/** Maximum number of messages drawn. */
+const arrowsMax = 400;
+
+export interface MessageShapes {
+  readonly shapes: readonly string[];
+  /** The segments of the arrows, which labels must avoid. */
+  readonly lines: readonly Segment[];
+  /** The kinds of messages drawn, for the legend. */
+  readonly kinds: ReadonlySet<string>;
+  /** The number of significant messages omitted because of the limit. */
+  readonly leftOut: number;
+}
+
+export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): MessageShapes {
+  const significant = run.arrows.filter(({ event, at, sentAt, isLost, about }) => {
+    const isSignificant = run.events[event]!.says !== undefined || about === 'election';
+    return scale.shows(sentAt, at) && (isSignificant || (isLost && about !== 'entries'));
+  });
+  const drawn = downsample(significant).map(
+    (arrow) => [arrow, segmentOf(arrow, scale, layout)] as const,
+  );
+  return {
+    shapes: drawn.flatMap(([arrow, line]) => arrowShape(arrow, line)),
+    lines: drawn.map(([, line]) => line),
+    kinds: new Set(drawn.map(([arrow]) => kindOf(arrow))),
+    leftOut: significant.length - drawn.length,
+  };
+}
+
+/**
+ * Reduces the arrows to the limit. Drops those with entries first, since the logs show the same,
+ * and then samples the rest evenly, so that their density stays proportional.
+ */
+function downsample(significant: readonly Arrow[]): readonly Arrow[] {
+  if (significant.length <= arrowsMax) return significant;
+  const rest = significant.filter(({ about }) => about !== 'entries');
+  const keptFraction = Math.min(arrowsMax / rest.length, 1);
+  return rest.filter(
+    (_, index) => Math.floor((index + 1) * keptFraction) > Math.floor(index * keptFraction),
+  );
+}
+
+function kindOf({ about, isLost }: Arrow): string {
+  return isLost === true ? 'lost' : about;
+}
+
+function segmentOf(
+  { from, to, sentAt, at, isLost }: Arrow,
+  scale: Scale,
+  layout: LaneLayout,
+): Segment {
+  const direction = to > from ? 1 : -1;
+  const y1 = laneY(layout, from) + 5 * direction;
+  // A lost message is a short stub that reaches no lane.
+  const y2 =
+    isLost === true
+      ? Math.round(y1 + layout.laneHeight * 0.34 * direction)
+      : laneY(layout, to) - 5 * direction;
+  return { x1: scale.x(sentAt), y1, x2: scale.x(at), y2 };
+}
+
+function arrowShape(arrow: Arrow, { x1, y1, x2, y2 }: Segment): string[] {
+  const kind = kindOf(arrow);
+  if (kind === 'lost') {
+    const cross = `M${x2 - 3} ${y2 - 3}l6 6m0 -6l-6 6`;
+    return [`<path class="arrow lost" d="M${x1} ${y1}L${x2} ${y2}${cross}"/>`];
+  }
+  const headOffset = y2 > y1 ? -5 : 5;
+  return [
+    `<path class="arrow ${kind}" d="M${x1} ${y1}L${x2} ${y2}"/>`,
+    `<path class="head ${kind}" d="M${x2} ${y2}l-2.6 ${headOffset}h5.2z"/>`,
+  ];
+}
 
 /** The vertical layout of the lanes, in px. */
 export interface LaneLayout {

@@ -4,16 +4,18 @@
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Film } from './film.js';
-import { headline, legend, summary } from './headline.js';
-import { messageShapes } from './messageShapes.js';
 import { type PageRun, pageRun } from './pageRun.js';
-import { Scale } from './scale.js';
 import {
   bandShapes,
   barShapes,
+  headline,
   labelOverhangPx,
   laneShapes,
+  legend,
   markShapes,
+  messageShapes,
+  Scale,
+  summary,
   termShapes,
   violationLine,
   violationShapes,

@@ -1,9 +1,293 @@
 /** The key-value rows of the scenario table (K1 to K22). */
-import { clerkRounds } from './clerkRounds.js';
-import { onePartition, unreliableOneKey } from './lab/oneKey.js';
+import { type Clerk, Clerks } from './clerks.js';
+import { kvMachine } from './lab/kvMachine.js';
+import { electionMs, type Lab } from './lab/lab.js';
+import { assertThat } from './lab/scenarioFailed.js';
+import type { Task } from './lab/task.js';
+import { appendTokens, checkTokens, token } from './lab/tokens.js';
 import type { Scenario } from './scenario.js';
-import { speed, speedWithSnapshots } from './speed.js';
-import { snapshotRpc, snapshotSize } from './storeSnapshots.js';
+
+const roundCount = 3;
+const roundMs = 5_000;
+/** Calls in flight at the end of a round must complete within this time, in ms. */
+const settledWithinMs = 10_000;
+
+/**
+ * The labs limit the Raft state to 1,000 bytes, about ten of our entries. Segments are small,
+ * because compaction deletes only whole segments and a restart loads all that remain.
+ */
+const limitedLog = {
+  settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
+  segmentBytes: 2_048,
+} as const;
+/** Eight times the labs' limit, which is what their test tolerates. */
+const raftStateBytesMax = 8_000;
+
+interface RoundOptions {
+  readonly clients: number;
+  readonly servers?: number;
+  readonly unreliable?: boolean;
+  /** Whether all servers are down for a second after each round. */
+  readonly restarts?: boolean;
+  readonly partitions?: boolean;
+  /** Whether the log size is limited. If not, no snapshot may be taken. */
+  readonly snapshots?: boolean;
+  /** Whether clients use each other's keys. */
+  readonly randomKeys?: boolean;
+}
+
+/**
+ * Creates a variant of the labs' generic test: three rounds in which clients work for five seconds,
+ * optionally with partitions during a round and a restart of all servers after it. Clients pause
+ * briefly between calls, since the cost of a simulation grows with its events.
+ */
+function clerkRounds(row: string, name: string, options: RoundOptions): Scenario {
+  const { servers = 5, unreliable = false, snapshots = false } = options;
+  return {
+    row,
+    name,
+    servers,
+    unreliable,
+    stateMachine: kvMachine,
+    ...(snapshots && limitedLog),
+    run: (lab) => runRounds(lab, options),
+  };
+}
+
+function runRounds(lab: Lab, options: RoundOptions): void {
+  const clerks = new Clerks(lab);
+  const reader = clerks.clerk();
+  const clients = Array.from({ length: options.clients }, () => clerks.clerk());
+  for (let round = 0; round < roundCount; round++) {
+    const appended = playRound(lab, options, clients);
+    for (const client of clients.keys()) {
+      const value = clerks.perform(reader.get(String(client)), settledWithinMs);
+      if (options.randomKeys !== true) checkTokens(client, value, appended[client]!);
+    }
+    if (options.snapshots === true) lab.checkRaftState(raftStateBytesMax);
+  }
+  const { snapshots } = lab.applied;
+  const isAsExpected = options.snapshots === true ? snapshots > 0 : snapshots === 0;
+  assertThat(isAsExpected, `${snapshots} snapshots were taken`);
+  clerks.checkHistory(options.randomKeys);
+}
+
+/** Runs one round. Returns the number of tokens that each client appended. */
+function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): readonly number[] {
+  const appended = clients.map(() => 0);
+  const round = { isOver: false };
+  const workers = clients.map((clerk, client) =>
+    lab.spawn(clientLoop(lab, options, { clerk, client, appended, round })),
+  );
+  if (options.partitions === true) lab.sleep(electionMs);
+  const partitioners = options.partitions === true ? [lab.spawn(partitionLoop(lab, round))] : [];
+  lab.sleep(roundMs);
+  round.isOver = true;
+  if (options.partitions === true) {
+    lab.join(partitioners, 2 * electionMs);
+    lab.heal();
+    lab.sleep(electionMs);
+  }
+  if (options.restarts === true) {
+    lab.crash(...lab.numbers);
+    lab.sleep(electionMs);
+    lab.restart(...lab.numbers);
+  }
+  lab.join(workers, settledWithinMs);
+  return appended;
+}
+
+interface ClientState {
+  readonly clerk: Clerk;
+  readonly client: number;
+  /** The number of tokens that each client has appended. */
+  readonly appended: number[];
+  readonly round: { readonly isOver: boolean };
+}
+
+function* clientLoop(
+  lab: Lab,
+  { clients, randomKeys = false }: RoundOptions,
+  { clerk, client, appended, round }: ClientState,
+): Task {
+  let expected = '';
+  if (!randomKeys) yield* clerk.put(String(client), expected);
+  while (!round.isOver) {
+    const key = String(randomKeys ? lab.draw(clients) : client);
+    const next = token(client, appended[client]!);
+    const drawn = lab.draw(1_000);
+    if (drawn < 500) {
+      yield* clerk.append(key, next);
+      expected += next;
+      appended[client]!++;
+    } else if (randomKeys && drawn < 550) {
+      yield* clerk.put(key, next);
+      appended[client]!++;
+    } else {
+      const value = yield* clerk.get(key);
+      const isExpected = randomKeys || value === expected;
+      assertThat(isExpected, () => `client ${client} read ${value}, not ${expected}`);
+    }
+    yield lab.draw(5 * clients);
+  }
+}
+
+/** Creates a new random partition about once a second. */
+function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
+  while (!round.isOver) {
+    lab.partition(lab.numbers.filter(() => lab.draw(2) === 0));
+    yield electionMs + lab.draw(200);
+  }
+}
+
+const speedSettings = { servers: 3, stateMachine: kvMachine } as const;
+
+/** A thousand sequential appends complete within 33.3 s. */
+const speed: Scenario = { ...speedSettings, row: 'K18', name: 'Speed', run: runSpeedTest };
+
+/** Like `speed`, with a limited log. */
+const speedWithSnapshots: Scenario = {
+  ...speedSettings,
+  ...limitedLog,
+  row: 'K18B',
+  name: 'SpeedWithSnapshots',
+  run: runSpeedTest,
+};
+
+function runSpeedTest(lab: Lab): void {
+  const clerks = new Clerks(lab);
+  const clerk = clerks.clerk();
+  clerks.perform(clerk.put('x', ''));
+  const startMs = lab.nowMs;
+  const appending = lab.spawn(appendTokens(clerk, 0, 'x', 1_000));
+  lab.join([appending], 1_000 * (100 / 3));
+  const tookMs = lab.nowMs - startMs;
+  assertThat(tookMs <= 1_000 * (100 / 3), `a thousand appends took ${tookMs} ms`);
+  checkTokens(0, clerks.perform(clerk.get('x')), 1_000);
+  clerks.checkHistory();
+}
+
+/** Several clients append to one key over an unreliable network. Nothing is lost or duplicated. */
+const unreliableOneKey: Scenario = {
+  row: 'K19',
+  name: 'UnreliableOneKey',
+  servers: 3,
+  stateMachine: kvMachine,
+  unreliable: true,
+  run(lab) {
+    const clerks = new Clerks(lab);
+    const reader = clerks.clerk();
+    clerks.perform(reader.put('k', ''));
+    const clients = [0, 1, 2, 3, 4];
+    const appending = clients.map((client) =>
+      lab.spawn(appendTokens(clerks.clerk(), client, 'k', 10)),
+    );
+    lab.join(appending, 60_000);
+    const value = clerks.perform(reader.get('k'));
+    for (const client of clients) checkTokens(client, value, 10);
+    const allTokens = clients.flatMap((client) =>
+      [...Array(10).keys()].map((i) => token(client, i)),
+    );
+    assertThat(
+      value?.length === allTokens.join('').length,
+      'the value contains more than was appended',
+    );
+    clerks.checkHistory(true);
+  },
+};
+
+/** The majority makes progress, and requests to the minority wait until the partition heals. */
+const onePartition: Scenario = {
+  row: 'K20',
+  name: 'OnePartition',
+  servers: 5,
+  stateMachine: kvMachine,
+  run(lab) {
+    const clerks = new Clerks(lab);
+    clerks.perform(clerks.clerk().put('1', '13'));
+    const leader = lab.checkOneLeader();
+    const minority = [leader, lab.after(leader)];
+    lab.partition(minority);
+    const majorityClerk = clerks.clerk(lab.after(leader, 2));
+    clerks.perform(majorityClerk.put('1', '14'));
+    clerks.checkValue(majorityClerk, '1', '14');
+    const putting = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
+    const getting = lab.spawn(clerks.clerk(minority[1]).get('1'));
+    lab.sleep(electionMs);
+    assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
+    clerks.checkValue(majorityClerk, '1', '14');
+    clerks.perform(majorityClerk.put('1', '16'));
+    clerks.checkValue(majorityClerk, '1', '16');
+    assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
+    lab.heal();
+    lab.sleep(electionMs);
+    lab.join([putting, getting], 3_000);
+    clerks.checkValue(clerks.clerk(), '1', '15');
+    clerks.checkHistory(true);
+  },
+};
+
+const storeSnapshotSettings = { servers: 3, stateMachine: kvMachine, ...limitedLog } as const;
+
+/** A partitioned server receives a snapshot, and forms a majority with an up-to-date server. */
+const snapshotRpc: Scenario = {
+  ...storeSnapshotSettings,
+  row: 'K21',
+  name: 'SnapshotRPC',
+  run(lab) {
+    const clerks = new Clerks(lab);
+    const clerk = clerks.clerk(0);
+    clerks.perform(clerk.put('a', 'A'));
+    clerks.checkValue(clerk, 'a', 'A');
+    lab.partition([2]);
+    for (let i = 0; i < 50; i++) clerks.perform(clerk.put(String(i), String(i)));
+    lab.sleep(electionMs);
+    clerks.perform(clerk.put('b', 'B'));
+    lab.checkRaftState(raftStateBytesMax);
+    lab.partition([1]);
+    clerks.perform(clerk.put('c', 'C'));
+    clerks.perform(clerk.put('d', 'D'));
+    const values = { a: 'A', b: 'B', 1: '1', 49: '49' };
+    for (const [key, value] of Object.entries(values)) clerks.checkValue(clerk, key, value);
+    lab.heal();
+    clerks.perform(clerk.put('e', 'E'));
+    const finalValues = { c: 'C', d: 'D', e: 'E', 1: '1' };
+    for (const [key, value] of Object.entries(finalValues)) clerks.checkValue(clerk, key, value);
+    clerks.checkHistory();
+  },
+};
+
+/** The size of a snapshot depends on the store's contents, not on its history. */
+const snapshotSize: Scenario = {
+  ...storeSnapshotSettings,
+  row: 'K22',
+  name: 'SnapshotSize',
+  run(lab) {
+    const largest = { bytes: 0 };
+    watchSnapshots(lab, largest);
+    const clerks = new Clerks(lab);
+    const clerk = clerks.clerk();
+    for (let i = 0; i < 200; i++) {
+      for (const value of ['0', '1']) {
+        clerks.perform(clerk.put('x', value));
+        clerks.checkValue(clerk, 'x', value);
+      }
+    }
+    lab.checkRaftState(raftStateBytesMax);
+    assertThat(largest.bytes > 0 && largest.bytes <= 500, `a snapshot has ${largest.bytes} bytes`);
+    clerks.checkHistory();
+  },
+};
+
+/** Records the size of the largest snapshot that any server takes. */
+function watchSnapshots(lab: Lab, largest: { bytes: number }): void {
+  lab.checkOneLeader();
+  for (const server of lab.numbers) {
+    lab.actor(server)!.events$.subscribe((event) => {
+      if (event.type === 'snapshotTaken') largest.bytes = Math.max(largest.bytes, event.bytes);
+    });
+  }
+}
 
 const restarts = true;
 const partitions = true;

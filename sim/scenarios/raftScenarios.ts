@@ -1,14 +1,545 @@
 /** The Raft rows of the scenario table (R1 to R28). */
-import { basicAgree, concurrentStarts, rpcBytes, rpcCount } from './agreements.js';
-import { reliableChurn, unreliableChurn } from './churn.js';
-import { initialElection, manyElections, reElection } from './elections.js';
-import { failAgree, failNoAgree, followerFailure, leaderFailure } from './failures.js';
-import { figure8, figure8Unreliable } from './figureEight.js';
-import { persist1, persist2, persist3 } from './persistence.js';
-import { backup, rejoinWithStaleEntries } from './rejoining.js';
+
+import { electionMs, type Lab } from './lab/lab.js';
+import { assertThat } from './lab/scenarioFailed.js';
+import type { Task } from './lab/task.js';
 import type { Scenario } from './scenario.js';
 import * as snapshotting from './snapshotting.js';
-import { unreliableAgree } from './unreliableAgreement.js';
+
+/**
+ * A leader is elected, all servers agree on the term, and the term does not change. The labs only
+ * warn about a term change; here it is a failure.
+ */
+const initialElection: Scenario = {
+  row: 'R1',
+  name: 'InitialElection',
+  servers: 3,
+  run(lab) {
+    lab.checkOneLeader();
+    lab.sleep(50);
+    const term = lab.checkTerms();
+    assertThat(term >= 1, `the term is ${term}`);
+    lab.sleep(2 * electionMs);
+    assertThat(lab.checkTerms() === term, `the term was ${term}, and changed without a reason`);
+    lab.checkOneLeader();
+  },
+};
+
+/** A disconnected leader is replaced, and there is no leader without a majority. */
+const reElection: Scenario = {
+  row: 'R2',
+  name: 'ReElection',
+  servers: 3,
+  run(lab) {
+    const first = lab.checkOneLeader();
+    lab.disconnect(first);
+    lab.checkOneLeader();
+    lab.connect(first);
+    const second = checkOnlyLeader(lab);
+    lab.disconnect(second, lab.after(second));
+    lab.sleep(2 * electionMs);
+    lab.checkNoLeader();
+    lab.connect(lab.after(second));
+    lab.checkOneLeader();
+    lab.connect(second);
+    checkOnlyLeader(lab);
+  },
+};
+
+/** There is a leader whenever a majority is connected. */
+const manyElections: Scenario = {
+  row: 'R3',
+  name: 'ManyElections',
+  servers: 7,
+  run(lab) {
+    lab.checkOneLeader();
+    for (let round = 0; round < 9; round++) {
+      const disconnected = [lab.draw(7), lab.draw(7), lab.draw(7)];
+      lab.disconnect(...disconnected);
+      lab.checkOneLeader();
+      lab.connect(...disconnected);
+    }
+    lab.checkOneLeader();
+  },
+};
+
+/** Asserts that exactly one connected server considers itself leader, in any term. */
+function checkOnlyLeader(lab: Lab): number {
+  const leader = lab.checkOneLeader();
+  assertThat(lab.leaders.length === 1, `${lab.leaders.length} servers consider themselves leader`);
+  return leader;
+}
+
+/** Commands are committed at indexes 1, 2 and 3, and nothing is committed there earlier. */
+const basicAgree: Scenario = {
+  row: 'R4',
+  name: 'BasicAgree',
+  servers: 3,
+  run(lab) {
+    for (const index of [1, 2, 3]) {
+      lab.checkUncommitted(index);
+      agreeAt(lab, index, index * 100);
+    }
+  },
+};
+
+/** A command crosses the network once for each follower. The bytes of responses count too. */
+const rpcBytes: Scenario = {
+  row: 'R5',
+  name: 'RPCBytes',
+  servers: 3,
+  run(lab) {
+    agreeAt(lab, 1, 99);
+    const before = lab.sent.bytes;
+    for (let index = 2; index <= 11; index++) agreeAt(lab, index, randomText(lab, 5_000));
+    const bytes = lab.sent.bytes - before;
+    assertThat(bytes <= 200_000, `ten commands of 5,000 bytes took ${bytes} bytes`);
+  },
+};
+
+/** Concurrent commands are all committed if the term does not change. */
+const concurrentStarts: Scenario = {
+  row: 'R10',
+  name: 'ConcurrentStarts',
+  servers: 3,
+  run(lab) {
+    for (let attempt = 0; attempt < 5; attempt++) {
+      if (attempt > 0) lab.sleep(3 * electionMs);
+      const leader = lab.checkOneLeader();
+      const first = lab.start(leader, 1);
+      if (first === undefined) continue;
+      const started = [100, 101, 102, 103, 104].map((command) => lab.mustStart(leader, command));
+      const applied = started.map(({ index }) => lab.wait(index, lab.servers, first.term));
+      if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
+      const missing = [100, 101, 102, 103, 104].filter((command) => !applied.includes(command));
+      assertThat(missing.length === 0, `${missing.join(', ')} is not committed`);
+      return;
+    }
+    assertThat(false, 'the term changed in every attempt');
+  },
+};
+
+/**
+ * Elections, agreement and idleness take few messages. As in the labs, a request and its response
+ * are one RPC, except for agreement, where both count. The labs expect ten heartbeats a second to
+ * each follower; our default of twenty is still within their limit.
+ */
+const rpcCount: Scenario = {
+  row: 'R13',
+  name: 'Count',
+  servers: 3,
+  run(lab) {
+    lab.checkOneLeader();
+    const { rpcs } = lab;
+    assertThat(rpcs >= 1 && rpcs <= 30, `an election took ${rpcs} RPCs`);
+    assertThat(agreeInOneTerm(lab), 'the term changed in every attempt');
+    const before = lab.rpcs;
+    lab.sleep(electionMs);
+    const idle = lab.rpcs - before;
+    assertThat(idle <= 60, `a second of idleness took ${idle} RPCs`);
+  },
+};
+
+/** Submits 12 commands and checks the message count. Returns false if the term kept changing. */
+function agreeInOneTerm(lab: Lab): boolean {
+  for (let attempt = 0; attempt < 5; attempt++) {
+    if (attempt > 0) lab.sleep(3 * electionMs);
+    const leader = lab.checkOneLeader();
+    const before = lab.sent.messages;
+    const first = lab.start(leader, 1);
+    if (first === undefined) continue;
+    const commands = Array.from({ length: 11 }, () => lab.draw(2 ** 31));
+    const started = commands.map((command) => lab.start(leader, command));
+    if (started.some((position) => position === undefined || position.term !== first.term))
+      continue;
+    for (let i = 0; i < 10; i++) {
+      const { index } = started[i]!;
+      assertThat(index === first.index + 1 + i, `command ${i} was put at ${index}`);
+      const applied = lab.wait(index, lab.servers, first.term);
+      if (applied === undefined) break;
+      assertThat(applied === commands[i], `another command is at ${index}`);
+    }
+    if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
+    const messages = lab.sent.messages - before;
+    assertThat(messages <= (10 + 1 + 3) * 3, `twelve commands took ${messages} messages`);
+    return true;
+  }
+  return false;
+}
+
+/** Asserts that all servers agree on the command at `index`, without a retry. */
+function agreeAt(lab: Lab, index: number, command: unknown): void {
+  const actualIndex = lab.agreeOn(command, lab.servers);
+  assertThat(actualIndex === index, `a command went to ${actualIndex}, not ${index}`);
+}
+
+function randomText(lab: Lab, length: number): string {
+  let text = '';
+  while (text.length < length) text += lab.draw(2 ** 32).toString(36);
+  return text.slice(0, length);
+}
+
+/** Two of three servers can commit. A leader on its own accepts a command but never commits it. */
+const followerFailure: Scenario = {
+  row: 'R6',
+  name: 'FollowerFailure',
+  servers: 3,
+  run(lab) {
+    lab.agreeOn(101, 3);
+    const leader = lab.checkOneLeader();
+    lab.disconnect(lab.after(leader));
+    lab.agreeOn(102, 2);
+    lab.sleep(electionMs);
+    lab.agreeOn(103, 2);
+    const last = lab.checkOneLeader();
+    lab.disconnect(lab.after(last), lab.after(last, 2));
+    const { index } = lab.mustStart(last, 104);
+    assertThat(index === 4, `the command went to ${index}, not 4`);
+    lab.sleep(2 * electionMs);
+    lab.checkUncommitted(4);
+  },
+};
+
+/** Like `followerFailure`, but the leaders are disconnected. */
+const leaderFailure: Scenario = {
+  row: 'R7',
+  name: 'LeaderFailure',
+  servers: 3,
+  run(lab) {
+    lab.agreeOn(101, 3);
+    lab.disconnect(lab.checkOneLeader());
+    lab.agreeOn(102, 2);
+    lab.sleep(electionMs);
+    lab.agreeOn(103, 2);
+    lab.disconnect(lab.checkOneLeader());
+    for (const server of lab.numbers) lab.start(server, 104);
+    lab.sleep(2 * electionMs);
+    lab.checkUncommitted(4);
+  },
+};
+
+/** A follower that reconnects catches up. */
+const failAgree: Scenario = {
+  row: 'R8',
+  name: 'FailAgree',
+  servers: 3,
+  run(lab) {
+    lab.agreeOn(101, 3);
+    const follower = lab.after(lab.checkOneLeader());
+    lab.disconnect(follower);
+    lab.agreeOn(102, 2);
+    lab.agreeOn(103, 2);
+    lab.sleep(electionMs);
+    lab.agreeOn(104, 2);
+    lab.agreeOn(105, 2);
+    lab.connect(follower);
+    lab.agreeOn(106, 3, true);
+    lab.sleep(electionMs);
+    lab.agreeOn(107, 3, true);
+  },
+};
+
+/**
+ * Two of five servers commit nothing. After reconnection their entry may survive or be replaced.
+ */
+const failNoAgree: Scenario = {
+  row: 'R9',
+  name: 'FailNoAgree',
+  servers: 5,
+  run(lab) {
+    lab.agreeOn(10, 5);
+    const leader = lab.checkOneLeader();
+    const disconnected = [1, 2, 3].map((offset) => lab.after(leader, offset));
+    lab.disconnect(...disconnected);
+    const { index } = lab.mustStart(leader, 20);
+    assertThat(index === 2, `the command went to ${index}, not 2`);
+    lab.sleep(2 * electionMs);
+    lab.checkUncommitted(2);
+    lab.connect(...disconnected);
+    const next = lab.mustStart(lab.checkOneLeader(), 30).index;
+    assertThat(next === 2 || next === 3, `the command went to ${next}, not 2 or 3`);
+    lab.agreeOn(1_000, 5, true);
+  },
+};
+
+/** The entries that a disconnected leader accepted are discarded, and do not block agreement. */
+const rejoinWithStaleEntries: Scenario = {
+  row: 'R11',
+  name: 'Rejoin',
+  servers: 3,
+  run(lab) {
+    lab.agreeOn(101, 3, true);
+    const first = lab.checkOneLeader();
+    lab.disconnect(first);
+    for (const orphan of [102, 103, 104]) lab.mustStart(first, orphan);
+    lab.agreeOn(103, 2, true);
+    const second = lab.checkOneLeader();
+    lab.disconnect(second);
+    lab.connect(first);
+    lab.agreeOn(104, 2, true);
+    lab.connect(second);
+    lab.agreeOn(105, 3, true);
+    const committed = lab.applied.commands;
+    assertThat(committed.join(' ') === '101 103 104 105', `committed: ${committed.join(' ')}`);
+  },
+};
+
+/** Logs that diverge by many entries over several terms converge quickly. */
+const backup: Scenario = {
+  row: 'R12',
+  name: 'Backup',
+  servers: 5,
+  run(lab) {
+    agreeRepeatedly(lab, 1, 5);
+    const first = lab.checkOneLeader();
+    const [follower, ...others] = [1, 2, 3, 4].map((offset) => lab.after(first, offset));
+    lab.disconnect(...others);
+    submitUncommittable(lab, first, 50);
+    lab.sleep(500);
+    lab.disconnect(first, follower!);
+    lab.connect(...others);
+    agreeRepeatedly(lab, 50, 3);
+    const second = lab.checkOneLeader();
+    const third = others.find((server) => server !== second)!;
+    lab.disconnect(third);
+    submitUncommittable(lab, second, 50);
+    lab.sleep(500);
+    lab.disconnect(...lab.numbers);
+    lab.connect(first, follower!, third);
+    agreeRepeatedly(lab, 50, 3);
+    lab.connect(...lab.numbers);
+    agreeRepeatedly(lab, 1, 5);
+  },
+};
+
+function agreeRepeatedly(lab: Lab, count: number, servers: number): void {
+  for (let i = 0; i < count; i++) lab.agreeOn(lab.draw(2 ** 31), servers, true);
+}
+
+/** Submits commands to a leader that cannot commit them. */
+function submitUncommittable(lab: Lab, leader: number, count: number): void {
+  for (let i = 0; i < count; i++) lab.mustStart(leader, lab.draw(2 ** 31));
+}
+
+/** Restarts all servers, then the leader, then a leader and a follower that each miss an entry. */
+const persist1: Scenario = {
+  row: 'R14',
+  name: 'Persist1',
+  servers: 3,
+  run(lab) {
+    lab.agreeOn(11, 3, true);
+    lab.crash(...lab.numbers);
+    lab.restart(...lab.numbers);
+    lab.agreeOn(12, 3, true);
+    const first = lab.checkOneLeader();
+    lab.crash(first);
+    lab.restart(first);
+    lab.agreeOn(13, 3, true);
+    const second = lab.checkOneLeader();
+    lab.crash(second);
+    lab.agreeOn(14, 2, true);
+    lab.restart(second);
+    const applied = lab.wait(4, 3);
+    assertThat(applied === 14, `${String(applied)} is at 4, not 14`);
+    const follower = lab.after(lab.checkOneLeader());
+    lab.crash(follower);
+    lab.agreeOn(15, 2, true);
+    lab.restart(follower);
+    lab.agreeOn(16, 3, true);
+  },
+};
+
+/** Successive majorities share only one server. The other servers are crashed. */
+const persist2: Scenario = {
+  row: 'R15',
+  name: 'Persist2',
+  servers: 5,
+  run(lab) {
+    let command = 10;
+    for (let round = 0; round < 5; round++) {
+      lab.agreeOn(++command, 5, true);
+      const leader = lab.checkOneLeader();
+      const [a, b, c, d] = [1, 2, 3, 4].map((offset) => lab.after(leader, offset));
+      lab.crash(a!, b!);
+      lab.agreeOn(++command, 3, true);
+      lab.crash(leader, c!, d!);
+      lab.restart(a!, b!);
+      lab.sleep(electionMs);
+      lab.restart(c!);
+      lab.agreeOn(++command, 3, true);
+      lab.restart(d!, leader);
+    }
+    lab.agreeOn(1_000, 5, true);
+  },
+};
+
+/** In a majority where one server has a shorter log, the other is elected. */
+const persist3: Scenario = {
+  row: 'R16',
+  name: 'Persist3',
+  servers: 3,
+  run(lab) {
+    lab.agreeOn(101, 3, true);
+    const leader = lab.checkOneLeader();
+    const [other, disconnected] = [lab.after(leader), lab.after(leader, 2)];
+    lab.disconnect(disconnected);
+    lab.agreeOn(102, 2, true);
+    lab.crash(leader, other);
+    lab.connect(disconnected);
+    lab.restart(leader);
+    lab.agreeOn(103, 2, true);
+    lab.restart(other);
+    lab.agreeOn(104, 3, true);
+  },
+};
+
+const iterations = 1_000;
+
+/** Leaders crash repeatedly. Committed entries survive, and all servers agree in the end. */
+const figure8: Scenario = {
+  row: 'R17',
+  name: 'Figure8',
+  servers: 5,
+  run(lab) {
+    lab.agreeOn(lab.draw(10_000), 1, true);
+    for (let i = 0; i < iterations; i++) {
+      const leader = submitEverywhere(lab);
+      lab.sleep(pauseMs(lab));
+      if (leader !== undefined) lab.crash(leader);
+      const returning = lab.draw(5);
+      if (lab.numbers.filter((server) => lab.isUp(server)).length < 3) lab.restart(returning);
+    }
+    lab.restart(...lab.numbers);
+    lab.agreeOn(lab.draw(10_000), 5, true);
+  },
+};
+
+/**
+ * Leaders are disconnected half of the time, and later responses are reordered too. The network
+ * stays unreliable for the final agreement.
+ */
+const figure8Unreliable: Scenario = {
+  row: 'R19',
+  name: 'Figure8Unreliable',
+  servers: 5,
+  unreliable: true,
+  run(lab) {
+    lab.agreeOn(lab.draw(10_000), 1, true);
+    for (let i = 0; i < iterations; i++) {
+      if (i === 200) lab.setReordering(true);
+      const leader = submitEverywhere(lab);
+      lab.sleep(pauseMs(lab));
+      if (leader !== undefined && lab.isConnected(leader) && lab.draw(1_000) < 500)
+        lab.disconnect(leader);
+      const returning = lab.draw(5);
+      const connected = lab.numbers.filter((server) => lab.isConnected(server));
+      if (connected.length < 3) lab.connect(returning);
+    }
+    lab.connect(...lab.numbers);
+    lab.agreeOn(lab.draw(10_000), 5, true);
+  },
+};
+
+/** Submits a command to all servers. Returns the last one that accepted it, if any. */
+function submitEverywhere(lab: Lab): number | undefined {
+  const command = lab.draw(10_000);
+  return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
+}
+
+/** Usually a few ms; one time in ten, up to half the labs' election timeout. */
+function pauseMs(lab: Lab): number {
+  return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
+}
+
+/** Rounds of five concurrent agreements, then one of all servers over a reliable network. */
+const unreliableAgree: Scenario = {
+  row: 'R18',
+  name: 'UnreliableAgree',
+  servers: 5,
+  unreliable: true,
+  run(lab) {
+    const background = [];
+    for (let round = 1; round < 50; round++) {
+      for (const j of [0, 1, 2, 3])
+        background.push(lab.spawn(lab.agreement(100 * round + j, 1, true)));
+      lab.agreeOn(round, 1, true);
+    }
+    lab.setUnreliable(false);
+    lab.join(background, 15_000);
+    lab.agreeOn(100, 5, true);
+  },
+};
+
+/** Every command that a client saw committed is in the final log. */
+const reliableChurn: Scenario = {
+  row: 'R20',
+  name: 'ReliableChurn',
+  servers: 5,
+  run: churn,
+};
+
+/** Like `reliableChurn`, over an unreliable network. */
+const unreliableChurn: Scenario = {
+  row: 'R21',
+  name: 'UnreliableChurn',
+  servers: 5,
+  unreliable: true,
+  run: churn,
+};
+
+function churn(lab: Lab): void {
+  const seenCommitted: number[] = [];
+  const load = { isOver: false };
+  const clients = [0, 1, 2].map((client) =>
+    lab.spawn(submitLoop(lab, client, seenCommitted, load)),
+  );
+  for (let i = 0; i < 20; i++) {
+    if (lab.draw(1_000) < 200) lab.disconnect(lab.draw(5));
+    if (lab.draw(1_000) < 500) lab.restart(lab.draw(5));
+    if (lab.draw(1_000) < 200) lab.crash(lab.draw(5));
+    lab.sleep(700);
+  }
+  lab.sleep(electionMs);
+  lab.setUnreliable(false);
+  lab.restart(...lab.numbers);
+  load.isOver = true;
+  lab.join(clients, electionMs);
+  lab.sleep(electionMs);
+  const last = lab.agreeOn(lab.draw(2 ** 31), 5, true);
+  assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
+  const final = new Set(lab.applied.commands.slice(0, last));
+  const lost = seenCommitted.filter((command) => !final.has(command));
+  assertThat(seenCommitted.length > 0, 'no client has seen anything committed');
+  assertThat(
+    lost.length === 0,
+    `${lost.length} of ${seenCommitted.length} committed commands are lost`,
+  );
+}
+
+/** Submits each command to all servers, and polls the index that the last leader assigned. */
+function* submitLoop(
+  lab: Lab,
+  client: number,
+  seenCommitted: number[],
+  load: { readonly isOver: boolean },
+): Task {
+  while (!load.isOver) {
+    const command = lab.draw(2 ** 31);
+    const started = lab.numbers.map((server) => lab.start(server, command));
+    const index = started.findLast((position) => position !== undefined)?.index;
+    if (index === undefined) {
+      yield 79 + client * 17;
+      continue;
+    }
+    for (const ms of [10, 20, 50, 100, 200]) {
+      if (lab.applied.serversAt(index) > 0) {
+        if (lab.applied.commandAt(index) === command) seenCommitted.push(command);
+        break;
+      }
+      yield ms;
+    }
+  }
+}
 
 export const raftScenarios: readonly Scenario[] = [
   initialElection,

@@ -2,7 +2,7 @@
 import { firstAfter } from './story.js';
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
-/** @typedef {import('../arrows.js').Arrow} Arrow */
+/** @typedef {import('../pageRun.js').Arrow} Arrow */
 
 /** The number of causes of the selected event that are highlighted. */
 export const highlightedCausesMax = 40;

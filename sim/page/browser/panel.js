@@ -2,8 +2,8 @@
 import { createButton, createElement, elementById } from './elements.js';
 
 /** @typedef {import('./story.js').RunModel} RunModel */
-/** @typedef {import('../events.js').PageEvent} PageEvent */
-/** @typedef {import('../charts.js').ChartNode} ChartNode */
+/** @typedef {import('../pageRun.js').PageEvent} PageEvent */
+/** @typedef {import('../pageRun.js').ChartNode} ChartNode */
 
 /** Maximum length of the listed chain of causes. */
 const listedCausesMax = 12;

@@ -3,7 +3,7 @@
  *
  * Lab indexes count only commands, not other log entries such as no-ops and sessions.
  */
-
+import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import { entryRecordBytes, writeVoteRecord } from '../../../actors/store/wal/walRecords.js';
@@ -20,11 +20,16 @@ import { Simulation } from '../../simulation.js';
 import type { SimulationInternals } from '../../simulationOptions.js';
 import { VirtualClock } from '../../time/virtualClock.js';
 import { AppliedCommands } from './appliedCommands.js';
-import { countingMachine } from './countingMachine.js';
 import { isRequest, reorderingNetwork, unreliableNetwork } from './labNetwork.js';
 import type { LabSettings } from './labSettings.js';
 import { LabTime } from './labTime.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
+
+/** The default state machine: counts its commands and returns the count. */
+const countingMachine = fromReducer<number, unknown, number>({
+  initial: 0,
+  apply: (count) => ({ state: count + 1, result: count + 1 }),
+});
 
 /** The lab index and term that a leader assigned to a command. */
 export interface AcceptedCommand {
