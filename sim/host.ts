@@ -13,13 +13,14 @@ import { memoryNetwork } from '../actors/transport/memoryTransport.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import { draw, purposes, serverRandom } from './chance.js';
+import { ActiveDiskFaults } from './disks/activeDiskFaults.js';
 import { SectorDisk } from './disks/disk.js';
 import type { DiskImage, DiskOperation } from './disks/diskRules.js';
-import { ActiveDiskFaults } from './disks/diskTroubles.js';
 import { DataFolder, type FolderContents } from './disks/folder.js';
 import { watchLog } from './disks/watchLog.js';
 import { type Heal, nothingToHeal } from './faults/heal.js';
 import { addOneShotFault, type OnFaultEffect } from './faults/lasting.js';
+import type { HostEnvironment } from './hostEnvironment.js';
 import {
   type HostResources,
   hostStore,
@@ -31,8 +32,7 @@ import {
 import type { Operation } from './run.js';
 import type { SimulatedServer } from './simulatedServer.js';
 import { LocalTime } from './time/localTime.js';
-import { ProcessScheduler } from './time/pace.js';
-import type { HostEnvironment } from './world.js';
+import { ProcessScheduler } from './time/processScheduler.js';
 
 const clusterId = 'simulated';
 

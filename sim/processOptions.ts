@@ -15,10 +15,10 @@ import { serverRandom } from './chance.js';
 import { Digest } from './digest.js';
 import type { SectorDisk } from './disks/disk.js';
 import { type OnFaultEffect, reportMattered } from './faults/lasting.js';
+import type { HostEnvironment } from './hostEnvironment.js';
 import type { LocalTime } from './time/localTime.js';
 import { processClock } from './time/localTime.js';
-import type { ProcessScheduler } from './time/pace.js';
-import type { HostEnvironment } from './world.js';
+import type { ProcessScheduler } from './time/processScheduler.js';
 
 /** Segments are small, so that a run of a few seconds rolls over several times. */
 const defaultSegmentBytes = 256 * 1024;

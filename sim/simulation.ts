@@ -16,7 +16,7 @@
  * - `faults/`: the fault kinds (`fault.ts`) and their scheduling (`faultScheduler.ts`).
  * - `clients/`: issues the requests of the schedule and records the history.
  * - `observer.ts`: checks the invariants (`law.ts`) at every step, and computes the digest.
- * - `quiet.ts`: the liveness checks after the last fault.
+ * - `quietPeriod.ts`: the liveness checks after the last fault.
  * - `tracer.ts`, `spaceTime.ts`, `page/`: the causal trace, as data, as text and as HTML.
  * - `format/`: the JSON formats of schedules, results, traces and histories.
  * - `scenarios/`: scripted tests. `groups/` runs several clusters on one clock.
@@ -45,11 +45,11 @@ import { FaultScheduler } from './faults/faultScheduler.js';
 import type { Heal } from './faults/heal.js';
 import type { ForkOptions } from './forkOptions.js';
 import { Host } from './host.js';
-import { MembershipTracker } from './members.js';
+import { MembershipTracker } from './membershipTracker.js';
 import { Weather } from './network/activeFaults.js';
 import { type MessageTransit, Network } from './network/network.js';
 import { Observer } from './observer.js';
-import { type QuietRun, runQuietPeriod } from './quiet.js';
+import { type QuietRun, runQuietPeriod } from './quietPeriod.js';
 import type { Operation, Refusal, Run, ServerView } from './run.js';
 import type { LoadItem } from './schedule.js';
 import type { SimulatedServer } from './simulatedServer.js';

@@ -13,7 +13,7 @@ import { spaceTime } from '../../sim/spaceTime.js';
 import { inputName, inputText, understood } from '../inputFile.js';
 import { Refusal } from '../refusal.js';
 import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
-import { runFutures } from './triedFutures.js';
+import { runFutures } from './runFutures.js';
 
 export interface ReplayOptions extends PageFilesOptions {
   /** Prints the trace as JSON lines, with the result as the last line. */

@@ -35,7 +35,7 @@ import {
   verdictCodes,
 } from './campaignReport.js';
 import { checkCoverage, type Shard, scopeOf } from './campaignScope.js';
-import { runFutures } from './triedFutures.js';
+import { runFutures } from './runFutures.js';
 
 export interface SimulateOptions {
   readonly seed?: number;

@@ -4,8 +4,8 @@
  */
 import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
+import type { Overwrite } from './corruption.js';
 import type { SectorDisk } from './disk.js';
-import type { Overwrite } from './diskHarm.js';
 import type { DiskImage } from './diskRules.js';
 
 /** Describes why a folder does not hold the state that its server persisted. */

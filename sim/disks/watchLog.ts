@@ -8,7 +8,7 @@ import type { Recovered } from '../../actors/store/logStore.js';
 import { segmentHeaderBytes, segmentNumber } from '../../actors/store/wal/walFormat.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
-import type { HostEnvironment } from '../world.js';
+import type { HostEnvironment } from '../hostEnvironment.js';
 import { SectorDisk } from './disk.js';
 import type { DataFolder } from './folder.js';
 

@@ -8,7 +8,7 @@ import { bootstrappedState, ServerStepper } from './exploredServer.js';
 import { factOfMessage, factsOfHistory, factsOfServer } from './fact.js';
 import { Fingerprints, permutationsOf } from './fingerprint.js';
 import { noHistory } from './history.js';
-import { type ClusterState, StateSpace } from './worlds.js';
+import { type ClusterState, StateSpace } from './stateSpace.js';
 
 /** Bounds that are small enough to be exhausted quickly. */
 const smallBounds = { newTerms: 1, newEntries: 0, messages: 6 };

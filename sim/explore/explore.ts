@@ -37,7 +37,7 @@ import { Fingerprints } from './fingerprint.js';
 import { historyFromSnapshots } from './history.js';
 import { followPrefix, traceOf } from './prefix.js';
 import { BreadthFirstSearch, type SearchEnd, type SearchProgress } from './search.js';
-import { StateSpace } from './worlds.js';
+import { StateSpace } from './stateSpace.js';
 
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */

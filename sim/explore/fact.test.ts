@@ -16,8 +16,8 @@ import {
 import { type Fact, factOfMessage, factsOfServer } from './fact.js';
 import { Fingerprints } from './fingerprint.js';
 import { noHistory } from './history.js';
-import type { Envelope } from './knownSteps.js';
-import { StateSpace } from './worlds.js';
+import { StateSpace } from './stateSpace.js';
+import type { Envelope } from './stepCache.js';
 
 const ids = ['S1', 'S2', 'S3'];
 const walks = 50;

@@ -7,7 +7,7 @@
  */
 import { actionIndexOf, actionNameOf, isMessageAction } from './action.js';
 import { describeMessage } from './fact.js';
-import type { ClusterState, StateSpace } from './worlds.js';
+import type { ClusterState, StateSpace } from './stateSpace.js';
 
 /** A prefix line that matches no enabled action. The message lists the enabled ones. */
 export class PrefixError extends Error {

@@ -5,7 +5,7 @@
 
 import type { Bounds, PruningBound } from './bounds.js';
 import type { StateInvariant } from './figureThree.js';
-import type { ClusterState, StateSpace } from './worlds.js';
+import type { ClusterState, StateSpace } from './stateSpace.js';
 
 /** The parent of the initial state, and the result of adding a duplicate. */
 export const noState = -1;

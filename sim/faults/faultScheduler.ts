@@ -1,7 +1,7 @@
 /** Schedules the faults of a run: waits for their time or trigger, starts them, and heals them. */
 import type { Step } from '../../actors/serverActor.js';
 import type { Host } from '../host.js';
-import type { MembershipTracker } from '../members.js';
+import type { MembershipTracker } from '../membershipTracker.js';
 import type { Weather } from '../network/activeFaults.js';
 import type { Network } from '../network/network.js';
 import type { FaultCount } from '../run.js';

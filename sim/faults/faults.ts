@@ -1,7 +1,19 @@
 /** Maps each fault kind to its implementation. */
 
 import { type Halves, isQuorum } from '../../machines/quorum.js';
-import type { MembershipTracker } from '../members.js';
+import type { MembershipTracker } from '../membershipTracker.js';
+import {
+  bitRot,
+  loseFile,
+  misdirected,
+  restoreCopy,
+  swap,
+  truncateFile,
+  wipe,
+} from './dataLossFaults.js';
+import type { Fault, FaultKind } from './fault.js';
+import type { FaultContext, FaultRules } from './faultContext.js';
+import type { Heal } from './heal.js';
 import {
   clockJump,
   crash,
@@ -23,10 +35,7 @@ import {
   stallDisk,
   strobe,
   transfer,
-} from './disks.js';
-import type { Fault, FaultKind } from './fault.js';
-import { bitRot, loseFile, misdirected, restoreCopy, swap, truncateFile, wipe } from './harm.js';
-import type { Heal } from './heal.js';
+} from './hostFaults.js';
 import { change, rejoin } from './memberChangeRequests.js';
 import {
   bridge,
@@ -46,8 +55,7 @@ import {
   ring,
   slowLink,
   throttle,
-} from './messages.js';
-import type { FaultContext, FaultRules } from './onset.js';
+} from './networkFaults.js';
 
 export const faults: {
   readonly [K in FaultKind]: FaultRules<Extract<Fault, { kind: K }>>;

@@ -9,9 +9,9 @@ import type { Configuration } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
+import type { FaultOf, FaultRules } from './faultContext.js';
 import type { Heal } from './heal.js';
 import type { OnFaultEffect } from './lasting.js';
-import type { FaultOf, FaultRules } from './onset.js';
 
 export const change: FaultRules<FaultOf<'change'>> = {
   ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],

@@ -2,9 +2,9 @@
  * Parses and validates JSON and JSON lines, with one-line error messages that give the location.
  */
 import { oneLine } from '../../actors/oneLine.js';
-import { lineOfPath } from './placeOf.js';
+import { lineOfPath } from './jsonLocation.js';
 import { pathText, type Schema, type ValidationError, validate } from './schema.js';
-import { findSyntaxError } from './syntaxFlaw.js';
+import { findSyntaxError } from './syntaxError.js';
 
 /** Longer error messages are truncated. */
 const messageLengthMax = 900;

@@ -4,8 +4,8 @@ import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import { simulatedClients } from '../clients/sessionClients.js';
 import type { Schedule } from '../schedule.js';
 import { deedSchema, faultSchema } from './faultSchema.js';
+import { lineOfPath } from './jsonLocation.js';
 import { BadInput, parseJson } from './parseJson.js';
-import { lineOfPath } from './placeOf.js';
 import type { Schema } from './schema.js';
 
 /** A test case: a schedule and a seed. */

@@ -14,7 +14,7 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { OutgoingMessage, Weather } from './activeFaults.js';
 import { type ConnectionEnd, SimulatedConnection } from './connection.js';
 import { Endpoint } from './endpoint.js';
-import { Handshakes } from './meetings.js';
+import { Handshakes } from './handshakes.js';
 
 /** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;

@@ -11,8 +11,8 @@ import type { Operation } from '../run.js';
 import type { FaultEvent, GuardAnswer, StepEvent, TraceEvent } from '../trace.js';
 import type { Film } from './film.js';
 import type { Futures } from './futures.js';
+import { changeLabels, faultLabel, inputLabel, titleOf, valueLabel } from './labels.js';
 import type { StateChange } from './stateChanges.js';
-import { changeLabels, faultLabel, inputLabel, titleOf, valueLabel } from './words.js';
 
 export interface PageRun {
   /** The version of this format. */

@@ -6,7 +6,7 @@ import { WireError } from '../../actors/wire/wireError.js';
 import { draw, happens, purposes } from '../chance.js';
 import type { ConnectionMessage } from '../network/activeFaults.js';
 import type { Fault } from './fault.js';
-import type { FaultContext, FaultOf, FaultRules } from './onset.js';
+import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
 
 // ---- Partitions
 

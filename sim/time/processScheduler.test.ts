@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ProcessScheduler } from './pace.js';
+import { ProcessScheduler } from './processScheduler.js';
 import { VirtualClock } from './virtualClock.js';
 
 function createScheduler() {

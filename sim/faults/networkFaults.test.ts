@@ -5,7 +5,7 @@ import { appendEntries, vote } from '../../properties/support/script.js';
 import { Network } from '../network/network.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
-import { corruptedCopy } from './messages.js';
+import { corruptedCopy } from './networkFaults.js';
 
 const ids = ['s1', 's2', 's3'];
 

@@ -26,7 +26,7 @@ import {
   withActionCounted,
   withDelta,
 } from './history.js';
-import { type BrokenInvariant, InternTable, StepCache } from './knownSteps.js';
+import { type BrokenInvariant, InternTable, StepCache } from './stepCache.js';
 
 /** A cluster state, as the ids of its interned components. */
 export interface ClusterState {

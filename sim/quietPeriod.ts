@@ -10,7 +10,7 @@ import { type Halves, isQuorum } from '../machines/quorum.js';
 import type { Clients } from './clients/clients.js';
 import type { FaultScheduler } from './faults/faultScheduler.js';
 import type { Host } from './host.js';
-import type { MembershipTracker } from './members.js';
+import type { MembershipTracker } from './membershipTracker.js';
 import type { Weather } from './network/activeFaults.js';
 import type { Observer } from './observer.js';
 import { leaderOf } from './simulatedServer.js';

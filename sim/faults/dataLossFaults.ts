@@ -7,11 +7,11 @@ import {
   type Overwrite,
   withoutFile,
   withTruncatedFile,
-} from '../disks/diskHarm.js';
+} from '../disks/corruption.js';
 import type { DiskImage } from '../disks/diskRules.js';
 import { emptyFolder } from '../disks/folder.js';
 import type { Fault } from './fault.js';
-import type { FaultContext, FaultOf, FaultRules } from './onset.js';
+import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
 
 export const wipe: FaultRules<FaultOf<'wipe'>> = {
   ids: ['P10', 'D13'],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { segmentName } from '../../actors/store/wal/walFormat.js';
-import { flipBit, misdirectSector, withoutFile, withTruncatedFile } from './diskHarm.js';
+import { flipBit, misdirectSector, withoutFile, withTruncatedFile } from './corruption.js';
 import type { DiskImage } from './diskRules.js';
 
 /** Returns a segment of four sectors, of which the first `used` are filled. */

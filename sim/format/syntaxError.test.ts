@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { findSyntaxError } from './syntaxFlaw.js';
+import { findSyntaxError } from './syntaxError.js';
 
 describe('a JSON syntax error', () => {
   const invalidTexts: readonly (readonly [string, number, string])[] = [

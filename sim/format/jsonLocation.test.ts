@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { lineOfPath, offsetOfPath } from './placeOf.js';
+import { lineOfPath, offsetOfPath } from './jsonLocation.js';
 
 describe('the location of a value', () => {
   it('is where the value begins, despite brackets and quotes in earlier strings', () => {
