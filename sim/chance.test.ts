@@ -12,27 +12,27 @@ describe('a draw', () => {
   });
 
   it('differs for a different seed, purpose, link or number', () => {
-    const all = new Set<number>();
+    const draws = new Set<number>();
     for (const i of numbers.slice(0, 1_000)) {
-      all.add(draw(1, purposes.latency, 2, i));
-      all.add(draw(2, purposes.latency, 2, i));
-      all.add(draw(1, purposes.loss, 2, i));
-      all.add(draw(1, purposes.latency, 3, i));
-      all.add(draw(1, purposes.latency, 2, i, 1));
+      draws.add(draw(1, purposes.latency, 2, i));
+      draws.add(draw(2, purposes.latency, 2, i));
+      draws.add(draw(1, purposes.loss, 2, i));
+      draws.add(draw(1, purposes.latency, 3, i));
+      draws.add(draw(1, purposes.latency, 2, i, 1));
     }
     // 5,000 random 32-bit values collide with a probability of about 0.3 %.
-    expect(all.size).toBe(5_000);
+    expect(draws.size).toBe(5_000);
   });
 
   it('is a 32-bit integer with each bit set half of the time', () => {
-    const ones = Array<number>(32).fill(0);
+    const setBitCounts = Array<number>(32).fill(0);
     for (const i of numbers) {
       const drawn = draw(7, purposes.disk, 0, i);
       expect(drawn).toBe(drawn >>> 0);
-      for (let bit = 0; bit < 32; bit++) ones[bit]! += (drawn >>> bit) & 1;
+      for (let bit = 0; bit < 32; bit++) setBitCounts[bit]! += (drawn >>> bit) & 1;
     }
     // Each bit is expected 5,000 times in 10,000 draws; five standard deviations are 250.
-    for (const count of ones) expect(Math.abs(count - sampleSize / 2)).toBeLessThan(250);
+    for (const count of setBitCounts) expect(Math.abs(count - sampleSize / 2)).toBeLessThan(250);
   });
 
   it('is independent of the previous draw', () => {
@@ -57,13 +57,13 @@ describe('happens', () => {
 describe('serverRandom', () => {
   it('keeps the draws for different purposes independent', () => {
     const [quiet, busy] = [serverRandom(1, 2), serverRandom(1, 2)];
-    const alone = [1, 2, 3].map(() => quiet.integer(1_000, 'timer.election'));
+    const expected = [1, 2, 3].map(() => quiet.integer(1_000, 'timer.election'));
     const interleaved = [1, 2, 3].map(() => {
       busy.integer(1_000, 'storeId');
       return busy.integer(1_000, 'timer.election');
     });
-    expect(interleaved).toEqual(alone);
-    expect(new Set(alone).size).toBe(3);
+    expect(interleaved).toEqual(expected);
+    expect(new Set(expected).size).toBe(3);
   });
 
   it('differs between servers and between seeds', () => {

@@ -41,16 +41,16 @@ const clusterId = 'simulated';
  * only an identity. The store id differs for each `incarnation` of the host.
  */
 function bootstrapFolder<C, R>(
-  world: HostEnvironment<C, R>,
+  environment: HostEnvironment<C, R>,
   host: Pick<HostResources, 'id' | 'number' | 'disk'>,
   incarnation: number,
   done: () => void,
 ): void {
   const { id: serverId, number } = host;
-  const { seed, addresses, schedule } = world;
+  const { seed, addresses, schedule } = environment;
   const random = serverRandom(seed, number + incarnation * 64);
   const servers = Object.fromEntries(Object.entries(addresses).slice(0, schedule.founders));
-  const store = hostStore(world, host);
+  const store = hostStore(environment, host);
   const onBootstrapped = (failure: Error | undefined) => {
     if (failure !== undefined) throw failure;
     store.close(done);
@@ -67,12 +67,12 @@ function bootstrapFolder<C, R>(
 
 /** Returns the files of a freshly bootstrapped folder for the given incarnation of a host. */
 function bootstrappedFiles<C, R>(
-  world: HostEnvironment<C, R>,
+  environment: HostEnvironment<C, R>,
   { id, number }: Pick<HostResources, 'id' | 'number'>,
   incarnation: number,
 ): DiskImage {
   const disk = new SectorDisk((_kind, _file, run) => run(), `new disk of ${id}`);
-  bootstrapFolder(world, { id, number, disk }, incarnation, () => {});
+  bootstrapFolder(environment, { id, number, disk }, incarnation, () => {});
   return disk.image();
 }
 
@@ -95,7 +95,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   durableIndex = 0;
   /** The context after the server's last step. It is kept while the server is down. */
   lastContext: ServerContext | undefined;
-  readonly #world: HostEnvironment<C, R>;
+  readonly #environment: HostEnvironment<C, R>;
   #incarnation = 0;
   #syncCount = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
@@ -108,13 +108,15 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   /** The number of active faults that keep the process down. */
   #downFaultCount = 0;
 
-  constructor(world: HostEnvironment<C, R>, number: number, id: ServerId) {
-    this.#world = world;
+  constructor(environment: HostEnvironment<C, R>, number: number, id: ServerId) {
+    this.#environment = environment;
     this.number = number;
     this.id = id;
-    this.time = new LocalTime(world.clock);
-    this.scheduler = new ProcessScheduler(world.clock);
-    this.diskFaults = new ActiveDiskFaults(world.clock, () => this.#syncMs(++this.#syncCount));
+    this.time = new LocalTime(environment.clock);
+    this.scheduler = new ProcessScheduler(environment.clock);
+    this.diskFaults = new ActiveDiskFaults(environment.clock, () =>
+      this.#syncMs(++this.#syncCount),
+    );
     this.disk = new SectorDisk(
       (kind, _file, run) => {
         const complete = () => this.whenRunning(run);
@@ -125,18 +127,18 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
       (kind) => this.diskFaults.failureOf(kind),
     );
     this.folder = new DataFolder(id, this.disk);
-    watchLog(this, world);
+    watchLog(this, environment);
   }
 
   /** Bootstraps the data folder and starts the first process. */
   bootstrap(): void {
     this.folder.markBootstrapped();
-    bootstrapFolder(this.#world, this, 0, () => this.#start());
+    bootstrapFolder(this.#environment, this, 0, () => this.#start());
   }
 
   /** Kills the process and replaces its folder with a fresh one under the same server id. */
   rebootstrap(mattered: OnFaultEffect): Heal {
-    const files = bootstrappedFiles(this.#world, this, this.#incarnation);
+    const files = bootstrappedFiles(this.#environment, this, this.#incarnation);
     const damage = { isCorrupt: false, mattered };
     return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
@@ -148,7 +150,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     if (!this.#endProcess()) return nothingToHeal;
     mattered();
     const drawn = (sector: number, write: number) =>
-      draw(this.#world.seed, purposes.sector, this.number, sector, write);
+      draw(this.#environment.seed, purposes.sector, this.number, sector, write);
     this.disk.crash((_file, sector, write) => drawn(sector, write) % 2 === 0);
     return this.#startLater();
   }
@@ -165,7 +167,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   replaceFolder(folder: FolderContents, isAnotherStore = false): Heal {
     this.#endProcess();
     this.folder.replace(folder);
-    this.#world.observer.folderReplaced(this, isAnotherStore);
+    this.#environment.observer.folderReplaced(this, isAnotherStore);
     return this.#startLater();
   }
 
@@ -175,7 +177,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     if (first === undefined || first.isStopped) return;
     mattered();
     const isAlive = () => this.actor === first && !first.isStopped;
-    const options = processOptions(this.#world, this, { number: 0, isAlive });
+    const options = processOptions(this.#environment, this, { number: 0, isAlive });
     // Uses a separate network, so that the second process gets as far as the folder lock.
     const transport = memoryNetwork(options.clock).transport(this.id);
     const second = new ServerActor({ ...options, transport });
@@ -205,12 +207,12 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
       this.#incarnation++;
       const resume = this.scheduler.pause(() => {});
       const start = this.#startLater();
-      this.#world.clock.schedule(0, () => {
+      this.#environment.clock.schedule(0, () => {
         this.kill(mattered)();
         resume();
       });
       // Scheduled, so that the restart follows the kill even if the fault heals at once.
-      return () => this.#world.clock.schedule(0, start);
+      return () => this.#environment.clock.schedule(0, start);
     });
   }
 
@@ -228,7 +230,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   }
 
   #syncMs(sync: number): number {
-    const { seed, schedule } = this.#world;
+    const { seed, schedule } = this.#environment;
     const drawn = draw(seed, purposes.disk, this.number, sync);
     const isBootstrapped = this.#incarnation > 0;
     const slowMs = isBootstrapped ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
@@ -249,8 +251,11 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   #start(): void {
     const number = ++this.#incarnation;
     const isAlive = () => this.#incarnation === number;
-    const transport = pausableTransport(this.#world.network.transport(this.number), this.scheduler);
-    const options = processOptions(this.#world, this, { number, isAlive });
+    const transport = pausableTransport(
+      this.#environment.network.transport(this.number),
+      this.scheduler,
+    );
+    const options = processOptions(this.#environment, this, { number, isAlive });
     const actor = new ServerActor({ ...options, transport });
     this.actor = actor;
     const { clock, encodeValue } = options;
@@ -285,22 +290,22 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
       return false;
     }
     const detail = `expected ${expectedCode}, but: ${error?.message ?? 'the server started'}`;
-    this.#world.observer.failed(this, new Error(detail));
+    this.#environment.observer.failed(this, new Error(detail));
     return false;
   }
 
   #reportRefusal({ code, message }: CodedError): void {
-    const { onStartRefused: refused, clock } = this.#world;
+    const { onStartRefused, clock } = this.#environment;
     this.folder.markDetected();
-    refused({ server: this.id, code: code as RaftErrorCode, message, at: clock.nowMs });
+    onStartRefused({ server: this.id, code: code as RaftErrorCode, message, at: clock.nowMs });
   }
 
   #subscribe(actor: ServerActor, router: Router, isAlive: () => boolean): void {
-    const { observer, onStep: stepped } = this.#world;
+    const { observer, onStep } = this.#environment;
     actor.steps$.subscribe((step) => {
       if (!isAlive()) return;
       this.#trackDurableIndex(step);
-      stepped(this.number, step);
+      onStep(this.number, step);
       if (this.#stepHooks.size > 0) for (const hook of this.#stepHooks) hook();
     });
     actor.applied$.subscribe((applied) => isAlive() && observer.applied(this, applied));
@@ -321,7 +326,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
 
   /** Called before the process applies a command. */
   beforeApply(entry: AppliedEntry): void {
-    if (this.#applyHooks.size === 0) return this.#world.observer.executed(this, entry);
+    if (this.#applyHooks.size === 0) return this.#environment.observer.executed(this, entry);
     for (const hook of this.#applyHooks) hook();
     throw new Error('out of memory');
   }
@@ -333,7 +338,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
       this.#endProcess();
       return;
     }
-    if (error.code !== 'EIO') return this.#world.observer.failed(this, error);
+    if (error.code !== 'EIO') return this.#environment.observer.failed(this, error);
     if (this.diskFaults.isFailing) this.#hasFailed = true;
     else this.kill()();
   }
@@ -346,8 +351,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     this.actor = undefined;
     this.scheduler.dropTasks();
     this.diskFaults.dropStalledSyncs();
-    this.#world.network.disconnect(this.number);
-    this.#world.onOperationsLost([...this.waiting]);
+    this.#environment.network.disconnect(this.number);
+    this.#environment.onOperationsLost([...this.waiting]);
     this.waiting.clear();
     return true;
   }

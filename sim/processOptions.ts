@@ -56,30 +56,33 @@ interface ProcessClockAndCodec {
 
 /** Returns all server options except the transport. */
 export function processOptions<C, R>(
-  world: HostEnvironment<C, R>,
+  environment: HostEnvironment<C, R>,
   host: HostResources,
   hostProcess: HostProcess,
 ): Omit<ServerActorOptions, 'transport' | 'clock' | 'encodeValue'> & ProcessClockAndCodec {
   const { id, number, scheduler, time, shortTimerFaults } = host;
   const { isAlive } = hostProcess;
-  const { sessionsMax, turns } = world.schedule;
-  const random = serverRandom(world.seed, number + hostProcess.number * 64);
+  const { sessionsMax, turns } = environment.schedule;
+  const random = serverRandom(environment.seed, number + hostProcess.number * 64);
   const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
-  const bytesStateMachine = onBytes(world.stateMachine(id, { isSimulated: true }), world.codec);
+  const bytesStateMachine = onBytes(
+    environment.stateMachine(id, { isSimulated: true }),
+    environment.codec,
+  );
   return {
     id,
     clusterId: 'simulated',
-    servers: world.addresses,
+    servers: environment.addresses,
     stateMachine: withApplyHook(bytesStateMachine, (entry) => isAlive() && host.beforeApply(entry)),
-    encodeValue: (value) => world.codec.encode(value),
+    encodeValue: (value) => environment.codec.encode(value),
     proposalTimeoutMs: requestTimeoutMs,
-    store: hostStore(world, host),
+    store: hostStore(environment, host),
     random: withShortTimers(random, shortTimerFaults),
-    clock: processClock(world.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
-    settings: world.schedule.settings,
+    clock: processClock(environment.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
+    settings: environment.schedule.settings,
     sessionLimits: sessionsMax === undefined ? undefined : { sessionsMax },
     turnLimits: turns,
-    machine: world.machine,
+    machine: environment.machine,
   };
 }
 
@@ -87,14 +90,14 @@ export function processOptions<C, R>(
  * Creates a host's log store on its simulated disk, and reports its snapshots to the invariants.
  */
 export function hostStore<C, R>(
-  world: HostEnvironment<C, R>,
+  environment: HostEnvironment<C, R>,
   host: Pick<HostResources, 'id' | 'number' | 'disk'>,
 ): LogStore {
-  const { segmentBytes = defaultSegmentBytes, segmentRecordsMax } = world.schedule;
+  const { segmentBytes = defaultSegmentBytes, segmentRecordsMax } = environment.schedule;
   const { disk, id } = host;
   const store = walStore({ disk, segmentBytes, segmentRecordsMax });
   return withSnapshotDigests(store, (index, digest) =>
-    world.observer.ask(host, (watch) => watch.snapshotPlaced?.(id, index, digest)),
+    environment.observer.ask(host, (watch) => watch.snapshotPlaced?.(id, index, digest)),
   );
 }
 

@@ -97,7 +97,7 @@ export class Simulation<C = unknown, R = unknown> {
     network.meetings.areTold = schedule.founders !== undefined;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
     network.onUnreadable = (from, reason) => observer.unreadable(this.#hosts[from]!, reason);
-    const world = {
+    const environment = {
       clock,
       seed,
       schedule,
@@ -117,7 +117,7 @@ export class Simulation<C = unknown, R = unknown> {
     this.#network = network;
     this.#observer = observer;
     this.#tracer = tracer;
-    this.#hosts = ids.map((id, number) => new Host(world, number, id));
+    this.#hosts = ids.map((id, number) => new Host(environment, number, id));
     const [machine, settings, hosts] = [options.clientMachine, schedule.clients, this.#hosts];
     const shared = { clock, seed, network, tracer };
     this.#clients = new Clients({ ...shared, servers: hosts, observer, settings, machine });
@@ -187,7 +187,11 @@ export class Simulation<C = unknown, R = unknown> {
 
   /** Runs until the given virtual time or the first violation. */
   runUntil(ms: number): void {
-    for (let at = this.#clock.nextMs; at !== undefined && at <= ms; at = this.#clock.nextMs) {
+    for (
+      let dueMs = this.#clock.nextMs;
+      dueMs !== undefined && dueMs <= ms;
+      dueMs = this.#clock.nextMs
+    ) {
       if (!this.step()) return;
     }
     if (!this.isBroken) this.#clock.runUntil(ms);

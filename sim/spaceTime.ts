@@ -36,13 +36,13 @@ export function spaceTime(
   const drawing = new Drawing(servers);
   for (const event of trace) drawing.add(event);
   const { lines } = drawing;
-  const shown = lines.slice(-linesMax);
+  const lastLines = lines.slice(-linesMax);
   const header = servers.map((id) => id.padEnd(laneWidth)).join('');
-  const omitted = lines.length - shown.length;
+  const omitted = lines.length - lastLines.length;
   return [
     `${'ms'.padStart(9)}  ${header}`.trimEnd(),
     ...(omitted === 0 ? [] : [`${'...'.padStart(9)}  ${omitted} earlier lines`]),
-    ...shown.map(({ at, lanes, text }) =>
+    ...lastLines.map(({ at, lanes, text }) =>
       `${at.toFixed(1).padStart(9)}  ${lanes}${text}`.trimEnd(),
     ),
   ];

@@ -22,7 +22,7 @@ function outcomes(schedule: Schedule<number>): string[] {
 function collectingPending(waiting: (readonly Operation[])[]): Law {
   return {
     name: 'Waiting',
-    sentence: 'Nobody waits.',
+    sentence: 'No operation stays pending.',
     watch: () => ({
       sometimes: {},
       stillWaiting: (operations) => {

@@ -33,11 +33,11 @@ function create(disk: SectorDisk, name: string, size: number): DiskFile {
 }
 
 function content(disk: SectorDisk, name: string): Uint8Array {
-  let found: Uint8Array | undefined;
+  let results: Uint8Array | undefined;
   disk.read(name, (_error, result) => {
-    found = result;
+    results = result;
   });
-  return found!;
+  return results!;
 }
 
 const ignore = () => {};
@@ -112,7 +112,7 @@ describe('the sector disk', () => {
     expect(pending.map(({ kind }) => kind)).toEqual(['write', 'sync']);
     flush();
     disk.crash(() => false);
-    disk.read('log', (_error, found) => expect(text(found.subarray(0, 2))).toBe('a.'));
+    disk.read('log', (_error, results) => expect(text(results.subarray(0, 2))).toBe('a.'));
     flush();
     expect.assertions(2);
   });
@@ -147,11 +147,11 @@ describe('the sector disk', () => {
       disk.replace('identity', bytes('new'), ignore);
       disk.create('log', 10, ignore);
       disk.crash(() => survives);
-      const found: string[] = [];
-      disk.read('identity', (_error, read) => found.push(text(read)));
-      disk.list((_error, names) => found.push(...names));
+      const results: string[] = [];
+      disk.read('identity', (_error, read) => results.push(text(read)));
+      disk.list((_error, names) => results.push(...names));
       flush();
-      expect(found).toEqual(survives ? ['new', 'identity', 'log'] : ['old', 'identity']);
+      expect(results).toEqual(survives ? ['new', 'identity', 'log'] : ['old', 'identity']);
     }
   });
 
@@ -166,15 +166,15 @@ describe('the sector disk', () => {
     flush();
     file!.write(8, bytes('pending'), ignore);
     disk.kill();
-    const found: string[] = [];
+    const results: string[] = [];
     const read = () => {
-      disk.read('log', (_error, contents) => found.push(text(contents.subarray(0, 15))));
+      disk.read('log', (_error, contents) => results.push(text(contents.subarray(0, 15))));
       flush();
     };
     read();
     disk.crash(() => false);
     read();
-    expect(found).toEqual(['answered.......', '...............']);
+    expect(results).toEqual(['answered.......', '...............']);
   });
 
   it('fails operations on request, without any effect', () => {
@@ -207,14 +207,14 @@ describe('the sector disk', () => {
       flush();
       file!.commit('whole', ignore);
       disk.crash(() => survives);
-      const found: string[] = [];
+      const results: string[] = [];
       disk.list((_error, names) => {
         for (const name of names)
-          disk.read(name, (_failure, contents) => found.push(`${name}: ${text(contents)}`));
+          disk.read(name, (_failure, contents) => results.push(`${name}: ${text(contents)}`));
       });
       flush();
       flush();
-      expect(found).toEqual([survives ? 'whole: text' : 'part: ']);
+      expect(results).toEqual([survives ? 'whole: text' : 'part: ']);
     }
   });
 
@@ -288,12 +288,12 @@ describe('the sector disk', () => {
     const file = create(disk, 'log', 2 ** 40);
     file.write(0, bytes('a'), ignore);
     file.sync(ignore);
-    const found: (number | string)[] = [];
+    const results: (number | string)[] = [];
     disk.openToRead('log', (_error, readable) => {
-      found.push(readable.length);
+      results.push(readable.length);
       for (const offset of [0, 2 ** 40 - 2])
-        readable.read(offset, 4, (_failure, read) => found.push(text(read)));
+        readable.read(offset, 4, (_failure, read) => results.push(text(read)));
     });
-    expect(found).toEqual([2 ** 40, 'a...', '..']);
+    expect(results).toEqual([2 ** 40, 'a...', '..']);
   });
 });

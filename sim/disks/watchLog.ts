@@ -84,6 +84,7 @@ function watchFirstBatch(file: DiskFile, onFirstBatch: () => void): DiskFile {
 
 /**
  * Patches `disk` to call `onTruncated` with the number of bytes that recovery changes in a file.
+ * To truncate a torn tail, a server rewrites its last batch and zeroes the bytes after it.
  */
 export function watchTornTails(disk: SectorDisk, onTruncated: (bytes: number) => void): void {
   const open = disk.open.bind(disk);

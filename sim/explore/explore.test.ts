@@ -37,7 +37,7 @@ function canonicalText(
   const texts = permutationsOf(ids).map((order) => {
     const nameOf = (id: string | undefined) => id && order[ids.indexOf(id)];
     return facts
-      .map(({ text: says, subject: of, object: and }) => `${says} ${nameOf(of)} ${nameOf(and)}`)
+      .map(({ text, subject, object }) => `${text} ${nameOf(subject)} ${nameOf(object)}`)
       .sort()
       .join();
   });
@@ -117,7 +117,7 @@ describe('an exploration', () => {
     const laws = [
       {
         name: 'No Leader',
-        sentence: 'Nobody leads.',
+        sentence: 'No server is ever elected.',
         broken: ({ leaders }: { leaders: readonly { id: string }[] }) =>
           leaders.length === 0 ? undefined : `${leaders[0]!.id} leads`,
       },
@@ -134,8 +134,8 @@ describe('an exploration', () => {
       'Receive S -> S RequestVoteRequest term 2',
       'Receive S -> S RequestVoteResponse term 2',
     ]);
-    const again = explore({ laws, prefix: violation!.trace });
-    expect(again).toMatchObject({ end: 'broken', depth: 0 });
+    const replayed = explore({ laws, prefix: violation!.trace });
+    expect(replayed).toMatchObject({ end: 'broken', depth: 0 });
   });
 });
 
@@ -176,8 +176,8 @@ describe('a slow disk', () => {
 
   it('loses pending writes in a crash', () => {
     const prefix = ['Timeout S1', 'Receive S1 -> S2 PreVoteRequest', 'Receive S2 -> S1'];
-    const again = [...prefix, 'Restart S1', 'DropMessages', ...prefix];
-    const retried = [...again, 'Persisted S1', 'Receive S1 -> S2 RequestVoteRequest term 2'];
+    const replayed = [...prefix, 'Restart S1', 'DropMessages', ...prefix];
+    const retried = [...replayed, 'Persisted S1', 'Receive S1 -> S2 RequestVoteRequest term 2'];
     expect(explore({ disk: 'slow', prefix: retried, bounds: { depth: 0 } }).states).toBe(1);
   });
 });

@@ -56,8 +56,8 @@ describe('an explored server', () => {
       const { steps, ...first } = startServer('slow');
       let { server } = first;
       const { stepper, gate, sent, perform } = startGate();
-      for (const happening of history) {
-        const event = happening(stepper.snapshot);
+      for (const nextEvent of history) {
+        const event = nextEvent(stepper.snapshot);
         sent.length = 0;
         if (event.type === 'persisted') {
           if (server.writes.length === 0) continue;
@@ -83,8 +83,8 @@ describe('an explored server', () => {
     const check = (history: readonly Happening[]) => {
       const { steps, ...first } = startServer('slow');
       let { server } = first;
-      for (const happening of history) {
-        const event = happening(server.snapshot);
+      for (const nextEvent of history) {
+        const event = nextEvent(server.snapshot);
         if (event.type !== 'persisted') ({ server } = steps.step(server, event));
       }
       while (server.writes.length > 0) ({ server } = steps.persisted(server));

@@ -114,10 +114,12 @@ describe('servers with different configurations at the same log index', () => {
 
   it('have different facts for voters, outgoing, wanted and removed members', () => {
     const { configuration } = steps.restart('S1', first).snapshot.context;
-    const known = configuration.members.map((member) => ({ ...member, address: member.id }));
-    const smaller = changeTo(configuration, ['S1', 'S2'], known);
-    const other = changeTo(configuration, ['S1', 'S3'], known);
-    const all = [configuration, smaller, other, settled(smaller), settled(other)].map(factsWith);
-    expect(new Set(all).size).toBe(all.length);
+    const members = configuration.members.map((member) => ({ ...member, address: member.id }));
+    const smaller = changeTo(configuration, ['S1', 'S2'], members);
+    const other = changeTo(configuration, ['S1', 'S3'], members);
+    const factTexts = [configuration, smaller, other, settled(smaller), settled(other)].map(
+      factsWith,
+    );
+    expect(new Set(factTexts).size).toBe(factTexts.length);
   });
 });

@@ -11,9 +11,11 @@ function server(id: string, terms: readonly number[], currentTerm = 9): ServerCo
 }
 
 /** Returns the violated invariants with their details. */
-function violations(state: Partial<ClusterView> & { said?: Partial<HistoryVariables> }): string[] {
-  const { servers = [], leaders = [], said } = state;
-  const view = { servers, leaders, history: { ...noHistory, ...said } };
+function violations(
+  state: Partial<Omit<ClusterView, 'history'>> & { history?: Partial<HistoryVariables> },
+): string[] {
+  const { servers = [], leaders = [], history } = state;
+  const view = { servers, leaders, history: { ...noHistory, ...history } };
   return figureThreeInvariants.flatMap((law) => {
     const detail = law.broken(view);
     return detail === undefined ? [] : `${law.name}: ${detail}`;
@@ -23,8 +25,10 @@ function violations(state: Partial<ClusterView> & { said?: Partial<HistoryVariab
 describe('Figure 3', () => {
   it('allows at most one leader in a term', () => {
     const election = (term: number, id: string) => ({ term, server: id });
-    expect(violations({ said: { elections: [election(2, 'S1'), election(3, 'S2')] } })).toEqual([]);
-    expect(violations({ said: { elections: [election(2, 'S1'), election(2, 'S2')] } })).toEqual([
+    expect(violations({ history: { elections: [election(2, 'S1'), election(3, 'S2')] } })).toEqual(
+      [],
+    );
+    expect(violations({ history: { elections: [election(2, 'S1'), election(2, 'S2')] } })).toEqual([
       'Election Safety: S1 and S2 were both elected in term 2',
     ]);
   });
@@ -40,17 +44,17 @@ describe('Figure 3', () => {
 
   it('requires committed entries in the logs of the leaders of later terms', () => {
     const commits = [{ index: 2, term: 2, inTerm: 3 }];
-    expect(violations({ leaders: [server('S1', [1, 2], 4)], said: { commits } })).toEqual([]);
-    expect(violations({ leaders: [server('S1', [1], 3)], said: { commits } })).toEqual([]);
-    expect(violations({ leaders: [server('S1', [1], 4)], said: { commits } })).toEqual([
+    expect(violations({ leaders: [server('S1', [1, 2], 4)], history: { commits } })).toEqual([]);
+    expect(violations({ leaders: [server('S1', [1], 3)], history: { commits } })).toEqual([]);
+    expect(violations({ leaders: [server('S1', [1], 4)], history: { commits } })).toEqual([
       'Leader Completeness: S1 leads term 4 without entry 2 of term 2',
     ]);
   });
 
   it('allows only one committed entry at an index', () => {
     const commit = (index: number, term: number) => ({ index, term, inTerm: term });
-    expect(violations({ said: { commits: [commit(2, 2), commit(3, 2)] } })).toEqual([]);
-    expect(violations({ said: { commits: [commit(2, 2), commit(2, 3)] } })).toEqual([
+    expect(violations({ history: { commits: [commit(2, 2), commit(3, 2)] } })).toEqual([]);
+    expect(violations({ history: { commits: [commit(2, 2), commit(2, 3)] } })).toEqual([
       'State Machine Safety: entry 2 was committed with term 2 and with term 3',
     ]);
   });

@@ -19,8 +19,8 @@ function renamed(facts: readonly Fact[], order: readonly string[]): Fact[] {
   const nameOf = (id: string | undefined) => id && order[ids.indexOf(id)];
   return facts.map(({ text, subject, object }) => ({
     text: text,
-    of: nameOf(subject),
-    and: nameOf(object),
+    subject: nameOf(subject),
+    object: nameOf(object),
   }));
 }
 

@@ -171,10 +171,10 @@ function mergeOrders(
   partitions: readonly PartitionOrder[],
 ): number[] {
   const points = partitions.flatMap(({ order }) => {
-    let at = Number.NEGATIVE_INFINITY;
+    let pointMs = Number.NEGATIVE_INFINITY;
     return order.map((index) => {
-      at = Math.max(at, history[index]!.called);
-      return { place: index, at };
+      pointMs = Math.max(pointMs, history[index]!.called);
+      return { place: index, at: pointMs };
     });
   });
   return points.sort((a, b) => a.at - b.at).map(({ place: index }) => index);

@@ -29,28 +29,34 @@ function startNetwork({ responds = true, seed = 1 } = {}) {
   };
   to!.forwarded$.subscribe(onForwarded);
   to!.clients$.subscribe(onForwarded);
-  const answers: string[] = [];
-  const recordResponse = (number: number) => (answer: { type: string }) =>
-    answers.push(`${number} ${answer.type}`);
-  return { clock, network, from: from!, arrived, answers, recordResponse, begin };
+  const responses: string[] = [];
+  const recordResponse = (number: number) => (response: { type: string }) =>
+    responses.push(`${number} ${response.type}`);
+  return { clock, network, from: from!, arrived, answers: responses, recordResponse, begin };
 }
 
 const numbers = Array.from({ length: 50 }, (_, n) => n + 1);
 
 describe('a connection', () => {
   it('delivers requests and responses in order despite delays', () => {
-    const { clock, from, arrived, answers, recordResponse, begin } = startNetwork();
+    const { clock, from, arrived, answers: responses, recordResponse, begin } = startNetwork();
     begin({ kind: 'delay', percent: 50, maxMs: 100 });
     const stream = from.forward('s2', 3);
     for (const number of numbers) stream.request(request(number), recordResponse(number));
     clock.runUntil(1_000);
     expect(arrived.map(({ sequence }) => sequence)).toEqual(numbers);
     expect(arrived[0]).toMatchObject({ ...request(1), term: 3 });
-    expect(answers).toEqual(numbers.map((number) => `${number} done`));
+    expect(responses).toEqual(numbers.map((number) => `${number} done`));
   });
 
   it('reports unknown for requests pending when the server dies, and notDone afterwards', () => {
-    const { clock, network, from, answers, recordResponse } = startNetwork({ responds: false });
+    const {
+      clock,
+      network,
+      from,
+      answers: responses,
+      recordResponse,
+    } = startNetwork({ responds: false });
     const stream = from.forward('s2', 3);
     stream.request(request(1), recordResponse(1));
     clock.runUntil(10);
@@ -58,7 +64,7 @@ describe('a connection', () => {
     clock.runUntil(20);
     stream.request(request(2), recordResponse(2));
     clock.runUntil(30);
-    expect(answers).toEqual(['1 unknown', '2 notDone']);
+    expect(responses).toEqual(['1 unknown', '2 notDone']);
   });
 
   it('notifies the server when a client with a pending request is gone', () => {
@@ -78,49 +84,49 @@ describe('a connection', () => {
   });
 
   it('does not notify a dead dialer, whose requests may still arrive', () => {
-    const { clock, network, from, arrived, answers, recordResponse } = startNetwork();
+    const { clock, network, from, arrived, answers: responses, recordResponse } = startNetwork();
     from.forward('s2', 3).request(request(1), recordResponse(1));
     network.disconnect(0);
     clock.runUntil(1_000);
-    expect([arrived.length, answers]).toEqual([1, []]);
+    expect([arrived.length, responses]).toEqual([1, []]);
   });
 
   it('survives a short cut, but not a long one', () => {
-    const { clock, from, answers, recordResponse, begin } = startNetwork();
+    const { clock, from, answers: responses, recordResponse, begin } = startNetwork();
     const stream = from.forward('s2', 3);
     const heal = begin({ kind: 'isolate', server: 1 }, 1);
     stream.request(request(1), recordResponse(1));
     clock.runUntil(150);
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     heal();
     clock.runUntil(200);
-    expect(answers).toEqual(['1 done']);
+    expect(responses).toEqual(['1 done']);
     begin({ kind: 'isolate', server: 1 }, 1);
     stream.request(request(2), recordResponse(2));
     clock.runUntil(600);
-    expect(answers).toEqual(['1 done', '2 unknown']);
+    expect(responses).toEqual(['1 done', '2 unknown']);
   });
 
   it('eventually breaks under packet loss', () => {
-    const { clock, from, answers, recordResponse, begin } = startNetwork();
+    const { clock, from, answers: responses, recordResponse, begin } = startNetwork();
     begin({ kind: 'loss', percent: 60 });
     const stream = from.forward('s2', 3);
     for (const number of numbers) stream.request(request(number), recordResponse(number));
     clock.runUntil(1_000);
-    expect(answers).toHaveLength(50);
-    expect(answers.filter((answer) => answer.endsWith('unknown')).length).toBeGreaterThan(0);
+    expect(responses).toHaveLength(50);
+    expect(responses.filter((response) => response.endsWith('unknown')).length).toBeGreaterThan(0);
   });
 
   it('reports unknown at once when its dialer closes it', () => {
-    const { from, answers, recordResponse } = startNetwork();
+    const { from, answers: responses, recordResponse } = startNetwork();
     const stream = from.forward('s2', 3);
     stream.request(request(1), recordResponse(1));
     stream.close();
-    expect(answers).toEqual(['1 unknown']);
+    expect(responses).toEqual(['1 unknown']);
   });
 
   it('of a client is cut off together with the nearby server, and reports its end', () => {
-    const { clock, network, answers, recordResponse, begin } = startNetwork();
+    const { clock, network, answers: responses, recordResponse, begin } = startNetwork();
     begin({ kind: 'isolate', server: 1 }, 1);
     const ended: number[] = [];
     // Clients 0 and 1 are located at s1 and s2.
@@ -129,7 +135,7 @@ describe('a connection', () => {
       connection.request(request(client), recordResponse(client));
     }
     clock.runUntil(1_000);
-    expect(answers).toEqual(['1 done', '0 unknown']);
+    expect(responses).toEqual(['1 done', '0 unknown']);
     expect(ended).toEqual([0]);
   });
 });

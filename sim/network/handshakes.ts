@@ -1,6 +1,4 @@
-/**
- * Simulates the transport handshake: which peers are admitted, and what rejected peers are told.
- */
+/** Simulates the transport handshake, which admits or rejects peers and notifies removed ones. */
 import type { Newcomer, TransportOptions } from '../../actors/transport/transport.js';
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';

@@ -37,15 +37,15 @@ export function* futuresOf<C, R>(
   const results: { at: number; broken: number }[] = [];
   const run = new Simulation<C, R>(options);
   for (let point = 0; point < moments; point++) {
-    const at = (until * point) / moments;
-    run.runUntil(at);
+    const forkMs = (until * point) / moments;
+    run.runUntil(forkMs);
     let failedCount = 0;
     for (let future = 1; future <= forkCount; future++) {
       const fork = run.fork({ future: point * forkCount + future });
       fork.finish();
       if (fork.isBroken) failedCount++;
     }
-    results.push({ at, broken: failedCount });
+    results.push({ at: forkMs, broken: failedCount });
     yield { of: forkCount, moments: results };
   }
   return { of: forkCount, moments: results };

@@ -49,11 +49,11 @@ function linearizationPointsOf(
   history: readonly Operation[],
   order: readonly number[],
 ): Map<number, number> {
-  let at = Number.NEGATIVE_INFINITY;
+  let pointMs = Number.NEGATIVE_INFINITY;
   return new Map(
     order.map((index) => {
-      at = Math.max(at, history[index]!.called);
-      return [index, at];
+      pointMs = Math.max(pointMs, history[index]!.called);
+      return [index, pointMs];
     }),
   );
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { freeLabelX, Scale, type Segment } from './shapes.js';
+import { freeLabelX, type LineSegment, Scale } from './shapes.js';
 import { text } from './svgText.js';
 
 describe('a scale', () => {
@@ -28,17 +28,17 @@ describe('markup escaping', () => {
 
 describe('a label in the diagram of a run', () => {
   const label = { x: 100, width: 40, top: 10, bottom: 20 };
-  const vertical = (x: number): Segment => ({ x1: x, y1: 0, x2: x, y2: 50 });
+  const vertical = (x: number): LineSegment => ({ x1: x, y1: 0, x2: x, y2: 50 });
 
   it('keeps its preferred position if no line crosses it', () => {
     expect(freeLabelX([], label)).toBe(100);
-    const above: Segment = { x1: 110, y1: 0, x2: 110, y2: 9 };
+    const above: LineSegment = { x1: 110, y1: 0, x2: 110, y2: 9 };
     expect(freeLabelX([above, vertical(90), vertical(150)], label)).toBe(100);
   });
 
   it('moves past all lines that would cross it', () => {
     expect(freeLabelX([vertical(130), vertical(102)], label)).toBe(134);
-    const slanted: Segment = { x1: 100, y1: 0, x2: 150, y2: 50 };
+    const slanted: LineSegment = { x1: 100, y1: 0, x2: 150, y2: 50 };
     expect(freeLabelX([slanted], label)).toBe(124); // where the line leaves the label's strip
   });
 

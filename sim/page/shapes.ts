@@ -62,7 +62,7 @@ function roundUpStep(minimum: number): number {
 }
 
 /** A line segment, in px. */
-export interface Segment {
+export interface LineSegment {
   readonly x1: number;
   readonly y1: number;
   readonly x2: number;
@@ -85,7 +85,10 @@ const clearancePx = 4;
  * Returns the first x from the preferred one where no line crosses the label, or else the preferred
  * x.
  */
-export function freeLabelX(lines: readonly Segment[], { x, width, top, bottom }: LabelBox): number {
+export function freeLabelX(
+  lines: readonly LineSegment[],
+  { x, width, top, bottom }: LabelBox,
+): number {
   const blocked = lines
     .flatMap((line) => spanWithin(line, top, bottom))
     .sort((a, b) => a[0] - b[0]);
@@ -97,7 +100,11 @@ export function freeLabelX(lines: readonly Segment[], { x, width, top, bottom }:
 }
 
 /** Returns the x range in which a line crosses a horizontal strip; empty if it does not. */
-function spanWithin({ x1, y1, x2, y2 }: Segment, top: number, bottom: number): [number, number][] {
+function spanWithin(
+  { x1, y1, x2, y2 }: LineSegment,
+  top: number,
+  bottom: number,
+): [number, number][] {
   const [upper, lower] = [Math.max(Math.min(y1, y2), top), Math.min(Math.max(y1, y2), bottom)];
   if (upper > lower) return [];
   const xAt = (y: number) => (y1 === y2 ? x2 : x1 + ((y - y1) / (y2 - y1)) * (x2 - x1));
@@ -185,7 +192,7 @@ const arrowsMax = 400;
 export interface MessageShapes {
   readonly shapes: readonly string[];
   /** The segments of the arrows, which labels must avoid. */
-  readonly lines: readonly Segment[];
+  readonly lines: readonly LineSegment[];
   /** The kinds of messages drawn, for the legend. */
   readonly kinds: ReadonlySet<string>;
   /** The number of significant messages omitted because of the limit. */
@@ -229,7 +236,7 @@ function segmentOf(
   { from, to, sentAt, at, isLost }: Arrow,
   scale: Scale,
   layout: LaneLayout,
-): Segment {
+): LineSegment {
   const direction = to > from ? 1 : -1;
   const y1 = laneY(layout, from) + 5 * direction;
   // A lost message is a short stub that reaches no lane.
@@ -240,7 +247,7 @@ function segmentOf(
   return { x1: scale.x(sentAt), y1, x2: scale.x(at), y2 };
 }
 
-function arrowShape(arrow: Arrow, { x1, y1, x2, y2 }: Segment): string[] {
+function arrowShape(arrow: Arrow, { x1, y1, x2, y2 }: LineSegment): string[] {
   const kind = kindOf(arrow);
   if (kind === 'lost') {
     const cross = `M${x2 - 3} ${y2 - 3}l6 6m0 -6l-6 6`;
@@ -291,7 +298,7 @@ export function markShapes(
   run: PageRun,
   marks: readonly { server: string; from: number; to: number; said: string }[],
   scale: Scale,
-  layout: LaneLayout & { readonly lines: readonly Segment[] },
+  layout: LaneLayout & { readonly lines: readonly LineSegment[] },
 ): string[] {
   return marks.flatMap(({ server, from, to, said: label }) => {
     const lane = run.lanes.findIndex(({ id }) => id === server);
@@ -318,7 +325,7 @@ function spanShape({ from, to, role }: RoleSpan, scale: Scale, y: number): strin
 export function termShapes(
   run: PageRun,
   scale: Scale,
-  layout: LaneLayout & { readonly lines: readonly Segment[] },
+  layout: LaneLayout & { readonly lines: readonly LineSegment[] },
 ): string[] {
   return run.lanes.flatMap(({ spans }, lane) => {
     let lastTerm = 0;
@@ -444,7 +451,7 @@ export function violationLine({ violation }: PageRun, scale: Scale, top: number,
 
 export function violationShapes(
   { violation, lanes }: PageRun,
-  [line]: readonly Segment[],
+  [line]: readonly LineSegment[],
   layout: LaneLayout,
 ): string[] {
   if (line === undefined) return [];

@@ -42,8 +42,8 @@ export class VirtualClock {
 
   /** Schedules `run` after `ms`. To cancel, set `run` of the returned event to undefined. */
   schedule(ms: number, run: () => void, origin = this.origin): ScheduledEvent {
-    const at = this.#nowMs + Math.max(0, ms);
-    const event = { at, number: ++this.#scheduledCount, origin, run };
+    const dueMs = this.#nowMs + Math.max(0, ms);
+    const event = { at: dueMs, number: ++this.#scheduledCount, origin, run };
     this.#push(event);
     return event;
   }
@@ -61,7 +61,8 @@ export class VirtualClock {
 
   /** Runs all events that are due by `ms`, and advances the clock to `ms`. */
   runUntil(ms: number): void {
-    for (let at = this.nextMs; at !== undefined && at <= ms; at = this.nextMs) this.step();
+    for (let dueMs = this.nextMs; dueMs !== undefined && dueMs <= ms; dueMs = this.nextMs)
+      this.step();
     this.#nowMs = Math.max(this.#nowMs, ms);
   }
 

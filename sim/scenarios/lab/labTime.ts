@@ -31,7 +31,11 @@ export abstract class LabTime {
   sleep(ms: number): void {
     const { clock } = this;
     const deadlineMs = clock.nowMs + ms;
-    for (let at = clock.nextMs; at !== undefined && at <= deadlineMs; at = clock.nextMs) {
+    for (
+      let dueMs = clock.nextMs;
+      dueMs !== undefined && dueMs <= deadlineMs;
+      dueMs = clock.nextMs
+    ) {
       clock.step();
       this.checkLaws();
     }
