@@ -24,6 +24,17 @@ export const wipe: FaultRules<FaultOf<'wipe'>> = {
   },
 };
 
+export const rejoin: FaultRules<FaultOf<'rejoin'>> = {
+  ids: ['P10', 'D13'],
+  expected: 'masked',
+  mattersWhen: 'always',
+  ruins: ({ host }) => [host!],
+  begin: ({ host, mattered }) => {
+    mattered();
+    return host!.rebootstrap(mattered);
+  },
+};
+
 type SwapContext = Pick<FaultContext<FaultOf<'swap'>>, 'fault' | 'host' | 'hosts'>;
 
 function swapPartner({ fault, host, hosts }: SwapContext) {

@@ -6,6 +6,7 @@ import {
   bitRot,
   loseFile,
   misdirected,
+  rejoin,
   restoreCopy,
   swap,
   truncateFile,
@@ -15,6 +16,7 @@ import type { Fault, FaultKind } from './fault.js';
 import type { FaultContext, FaultRules } from './faultContext.js';
 import type { Heal } from './heal.js';
 import {
+  change,
   clockJump,
   crash,
   crashAll,
@@ -36,7 +38,6 @@ import {
   strobe,
   transfer,
 } from './hostFaults.js';
-import { change, rejoin } from './memberChangeRequests.js';
 import {
   bridge,
   clog,

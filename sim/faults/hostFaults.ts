@@ -1,4 +1,4 @@
-/** Faults of a host's process, clock and disk that leave its synced data intact. */
+/** Faults of processes, clocks and disks that leave synced data intact, and operator requests. */
 
 import type { DiskOperation } from '../disks/diskRules.js';
 import type { Fault } from './fault.js';
@@ -6,7 +6,7 @@ import type { FaultOf, FaultRules } from './faultContext.js';
 import { type Heal, nothingToHeal } from './heal.js';
 import { addFaultCallback } from './lasting.js';
 
-// ---- Processes
+// ---- Processes and operator requests
 
 const processWasRunning = 'the process was running';
 
@@ -109,6 +109,13 @@ export const transfer: FaultRules<FaultOf<'transfer'>> = {
     if (host!.actor?.transferLeadership(undefined) === undefined) mattered();
     return nothingToHeal;
   },
+};
+
+export const change: FaultRules<FaultOf<'change'>> = {
+  ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],
+  expected: 'masked',
+  mattersWhen: 'the change began',
+  begin: ({ fault: { to }, wishForMembers, mattered }) => wishForMembers(to, mattered),
 };
 
 export const secondProcess: FaultRules<FaultOf<'secondProcess'>> = {

@@ -1,7 +1,4 @@
-/**
- * Membership faults: an operator who requests a change until a leader accepts it, and a server that
- * rejoins without its state.
- */
+/** Simulates an operator who requests a membership change until a leader accepts it. */
 
 import type { MembersChange } from '../../actors/membersFormat.js';
 import { votersOf } from '../../machines/change.js';
@@ -9,27 +6,8 @@ import type { Configuration } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { FaultOf, FaultRules } from './faultContext.js';
 import type { Heal } from './heal.js';
 import type { OnFaultEffect } from './lasting.js';
-
-export const change: FaultRules<FaultOf<'change'>> = {
-  ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],
-  expected: 'masked',
-  mattersWhen: 'the change began',
-  begin: ({ fault: { to }, wishForMembers, mattered }) => wishForMembers(to, mattered),
-};
-
-export const rejoin: FaultRules<FaultOf<'rejoin'>> = {
-  ids: ['P10', 'D13'],
-  expected: 'masked',
-  mattersWhen: 'always',
-  ruins: ({ host }) => [host!],
-  begin: ({ host, mattered }) => {
-    mattered();
-    return host!.rebootstrap(mattered);
-  },
-};
 
 /** Retry interval, in ms. */
 const retryIntervalMs = 10;

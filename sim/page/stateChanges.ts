@@ -80,7 +80,8 @@ function leadershipTexts({ leadership }: ServerContext): FieldTexts {
   };
   if (reads.length > 0) parts['reads'] = `${reads.length} waiting`;
   if (transfer !== undefined) parts['transfer'] = `to ${transfer.to}`;
-  for (const [id, follower] of Object.entries(progress)) parts[`of ${id}`] = progressText(follower);
+  for (const [id, follower] of Object.entries(progress))
+    parts[`follower ${id}`] = progressText(follower);
   return parts;
 }
 
