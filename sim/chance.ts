@@ -55,9 +55,7 @@ export function happens(percent: number, drawn: number): boolean {
   return drawn % 10_000 < percent * 100;
 }
 
-/**
- * The random source of one server. Draws are keyed by their purpose and a counter for that purpose.
- */
+/** The random source of one server. Each purpose has its own sequence of draws. */
 export function serverRandom(seed: number, server: number): Random {
   const counts = new Map<string, number>();
   return {

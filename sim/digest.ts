@@ -1,7 +1,4 @@
-/**
- * A 64-bit hash of the events of a run, used to check that two runs are identical. It is not
- * cryptographic.
- */
+/** A non-cryptographic 64-bit hash of a run's events, to check that two runs are identical. */
 export class Digest {
   #a = 0x9e3779b9;
   #b = 0x85ebca6b;

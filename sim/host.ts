@@ -143,9 +143,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
 
-  /**
-   * Simulates a power loss, which drops unsynced sectors at random. Healing restarts the server.
-   */
+  /** Simulates a power loss, which drops unsynced sectors at random. Healing restarts it. */
   crash(mattered: OnFaultEffect): Heal {
     if (!this.#endProcess()) return nothingToHeal;
     mattered();

@@ -27,10 +27,7 @@ export type ClientHappening =
   /** A client switched to another server. */
   | { readonly type: 'moved'; readonly client: number };
 
-/**
- * An invariant checker for one run. Each hook returns undefined, or a short description of the
- * violation.
- */
+/** Checks an invariant in one run. Each hook returns undefined, or describes a violation. */
 export interface Watch {
   /** A server took a step. */
   step?(server: ServerId, step: Step): string | undefined;

@@ -1,6 +1,4 @@
-/**
- * Builds the options of one simulated process: the production server on its host's simulated parts.
- */
+/** The options of one simulated process: the production server on its host's simulated parts. */
 
 import { type BytesStateMachine, onBytes } from '../actors/applying/bytesStateMachine.js';
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
@@ -86,9 +84,7 @@ export function processOptions<C, R>(
   };
 }
 
-/**
- * Creates a host's log store on its simulated disk, and reports its snapshots to the invariants.
- */
+/** Creates a log store on a host's disk, and reports its snapshots to the invariants. */
 export function hostStore<C, R>(
   environment: HostEnvironment<C, R>,
   host: Pick<HostResources, 'id' | 'number' | 'disk'>,
@@ -136,9 +132,7 @@ function withApplyHook(
   };
 }
 
-/**
- * Patches `store` to call `onCommitted` with the index and digest of each snapshot that it commits.
- */
+/** Patches `store` to report the index and digest of each snapshot that it commits. */
 function withSnapshotDigests(
   store: LogStore,
   onCommitted: (index: number, digest: string) => void,

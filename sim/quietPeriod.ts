@@ -1,7 +1,4 @@
-/**
- * The quiet period at the end of a run: no new faults begin, and the liveness properties are
- * checked.
- */
+/** The quiet period at the end of a run: no new faults start, and liveness is checked. */
 
 import { changeState } from '../machines/change.js';
 import type { ServerContext } from '../machines/context.js';

@@ -1,6 +1,4 @@
-/**
- * The view that faults and clients have of a simulated server, and the selection of fault targets.
- */
+/** A simulated server as faults and clients see it, and the selection of fault targets. */
 import type { ServerActor } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';

@@ -80,9 +80,7 @@ class Drawing {
     this.#addLine(event.at, caption, event.from, event.server, event.role === 'leader' ? '◆' : '●');
   }
 
-  /**
-   * Lost AppendEntries messages are omitted: most are heartbeats, and they would flood the diagram.
-   */
+  /** Omits lost AppendEntries messages: most are heartbeats, which would flood the diagram. */
   #addLoss({ at, from, to, event }: LossEvent): void {
     if (event.startsWith('AppendEntries')) return;
     this.#addLine(at, `${event} is lost`, from, to, '×');

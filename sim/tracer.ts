@@ -67,10 +67,7 @@ export class Tracer {
     this.#emit(this.#clock.origin, { type: 'settled', client, operation, outcome, ...outputField });
   }
 
-  /**
-   * Numbers a new event and makes it the cause of all that is scheduled next. Returns its own
-   * cause.
-   */
+  /** Numbers a new event, and makes it the cause of later ones. Returns its own cause. */
   #beginEvent(): number {
     const cause = this.#clock.origin;
     this.#clock.origin = ++this.#eventCount;

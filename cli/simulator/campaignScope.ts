@@ -47,9 +47,7 @@ export function scopeOf(
   return { runs, shard, schedule: digest.toString() };
 }
 
-/**
- * Returns false, and prints an error, if a large unrestricted campaign missed required coverage.
- */
+/** Returns false, and prints an error, if a large unrestricted campaign lacks coverage. */
 export function checkCoverage({ runs, missed }: Campaign, scope: CampaignScope): boolean {
   const { servers, faults, schedule } = scope;
   const isRestricted = [servers, faults, schedule].some((option) => option !== undefined);

@@ -55,9 +55,7 @@ export interface SimulateOptions {
   readonly futures: number;
 }
 
-/**
- * How often to yield to the event loop, and to print progress if stderr is not a terminal, in ms.
- */
+/** Intervals for yielding to the event loop, and for progress lines without a terminal, in ms. */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
 

@@ -17,10 +17,7 @@ const watchTimeoutMs = responseTimeoutMs + watchOptions.holdMs;
 export interface ClientPortOptions {
   readonly client: number;
   readonly servers: number;
-  /**
-   * The server whose network faults the client shares. Default `client % servers`; none if >=
-   * `servers`.
-   */
+  /** The server whose partitions the client shares, if it exists. Default `client % servers`. */
   readonly beside?: number | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;

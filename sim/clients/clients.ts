@@ -81,10 +81,7 @@ export class Clients<C, R> {
     this.#sessions.stopAll();
   }
 
-  /**
-   * The pending operations, except those on a paused server, plus the stops that have not
-   * completed.
-   */
+  /** The pending operations, except those on a paused server, and the pending stops. */
   get unsettled(): readonly Operation[] {
     const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),
@@ -183,9 +180,7 @@ export class Clients<C, R> {
     }
   }
 
-  /**
-   * Returns the highest index acknowledged to any client, and the highest committed on any server.
-   */
+  /** Returns the highest acknowledged and the highest committed index in the cluster. */
   #knownIndices(): readonly [acknowledged: number, committed: number] {
     let committed = 0;
     for (const { actor } of this.#options.servers) {

@@ -14,9 +14,7 @@ export interface Overwrite {
   readonly bytes: Uint8Array;
 }
 
-/**
- * Flips one bit from 0 to 1, so that the damage never looks like the zeroed sector of a torn write.
- */
+/** Flips one bit from 0 to 1, so that the damage never looks like a torn write's zeros. */
 export function flipBit(image: DiskImage, drawn: number): Overwrite | undefined {
   const names = [...image.keys()].sort();
   const file = names[drawn % names.length];
@@ -61,9 +59,7 @@ export function withTruncatedFile(image: DiskImage, drawn: number): DiskImage | 
   return new Map([...image, [file, truncated]]);
 }
 
-/**
- * Picks a file whose loss is detectable: neither the last segment in use nor a spare one after it.
- */
+/** Picks a file whose loss is detectable: not the last segment in use, nor a spare one. */
 function pickDetectableFile(image: DiskImage, drawn: number): string | undefined {
   const used = segmentsIn(image).filter(({ bytes }) => bytes.subarray(sectorBytes).some(isNonZero));
   const last = used.at(-1)?.number ?? 0;

@@ -183,9 +183,7 @@ export class SectorDisk implements Disk {
       file.crash((sector, write) => keepSector(name, sector, write));
   }
 
-  /**
-   * Simulates process death: completed writes stay, synced or not, and pending ones are dropped.
-   */
+  /** Simulates process death: completed writes stay, even unsynced; pending ones are lost. */
   kill(): void {
     this.#endIncarnation();
     this.#pendingChanges.clear();

@@ -1,15 +1,9 @@
-/**
- * The policies of a simulated disk: when operations complete, which fail, and what survives a
- * crash.
- */
+/** The policies of a simulated disk: the timing and failure of operations, and crash behaviour. */
 
 /** The class of a disk operation. `read` includes listing, opening and closing. */
 export type DiskOperation = 'read' | 'write' | 'sync';
 
-/**
- * Must call `run` exactly once, immediately or later. The operation takes effect and completes
- * then.
- */
+/** Must call `run` exactly once, now or later. The operation completes at that moment. */
 export type DiskSchedule = (kind: DiskOperation, file: string, run: () => void) => void;
 
 /** Returns the error for an operation on `file`, or undefined. A failed write has no effect. */

@@ -1,7 +1,4 @@
-/**
- * A data folder as a unit that faults copy, wipe, swap and restore, and the error that its server
- * must then report.
- */
+/** A data folder that faults can copy, wipe, swap and restore, and the errors that must result. */
 import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Overwrite } from './corruption.js';

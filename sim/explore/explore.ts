@@ -42,9 +42,7 @@ import { StateSpace } from './stateSpace.js';
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */
   readonly servers?: number | undefined;
-  /**
-   * Starts from these servers, as returned by a simulation's `view()`, instead of a new cluster.
-   */
+  /** Starts from these servers, taken from a simulation's `view()`, instead of a new cluster. */
   readonly from?: readonly ServerView[] | undefined;
   /** Actions to take before the search starts, in the format of a trace. */
   readonly prefix?: readonly string[] | undefined;

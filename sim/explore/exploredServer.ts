@@ -116,9 +116,7 @@ export class ServerStepper {
     return { server: after, sends };
   }
 
-  /**
-   * Makes the oldest pending write durable, notifies the server, and sends the waiting messages.
-   */
+  /** Makes the oldest pending write durable, and releases the messages that waited for it. */
   persisted(before: ExploredServer): ServerStepResult {
     const [write, ...writes] = before.writes;
     const { number, lastIndex } = write!;
@@ -150,9 +148,7 @@ export function bootstrappedState(bootstrapEntry: Entry): DurableState {
   return { currentTerm: bootstrapEntry.term, votedFor: undefined, log, snapshot: noSnapshot };
 }
 
-/**
- * Performs the writes and sends. Timers are driven by the search, and other effects are dropped.
- */
+/** Performs the writes and sends, and ignores other effects. The search drives the timers. */
 function performEffects(server: ExploredServer, effects: readonly Effect[]): ServerStepResult {
   const writes = [...server.writes];
   const waiting = [...server.waiting];

@@ -30,9 +30,7 @@ export class StateTable {
     return this.#states.byteLength + this.#slots.byteLength;
   }
 
-  /**
-   * Adds a state and returns its id, starting at 0. Returns `noState` if it was already visited.
-   */
+  /** Adds a state and returns its id, from 0. Returns `noState` if it was already visited. */
   add(high: number, low: number, parent: number, action: number): number {
     const mask = this.#slots.length - 1;
     let slot = (high ^ (low >>> 7)) & mask;

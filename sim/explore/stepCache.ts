@@ -71,9 +71,7 @@ export interface BrokenInvariant {
   readonly detail: string;
 }
 
-/**
- * A step: the ids of the server before and after and of the sent messages, and the history delta.
- */
+/** One step of a server. Servers and messages are given by their interned ids. */
 export interface CachedStep {
   readonly before: number;
   readonly after: number;

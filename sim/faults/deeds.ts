@@ -33,10 +33,7 @@ export function triggersOf({ before, after, event, effects }: Step): readonly De
   return triggers;
 }
 
-/**
- * Returns `quorum` or `brink` if this step made an uncommitted entry durable on a quorum, or on one
- * server fewer.
- */
+/** Returns `quorum` if this step made an entry durable on a quorum; `brink` if one short. */
 export function durabilityTriggersOf(
   { actor }: SimulatedServer,
   { event }: Step,

@@ -42,9 +42,7 @@ export class FaultScheduler<C, R> {
     this.#options = options;
   }
 
-  /**
-   * Keeps scheduled faults from starting. Returns the latest end time of a fault that ends by `ms`.
-   */
+  /** Starts no more scheduled faults. Returns the latest end time that is at most `ms`. */
   stop(ms: number): number {
     this.#isStopped = true;
     return Math.max(0, ...this.#endTimesMs.filter((at) => at <= ms));

@@ -109,9 +109,7 @@ export const faults: {
   truncateFile,
 };
 
-/**
- * The fault kinds under which all invariants must hold: all but those outside Raft's fault model.
- */
+/** The fault kinds within Raft's fault model, under which all invariants must hold. */
 export const survivable: readonly FaultKind[] = (Object.keys(faults) as FaultKind[]).filter(
   (kind) => faults[kind].expected !== 'outside',
 );

@@ -20,9 +20,7 @@ export function addFaultCallback(
   return lasting(active, () => mattered(), onAllHealed);
 }
 
-/**
- * Adds a one-shot hook that starts a fault. Healing removes the hook, or ends the fault if it ran.
- */
+/** Adds a one-shot hook that starts a fault. Healing removes the hook or ends the fault. */
 export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => void): () => void {
   let heal = () => {};
   const hook = () => {

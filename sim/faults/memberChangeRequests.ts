@@ -12,9 +12,7 @@ import type { OnFaultEffect } from './lasting.js';
 /** Retry interval, in ms. */
 const retryIntervalMs = 10;
 
-/**
- * Requests the servers in `to` as members until healed. Calls `onAccepted` once a leader accepts.
- */
+/** Requests the members `to` until healed. Calls `onAccepted` once a leader accepts. */
 export function requestMembers(
   servers: readonly SimulatedServer[],
   clock: VirtualClock,

@@ -1,6 +1,4 @@
-/**
- * Parses and validates JSON and JSON lines, with one-line error messages that give the location.
- */
+/** Parses and validates JSON and JSON lines. Errors are one line and give the location. */
 import { oneLine } from '../../actors/oneLine.js';
 import { lineOfPath } from './jsonLocation.js';
 import { pathText, type Schema, type ValidationError, validate } from './schema.js';
@@ -9,9 +7,7 @@ import { findSyntaxError } from './syntaxError.js';
 /** Longer error messages are truncated. */
 const messageLengthMax = 900;
 
-/**
- * An invalid input file. The one-line message has the location, the actual and the expected value.
- */
+/** An invalid input file. The message has the location, and the actual and expected values. */
 export class BadInput extends Error {
   constructor(message: string) {
     super(oneLine(message, messageLengthMax));

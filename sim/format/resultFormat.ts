@@ -1,7 +1,4 @@
-/**
- * The JSON schemas of results: the output of `simulate --json`, which `merge` reads, and of
- * `replay`.
- */
+/** The schemas of the JSON results of `simulate`, `merge` and `replay`. */
 
 import { scheduleSchema } from './scheduleFormat.js';
 import type { Schema } from './schema.js';

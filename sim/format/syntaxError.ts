@@ -1,7 +1,4 @@
-/**
- * Locates a JSON syntax error. The messages of `JSON.parse` vary by engine and often omit the
- * position.
- */
+/** Locates JSON syntax errors, since the messages of `JSON.parse` often omit the position. */
 
 /** A JSON syntax error. */
 export interface JsonSyntaxError {

@@ -5,9 +5,7 @@ import { kvHistory } from './kvHistory.js';
 import type { Operation } from './operation.js';
 import { type RegisterInput, type RegisterOutput, register } from './register.js';
 
-/**
- * Parses lines of the form `type value called returned`, with `?` for unknown and `-` for notDone.
- */
+/** Parses `type value called returned` lines, with `?` for unknown and `-` for notDone. */
 function registerHistory(...lines: string[]): Operation<RegisterInput, RegisterOutput>[] {
   return lines.map((line) => {
     const [type, value, called, returned] = line.split(' ') as [string, string, string, string];

@@ -74,9 +74,7 @@ class LookAhead<S, I, O> {
     this.#visited = visited;
   }
 
-  /**
-   * Returns a completed operation whose result is unreachable from `state`, or -1 if none is found.
-   */
+  /** Returns a completed operation whose result is unreachable from `state`, or else -1. */
   findUnreachable(state: S): number {
     if (this.#model.mayAnswer === undefined) return -1;
     const between: I[] = [];
@@ -99,10 +97,7 @@ class LookAhead<S, I, O> {
     return -1;
   }
 
-  /**
-   * Adds the unknown operations from index `from` that may precede `position`. Returns the next
-   * index.
-   */
+  /** Adds unknown operations from `from` on that may precede `position`. Returns the next. */
   #addUnknown(between: I[], from: number, position: number): number {
     for (let i = from; i < this.#unknown.length; i++) {
       const { input, called } = this.#unknown[i]!;
@@ -291,9 +286,7 @@ export class LinearizationSearch<S, I, O> {
     this.#deadEnds.push({ state, stuck });
   }
 
-  /**
-   * Returns the operation that returns first, then the other candidates with impossible results.
-   */
+  /** Returns the first operation to return, then other candidates with impossible results. */
   #stuckOperations(): number[] {
     const firstToReturn = this.#timeline.operationAt(this.#timeline.firstReturn());
     const stuck = [firstToReturn];

@@ -9,9 +9,7 @@ export interface OperationInterval {
   readonly returned: number;
 }
 
-/**
- * Operations are numbered as passed in. Positions count calls and returns in time order, from 1.
- */
+/** Operations keep their given numbers. Positions count calls and returns by time, from 1. */
 export class Timeline {
   /** The operation at each position. */
   readonly #operations: Int32Array;

@@ -1,6 +1,4 @@
-/**
- * The result of a linearizability check. Operations are identified by their index in the history.
- */
+/** The result of a linearizability check. Operations are identified by their history index. */
 
 /** The history is linearizable. */
 export interface Linearizable {

@@ -26,10 +26,7 @@ export interface Duplicate {
   readonly arrived: () => void;
 }
 
-/**
- * A message being sent on a connection. Faults can delay it or break the connection, but not drop
- * it.
- */
+/** A message on a connection. Faults can delay it or break the connection, but not drop it. */
 export interface ConnectionMessage {
   readonly from: number;
   readonly to: number;

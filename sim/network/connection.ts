@@ -146,9 +146,7 @@ export class SimulatedConnection implements ForwardStream {
     clock.schedule(direction.lastArrivalMs - clock.nowMs, () => this.#deliverNext(direction));
   }
 
-  /**
-   * Delivers the next message, or retries while the link is cut, until the connection times out.
-   */
+  /** Delivers the next message. While the link is cut, retries until the timeout. */
   #deliverNext(direction: Direction): void {
     if (this.#isBroken) return;
     const { clock, activeFaults } = this.#options;

@@ -64,9 +64,7 @@ export class Handshakes {
     return remote === undefined || endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId);
   }
 
-  /**
-   * Whether server `to` admits a message from `from` with this store id. Notifies a removed sender.
-   */
+  /** Whether server `to` admits `from` with this store id. Notifies a removed sender. */
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
     const verifier = endpoints[to]!.hands!;

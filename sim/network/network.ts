@@ -138,9 +138,7 @@ export class Network {
     return this.#dial(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
   }
 
-  /**
-   * Calls `listener` once, when a server next sends a matching message, even if that is then lost.
-   */
+  /** Calls `listener` once, when a matching message is next sent, even if it is then lost. */
   onceSent(matches: (message: Message) => boolean, listener: (from: number) => void): void {
     this.#sendListeners.push({ matches, listener });
   }

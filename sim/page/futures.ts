@@ -26,10 +26,7 @@ export interface FuturesOptions {
   readonly until: number;
 }
 
-/**
- * Runs the forks, and yields the results so far after each point in time. Every fork replays the
- * run from its start.
- */
+/** Runs the forks, each replayed from the start. Yields the results after each point in time. */
 export function* futuresOf<C, R>(
   options: SimulationOptions<C, R>,
   { of: forkCount, moments = 60, until }: FuturesOptions,

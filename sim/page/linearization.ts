@@ -42,9 +42,7 @@ export function linearizationOf(
   return { verdict: 'violated', moments, stuckAt, explanation };
 }
 
-/**
- * Places each operation at the earliest time that the order allows, which is not after its return.
- */
+/** Places each operation at the earliest time that the order allows. */
 function linearizationPointsOf(
   history: readonly Operation[],
   order: readonly number[],

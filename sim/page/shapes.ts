@@ -81,10 +81,7 @@ export interface LabelBox {
 const shiftMaxPx = 90;
 const clearancePx = 4;
 
-/**
- * Returns the first x from the preferred one where no line crosses the label, or else the preferred
- * x.
- */
+/** Returns the nearest x to the right where no line crosses the label, unless it is too far. */
 export function freeLabelX(
   lines: readonly LineSegment[],
   { x, width, top, bottom }: LabelBox,

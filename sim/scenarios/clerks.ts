@@ -37,9 +37,7 @@ export class Clerks {
     this.#history = new CallHistory(lab.clock);
   }
 
-  /**
-   * Creates a client located at server `beside` (default: round-robin), whose partitions it shares.
-   */
+  /** Creates a client that shares the partitions of server `beside` (default: round-robin). */
   clerk(beside?: number): Clerk {
     const { servers } = this.#lab;
     const round = this.#clerkCount++;

@@ -239,9 +239,7 @@ const failAgree: Scenario = {
   },
 };
 
-/**
- * Two of five servers commit nothing. After reconnection their entry may survive or be replaced.
- */
+/** Two of five servers commit nothing. Their entry may later survive or be replaced. */
 const failNoAgree: Scenario = {
   row: 'R9',
   name: 'FailNoAgree',

@@ -1,7 +1,4 @@
-/**
- * The scenario table: the tests of the MIT 6.824 labs on Raft and on a key-value store, for the
- * simulator.
- */
+/** The scenario table: the MIT 6.824 lab tests of Raft and of a key-value store. */
 import { kvScenarios } from './kvScenarios.js';
 import { raftScenarios } from './raftScenarios.js';
 import type { Scenario } from './scenario.js';

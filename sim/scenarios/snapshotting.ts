@@ -87,9 +87,7 @@ function snapshotScenario(
   return { ...snapshotSettings, row, name, unreliable, run };
 }
 
-/**
- * Runs one iteration. In every third, the leader is the victim and a follower gets the commands.
- */
+/** In every third iteration the leader is the victim, and a follower gets the commands. */
 function runIteration(lab: Lab, leader: number, i: number, fault: VictimFault): void {
   const isLeaderVictim = i % 3 === 1;
   const other = lab.after(leader);

@@ -1,6 +1,4 @@
-/**
- * The clocks of one host: a monotonic clock that can drift, and a wall clock that can also jump.
- */
+/** The clocks of one host: a monotonic clock that can drift, and a wall clock that can jump. */
 import type { Clock } from '../../actors/time/clock.js';
 import type { VirtualClock } from './virtualClock.js';
 

@@ -1,7 +1,4 @@
-/**
- * Virtual time: a discrete-event queue. The clock jumps from one event to the next, so idle time
- * costs nothing.
- */
+/** Virtual time: a discrete-event queue whose clock jumps from one event to the next. */
 
 /** A scheduled callback. */
 export interface ScheduledEvent {

@@ -1,6 +1,4 @@
-/**
- * Draws the minimap of the whole run: faults, leaders, search matches and failure rates of forks.
- */
+/** Draws the minimap of the run: faults, leaders, search matches and failure rates of forks. */
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
 

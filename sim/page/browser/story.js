@@ -31,10 +31,7 @@ export class RunModel {
     return Math.max(0, firstAfter(this.run.events, at) - 1);
   }
 
-  /**
-   * The index of the violating server's last step, or else of the last event. Undefined if all
-   * held.
-   */
+  /** The index of the step that caused the violation; undefined if there is no violation. */
   get violationIndex() {
     const { violation, lanes } = this.run;
     if (violation === undefined) return undefined;

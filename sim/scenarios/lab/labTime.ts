@@ -1,7 +1,4 @@
-/**
- * Virtual time, randomness and tasks for lab tests. `sleep` runs the events of all clusters that
- * share the clock.
- */
+/** Virtual time, randomness and tasks for lab tests. Several clusters may share the clock. */
 import { draw } from '../../chance.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';

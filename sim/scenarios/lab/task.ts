@@ -1,6 +1,4 @@
-/**
- * Coroutines that run concurrently with a scenario in virtual time. Each yields what it waits for.
- */
+/** Coroutines that run alongside a scenario in virtual time. Each yields what it waits for. */
 import type { VirtualClock } from '../../time/virtualClock.js';
 
 /** A sleep in virtual ms, or a function that calls `resume` when the wait is over. */

@@ -1,7 +1,4 @@
-/**
- * Unique tokens that clients append, so that lost, duplicated and reordered appends can be
- * detected.
- */
+/** Unique tokens that clients append, to detect lost, duplicated and reordered appends. */
 import type { KvValue } from '../../linearizability/kv.js';
 import type { Clerk } from '../clerks.js';
 import { assertThat } from './scenarioFailed.js';
