@@ -1,6 +1,6 @@
 /**
- * The candidate: stands for election in a term of its own, until it wins, loses, or meets a leader
- * (§5.2).
+ * The candidate role: runs an election in a new term until it wins, times out, or discovers a
+ * leader (§5.2).
  */
 import { dropStale, raft, updateTerm } from './raft.js';
 
@@ -14,11 +14,11 @@ export const candidate = raft.createStateConfig({
         { guard: 'cannotWin', target: 'lost' },
       ],
     },
-    lost: { entry: 'retrySoon' }, //                          so many refused that no quorum is left
+    lost: { entry: 'retrySoon' }, //                          too many rejections to reach a quorum
   },
   on: {
     'timer.election': [
-      { guard: 'mayCampaign', target: 'preCandidate' }, //    no outcome, or lost: try again (§5.2)
+      { guard: 'mayCampaign', target: 'preCandidate' }, //    split vote or lost: retry (§5.2)
       { target: 'follower' },
     ],
     persisted: { guard: 'isOwnVote', actions: 'countOwnVote' },
@@ -31,14 +31,14 @@ export const candidate = raft.createStateConfig({
     AppendEntriesRequest: [
       updateTerm,
       { guard: 'isStale', actions: 'rejectAppend' },
-      { target: 'follower', actions: 'readAgain' }, //        another won this term (§5.2)
+      { target: 'follower', actions: 'readAgain' }, //        another server won this term (§5.2)
     ],
     InstallSnapshotRequest: [
       updateTerm,
       { guard: 'isStale', actions: 'rejectSnapshot' },
       { target: 'follower', actions: 'readAgain' },
     ],
-    RequestVoteRequest: [updateTerm, { actions: 'refuseVote' }], // it has voted for itself
+    RequestVoteRequest: [updateTerm, { actions: 'refuseVote' }], // already voted for itself
     PreVoteRequest: [
       { guard: 'mayGrantPreVote', actions: 'grantPreVote' },
       { actions: 'refusePreVote' },
@@ -46,6 +46,6 @@ export const candidate = raft.createStateConfig({
     PreVoteResponse: [updateTerm, { actions: 'ignore' }],
     AppendEntriesResponse: [updateTerm, dropStale],
     InstallSnapshotResponse: [updateTerm, dropStale],
-    TimeoutNowRequest: [updateTerm, { actions: 'ignore' }], // it stands already
+    TimeoutNowRequest: [updateTerm, { actions: 'ignore' }], // already campaigning
   },
 });

@@ -1,12 +1,11 @@
 /**
- * A change of members (§6): from one set of servers to another, through a joint configuration in
- * which both have to agree.
+ * Membership changes by joint consensus (§6).
  *
- * Each state is what the latest configuration in the log says, so whoever leads goes on where
- * another stopped. While *learning*, newcomers get the log and do not vote (thesis §4.2.1). While
- * *joint*, every decision needs a majority of the old and of the new members. *Settled* is the rest
- * of the time. The functions below write the next configuration; `changeMachine` is the same
- * functions as a chart.
+ * The latest configuration in the log determines the state of a change, so a new leader can resume
+ * it. In *learning*, new servers replicate the log as non-voting learners (thesis §4.2.1). In
+ * *joint*, every decision needs a majority of both the old and the new members. *Settled* means
+ * that no change is in progress. The functions below compute the next configuration;
+ * `changeMachine` presents the same functions as a statechart.
  */
 import { assign, setup } from 'xstate';
 import {
@@ -17,24 +16,24 @@ import {
 } from './configuration.js';
 import type { ServerId } from './entry.js';
 
-/** From this level on a server knows changes of members: all must, before the first. */
+/** The feature level that adds membership changes. All servers need it before the first change. */
 export const membersLevel = 3;
 
-/** Where a change stands: what the configuration itself says. */
+/** Returns the phase of the membership change that a configuration describes. */
 export function changeState(c: Configuration): 'settled' | 'learning' | 'joint' {
   if (c.outgoing.length > 0) return 'joint';
   return c.wanted.length > 0 ? 'learning' : 'settled';
 }
 
-/** Who votes, or will once the change under way is over. */
+/** Returns the ids of the voters; in a joint configuration, those of the new half. */
 export function votersOf(c: Configuration): readonly ServerId[] {
   return c.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
 
 /**
- * The configuration that begins a change to `wanted`: with newcomers as learners if there are any,
- * joint if there are none, and settled if it brings new addresses alone. `known` has every server
- * as it is to be reached from now on.
+ * Returns the first configuration of a change to the voters `wanted`: learning if it adds servers,
+ * joint if it only removes servers, and settled if it only updates addresses. `knownMembers`
+ * supplies the current address of every server.
  */
 export function changeTo(
   c: Configuration,
@@ -53,30 +52,27 @@ export function changeTo(
   return next(c, wanted.map(as('voter')), voters, { wanted, founding });
 }
 
-/** The newcomers have caught up: both sets decide from now on. */
+/** Returns the joint configuration, which follows once the learners have caught up. */
 export function joint(c: Configuration): Configuration {
   const voters = c.members.filter(({ role }) => role === 'voter');
   const members = c.wanted.map((id) => ({ ...memberOf(id, c, []), role: 'voter' as const }));
   return next(c, members, voters);
 }
 
-/**
- * The new members decide alone, and whoever is not among them never comes back under its id: so is
- * a learner whose change was taken back.
- */
+/** Returns the final configuration of a change. The ids of removed servers are retired. */
 export function settled(c: Configuration): Configuration {
   return next(c, c.members, [], { wanted: [] });
 }
 
 /**
- * The configuration of a server that goes on alone, since a majority of the others is lost: it is
- * written while no server runs, and asks nobody.
+ * Returns a single-server configuration for disaster recovery after the loss of a majority. It is
+ * written offline and bypasses consensus.
  */
 export function alone(c: Configuration, id: ServerId, founding: string): Configuration {
   return next(c, [{ ...memberOf(id, c, []), role: 'voter' }], [], { wanted: [], founding });
 }
 
-/** The one that follows `c` in a log: whoever is in neither half any more retires. */
+/** Builds the successor of `config`, retiring every id that is in neither half. */
 function next(
   c: Configuration,
   members: readonly Member[],
@@ -132,7 +128,7 @@ const changeSetup = setup({
   },
 });
 
-/** A change from its beginning to its end: the functions above, as a chart. */
+/** A membership change as a statechart over the functions above. */
 export const changeMachine = changeSetup.createMachine({
   id: 'change',
   initial: 'settled',
@@ -141,7 +137,7 @@ export const changeMachine = changeSetup.createMachine({
     settled: {
       on: {
         ChangeMembers: [
-          { guard: 'changesNobody', actions: 'changeTo' }, //        addresses alone
+          { guard: 'changesNobody', actions: 'changeTo' }, // only addresses change
           { guard: 'bringsNobody', target: 'joint', actions: 'changeTo' },
           { target: 'learning', actions: 'changeTo' },
         ],

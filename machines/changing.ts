@@ -1,10 +1,10 @@
 /**
- * Makes what copies an object with a change, for objects that change with every message. `copy`
- * writes out their names.
+ * Creates a fast copy-with-patch function for objects that change on every message. `copy` must
+ * list every property explicitly.
  *
- * `{ ...context, ...patch }` says the same, and takes ten times as long: V8 gives each copy of a
- * copy a class of its own, and 24 names then cost it a third of a microsecond. Names that are
- * written out are of one class.
+ * `{ ...object, ...patch }` is equivalent but ten times slower: V8 gives each copy of a copy its
+ * own hidden class, which costs about 0.3 µs for 24 properties. An explicit object literal always
+ * has the same hidden class.
  */
 export function changing<T extends object>(copy: (of: T) => T): (of: T, patch: Partial<T>) => T {
   return (of, patch) => {

@@ -1,44 +1,43 @@
 /**
- * Who belongs to the cluster: both halves of a joint configuration (§6), and how one is written
- * into an entry.
+ * Cluster membership, including joint configurations (§6), and its encoding in a log entry.
  *
- * Outside a change only `members` is filled. While the cluster moves from one set to another,
- * `outgoing` holds the set that it leaves, and every decision needs a majority of each.
+ * Normally only `members` is set. During a change `outgoing` holds the old members, and every
+ * decision needs a majority of each set.
  */
 import type { ServerId } from './entry.js';
 
 export interface Member {
   readonly id: ServerId;
-  /** The random name of the data folder behind the id; empty until its server has said it. */
+  /** The random id of the server's data folder; empty until the server has reported it. */
   readonly storeId: string;
-  /** Where the other servers reach it, for example `127.0.0.1:7101`. */
+  /** The address that peers connect to, for example `127.0.0.1:7101`. */
   readonly address: string;
   /** A learner receives the log and does not vote (thesis §4.2.1). */
   readonly role: 'voter' | 'learner';
 }
 
-/** What a configuration says of changes: the one under way, and those before it. */
+/** The fields of a configuration that record current and past membership changes. */
 export interface ChangeRecord {
-  /** Whom the change under way leads to, so that any later leader ends it; empty outside one. */
+  /** Target voters of the change in progress, so that any leader can finish it; else empty. */
   readonly wanted: readonly ServerId[];
   /**
-   * Who was removed, ever. An id names one store: votes and acknowledgements of an earlier life can
-   * be mistaken for nobody else's.
+   * Every id that was ever removed. Ids are never reused, so an old server's votes and
+   * acknowledgements cannot be attributed to a new one.
    */
   readonly retired: readonly ServerId[];
-  /** The set of features that every member must know; 1 until the first change. */
+  /** The feature level that every member must support; 1 until the first change. */
   readonly level: number;
-  /** With whom the cluster was founded, which newcomers learn from here; empty until a change. */
+  /** Bootstrap fingerprint (the initial members), for joining servers; empty until a change. */
   readonly founding: string;
 }
 
 export interface Configuration extends ChangeRecord {
-  /** Index of the entry that holds it; 0 before the first. */
+  /** Index of the entry that holds this configuration; 0 if there is none. */
   readonly index: number;
   readonly members: readonly Member[];
-  /** The half that a joint configuration leaves; empty outside a change. */
+  /** The old members of a joint configuration; otherwise empty. */
   readonly outgoing: readonly Member[];
-  /** The ids of the voters of each half that is in force: what quorums are computed over. */
+  /** The voter ids of each half, from which quorums are computed. */
   readonly voters: readonly (readonly ServerId[])[];
 }
 
@@ -55,21 +54,22 @@ export function configuration(
   return { index, members, outgoing, voters, ...unchanged, ...changes };
 }
 
-/** The configuration that knows of nobody: that of a server before it was founded. */
+/** The empty configuration of a server that has not been bootstrapped. */
 export const noConfiguration = configuration(0, []);
 
-/** Every server that gets the log: all members of both halves, once each. */
+/** Returns the ids of all voters and learners of both halves, without duplicates. */
 export function serversOf(c: Configuration): readonly ServerId[] {
   return [...new Set([...c.members, ...c.outgoing].map((member) => member.id))];
 }
 
-/** What is written of a configuration: its index is that of its entry. */
+/** The serialized fields of a configuration. Its index comes from the entry. */
 export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
   Partial<ChangeRecord>;
 
 /**
- * The bytes of a configuration entry: JSON, since it is rare, small, and read by people when things
- * go wrong. Until the first change it has two fields, as the first release writes them.
+ * Encodes a configuration entry as JSON, since these entries are rare, small and useful for
+ * debugging. Before the first change only `members` and `outgoing` are written, which keeps the
+ * format of the first release.
  */
 export function encodeConfiguration(c: ConfigurationContent): Uint8Array {
   const { members, outgoing, wanted, retired, level = unchanged.level, founding } = c;

@@ -1,6 +1,4 @@
-/**
- * What a server knows: Figure 2's state, and the little that a real server needs beside it.
- */
+/** The server's context (Figure 2's state plus the extensions) and its input events. */
 import {
   type Configuration,
   decodeConfiguration,
@@ -15,9 +13,7 @@ import { Log, type LogBase, logStart } from './log.js';
 import type { Message } from './messages.js';
 import type { Settings } from './settings.js';
 
-/**
- * Everything up to `base.index`, as a snapshot that is in place, and who belonged to the cluster.
- */
+/** Metadata of a stored snapshot: the last entry it covers and the configuration at that entry. */
 export interface Snapshot {
   readonly base: LogBase;
   readonly configuration: Configuration;
@@ -25,28 +21,28 @@ export interface Snapshot {
 
 export const noSnapshot: Snapshot = { base: logStart, configuration: noConfiguration };
 
-/** How the disk is: a server whose disk is not `ok` shuns office. */
+/** Disk health. A server whose disk is not `ok` does not campaign and gives up leadership. */
 export type DiskCondition =
   | 'ok'
-  /** A write has been under way for longer than an election timeout. */
+  /** A write has been in progress for longer than an election timeout. */
   | 'stalled'
-  /** There is no room for more than term and vote. */
+  /** The disk has space only for term and vote. */
   | 'full';
 
 /**
- * How slow this server's world is, as measured lately, ms: what it may expect of an election
- * follows from it. What takes no time worth mentioning is 0.
+ * Recently measured latencies, in ms, from which election timeouts are scaled. A negligible latency
+ * is 0.
  */
 export interface Pace {
-  /** From a write until it is durable. */
+  /** Time from issuing a write until it is durable. */
   readonly syncMs: number;
-  /** How late the process comes to what is due: others on busy machines do, too. */
+  /** Event-loop lag of this process, used as an estimate for its peers too. */
   readonly pauseMs: number;
-  /** How long a process may say nothing that has much to do on a machine as crowded as this one. */
+  /** How long CPU contention like that on this host may stall a busy process. */
   readonly crowdMs: number;
-  /** From the question whether an election could be won until enough have said so. */
+  /** Time from the start of a pre-vote until a quorum granted it. */
   readonly roundTripMs: number;
-  /** Between two messages of a leader that was well. */
+  /** Longest recent gap between two messages of a healthy leader. */
   readonly silenceMs: number;
 }
 
@@ -67,44 +63,44 @@ export interface ServerContext {
   readonly votedFor: ServerId | undefined;
   readonly log: Log;
 
-  /** Volatile state on all servers. What is applied is the actor's to know. */
+  /** Volatile state on all servers. The actor tracks `lastApplied`. */
   readonly commitIndex: number;
   /** The latest configuration in the log, committed or not (§6). */
   readonly configuration: Configuration;
   readonly leaderId: ServerId | undefined;
-  /** When the leader was last heard, ms on the monotonic clock, and in which term. */
+  /** Time (ms, monotonic clock) and term of the last message from the leader. */
   readonly leaderContactMs: number;
   readonly leaderContactTerm: number;
 
-  /** Number of the latest write, and of the latest that changed term or vote. */
+  /** Numbers of the latest write, and of the latest write that changed term or vote. */
   readonly writeNumber: number;
   readonly voteNumber: number;
-  /** The own disk is known to hold the log as it is, up to there. */
+  /** The highest index up to which the current log is durable on the local disk. */
   readonly savedIndex: number;
-  /** Only writes from this one on tell more of that: the log has replaced what others held. */
+  /** The first write that may advance `savedIndex`; earlier writes predate a truncation. */
   readonly savedSince: number;
 
-  /** Who granted and who refused, in this election or pre-vote. */
+  /** The servers that granted or rejected their vote in this election or pre-vote. */
   readonly votesGranted: readonly ServerId[];
   readonly votesRefused: readonly ServerId[];
-  /** Elections that it has stood for since it heard a leader or voted for another. */
+  /** Elections started since the last contact with a leader or vote for another server. */
   readonly campaigns: number;
-  /** Since when it asks for pre-votes, ms on the monotonic clock; undefined while it does not. */
+  /** When the pre-vote phase began, in ms on the monotonic clock; undefined outside it. */
   readonly askingSinceMs: number | undefined;
-  /** Whether it has let a pre-candidate go first since it heard a leader or stood itself. */
+  /** Whether the server has deferred to a pre-candidate since its last leader or campaign. */
   readonly hasYielded: boolean;
 
   readonly leadership: Leadership | undefined;
 
-  /** The newest snapshot in place. The log may begin before it. */
+  /** The newest stored snapshot. The log may still hold entries that it covers. */
   readonly snapshot: Snapshot;
-  /** The snapshot that is being received, if one is. */
+  /** The snapshot being received, if any. */
   readonly installation: Installation | undefined;
   readonly disk: DiskCondition;
   readonly pace: Pace;
 }
 
-/** What a server starts from: what its store held. */
+/** The initial state of a server, as recovered from its store. */
 export interface ServerInput {
   readonly id: ServerId;
   readonly settings: Settings;
@@ -113,74 +109,71 @@ export interface ServerInput {
   readonly base: LogBase;
   readonly entries: readonly Entry[];
   readonly snapshot: Snapshot;
-  /** Now, ms on its monotonic clock. */
+  /** The current time, in ms on the monotonic clock. */
   readonly nowMs: number;
 }
 
-/** All that happens to a server. `atMs` is when it took it up, on its monotonic clock. */
+/** An input to the server. `atMs` is when it is processed, on the server's monotonic clock. */
 export type ServerEvent =
   | Message
   | { readonly type: 'timer.election'; readonly atMs: number }
   | { readonly type: 'timer.heartbeat'; readonly atMs: number }
-  /** The process stood still, and has not read yet what came in meanwhile. */
+  /** The process was paused, and has not yet read the messages that arrived meanwhile. */
   | { readonly type: 'heartbeatOverdue'; readonly atMs: number }
-  /** Every write up to `number` is durable; `lastIndex` is where the log ended with that write. */
+  /** All writes up to `number` are durable; `lastIndex` is the log's end after that write. */
   | {
       readonly type: 'persisted';
       readonly number: number;
       readonly lastIndex: number;
       readonly atMs: number;
     }
-  /**
-   * Clients want these appended (raft.tla ClientRequest); `wallMs` is the clock to stamp them by.
-   */
+  /** Proposals to append (raft.tla ClientRequest). `wallMs` becomes their timestamp. */
   | {
       readonly type: 'ClientRequest';
       readonly proposals: readonly Proposal[];
       readonly wallMs: number;
       readonly atMs: number;
     }
-  /** Reads, named `batch` by the actor, ask from which index on they may be answered. */
+  /** Requests a read index for the reads that the actor identifies by `batch`. */
   | { readonly type: 'ReadRequest'; readonly batch: number; readonly atMs: number }
-  /** Somebody wants another server to lead: the one named, or the one that is furthest. */
+  /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is undefined. */
   | {
       readonly type: 'TransferLeadership';
       readonly to: ServerId | undefined;
       readonly atMs: number;
     }
   /**
-   * Somebody wants others to belong to the cluster (§6). `known` has all servers, old and new, as
-   * the leader knows them; the change is refused unless the latest configuration is the one at
-   * `ifIndex`, if that is given.
+   * Starts a change to the voters `wanted` (§6). `known` describes all old and new servers. If
+   * `ifIndex` is set, the change is rejected unless the latest configuration has that index.
    */
   | {
       readonly type: 'ChangeMembers';
       readonly wanted: readonly ServerId[];
       readonly known: readonly Member[];
-      /** With whom the cluster was founded, for the record. */
+      /** The cluster's bootstrap fingerprint, stored in the new configuration. */
       readonly founding: string;
       readonly ifIndex: number | undefined;
       readonly atMs: number;
     }
-  /** A snapshot of our own is in place. */
+  /** A local snapshot has been stored. */
   | { readonly type: 'snapshotTaken'; readonly snapshot: Snapshot; readonly atMs: number }
-  /** The piece of a snapshot that ends before `offset` is put aside. */
+  /** The snapshot chunk that ends at `offset` has been written. */
   | {
       readonly type: 'chunkStored';
       readonly base: LogBase;
       readonly offset: number;
       readonly atMs: number;
     }
-  /** A snapshot was received whole, and is in place. */
+  /** A received snapshot is complete and stored. */
   | { readonly type: 'snapshotStored'; readonly snapshot: Snapshot; readonly atMs: number }
-  /** The snapshot that was being received cannot be: no room, or its bytes are wrong. */
+  /** Receiving a snapshot failed: the disk is full or the data is corrupt. */
   | { readonly type: 'snapshotFailed'; readonly base: LogBase; readonly atMs: number }
   | { readonly type: 'diskChanged'; readonly disk: DiskCondition; readonly atMs: number }
-  /** Of a long message of that server another piece has arrived. */
+  /** Another fragment of a large message from `from` has arrived. */
   | { readonly type: 'pieceArrived'; readonly from: ServerId; readonly atMs: number }
-  /** The connection on which that server speaks has ended, and there is no other. */
+  /** The last inbound connection from `from` has closed. */
   | { readonly type: 'connectionEnded'; readonly from: ServerId; readonly atMs: number }
-  /** Writes, the process or its machine have become slower, or quicker. */
+  /** New measurements of fsync latency, event-loop lag and CPU contention. */
   | {
       readonly type: 'paceMeasured';
       readonly syncMs: number;
@@ -191,13 +184,13 @@ export type ServerEvent =
 
 export type EventOf<T extends ServerEvent['type']> = Extract<ServerEvent, { type: T }>;
 
-/** What a rule answers: what changes, and what is to be done. */
+/** The result of a server rule: a context patch and the effects to perform. */
 export interface Outcome {
   readonly patch: Partial<ServerContext>;
   readonly effects: readonly Effect[];
 }
 
-/** Restart (raft.tla): term, vote and log survive, the rest begins anew. */
+/** Restart (raft.tla): term, vote and log survive; all other state is reset. */
 export function initialContext({ input }: { input: ServerInput }): ServerContext {
   const log = Log.empty(input.base).append(input.entries);
   return {
@@ -209,7 +202,7 @@ export function initialContext({ input }: { input: ServerInput }): ServerContext
     commitIndex: input.snapshot.base.index,
     configuration: latestConfiguration(log, input.snapshot),
     leaderId: undefined,
-    // Before it stopped it may have promised a leader silence, which a lease then rests on.
+    // A leader's lease may rely on this server not voting, even across a restart.
     leaderContactMs: input.settings.leaseReads ? input.nowMs : Number.NEGATIVE_INFINITY,
     leaderContactTerm: 0,
     writeNumber: 0,
@@ -230,8 +223,8 @@ export function initialContext({ input }: { input: ServerInput }): ServerContext
 }
 
 /**
- * The configuration that the log ends with (§6: "a server always uses the latest configuration in
- * its log"), or that of the snapshot before it.
+ * Returns the last configuration in the log, or else the snapshot's (§6: "a server always uses the
+ * latest configuration in its log").
  */
 export function latestConfiguration(log: Log, snapshot: Snapshot): Configuration {
   for (let index = log.lastIndex; index >= log.firstIndex; index--) {

@@ -1,6 +1,6 @@
 /**
- * Effects: what a server wants done, as data. The machine says it; the actor, or the simulator,
- * does it.
+ * Effects: the server's outputs, as plain data. The statechart returns them, and the actor or the
+ * simulator performs them.
  */
 import type { Entry, ServerId } from './entry.js';
 import type { LogBase } from './log.js';
@@ -9,7 +9,7 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 /** The two timers of a server. */
 export type TimerName = 'election' | 'heartbeat';
 
-/** Send `message` to `to`, not before the write `awaits` is durable (0: at once). */
+/** Sends `message` to `to` once write number `awaits` is durable (0: immediately). */
 export interface Send {
   readonly type: 'send';
   readonly to: ServerId;
@@ -18,25 +18,25 @@ export interface Send {
 }
 
 /**
- * Save Figure 2's persistent state: the term and vote as they are now, and `entries`, which replace
- * whatever the log held from the first one's index on. Writes have consecutive numbers and become
- * durable in that order.
+ * Saves Figure 2's persistent state: the current term and vote, and `entries`, which overwrite the
+ * log from the first entry's index. Writes are numbered consecutively and become durable in that
+ * order.
  */
 export interface Persist {
   readonly type: 'persist';
   readonly number: number;
   readonly currentTerm: number;
   readonly votedFor: ServerId | undefined;
-  /** Whether term or vote differ from the write before. */
+  /** Whether term or vote changed since the previous write. */
   readonly isVote: boolean;
-  /** If given, the log begins anew behind this entry, which a snapshot in place covers (§7). */
+  /** If set, the log is reset to start after this entry, which a stored snapshot covers (§7). */
   readonly base?: LogBase | undefined;
   readonly entries: readonly Entry[];
-  /** Where the log ends with this write. */
+  /** The last log index after this write. */
   readonly lastIndex: number;
 }
 
-/** (Re)start a timer, to fire after a time drawn between the two bounds, in ms. */
+/** Starts or restarts a timer with a random delay between `minMs` and `maxMs`. */
 export interface SetTimer {
   readonly type: 'setTimer';
   readonly timer: TimerName;
@@ -49,13 +49,13 @@ export interface ClearTimer {
   readonly timer: TimerName;
 }
 
-/** Entries up to `commitIndex` are committed: apply them in order. */
+/** Applies the committed entries up to `commitIndex`, in order. */
 export interface Apply {
   readonly type: 'apply';
   readonly commitIndex: number;
 }
 
-/** Reads of `batch` may be answered from a state that has applied `readIndex` (§8). */
+/** The reads of `batch` may be served once `readIndex` has been applied (§8). */
 export interface ConfirmReads {
   readonly type: 'confirmReads';
   readonly batch: number;
@@ -63,8 +63,8 @@ export interface ConfirmReads {
 }
 
 /**
- * Send a piece of the snapshot of `message.base`: whoever performs it fills in the bytes at
- * `message.offset`, and whether they are the last.
+ * Sends a chunk of the snapshot at `message.base`. The actor reads the bytes at `message.offset`
+ * and fills in `bytes` and `isLast`.
  */
 export interface SendChunk {
   readonly type: 'sendChunk';
@@ -73,8 +73,8 @@ export interface SendChunk {
 }
 
 /**
- * Put these bytes of a snapshot that is being received aside; at offset 0 begin anew. Answered by
- * `chunkStored`, after the last piece by `snapshotStored`, or by `snapshotFailed`.
+ * Writes a chunk of an incoming snapshot; offset 0 starts a new one. Completes with `chunkStored`,
+ * `snapshotStored` (after the last chunk) or `snapshotFailed`.
  */
 export interface StoreChunk {
   readonly type: 'storeChunk';
@@ -84,13 +84,13 @@ export interface StoreChunk {
   readonly isLast: boolean;
 }
 
-/** Replace the state machine's state by the snapshot of `base`, which is in place. */
+/** Restores the state machine from the stored snapshot at `base`. */
 export interface Restore {
   readonly type: 'restore';
   readonly base: LogBase;
 }
 
-/** The store may forget the entries up to `index`: a snapshot in place covers them (§7). */
+/** Lets the store discard the entries up to `index`, which a stored snapshot covers (§7). */
 export interface Compact {
   readonly type: 'compact';
   readonly index: number;

@@ -1,59 +1,56 @@
 /**
- * The log entry: a header that is ours, and bytes that belong to the state machine.
+ * Log entries: a header for the protocol and an opaque payload for the state machine.
  *
- * Only the header means anything to the protocol. The bytes pass unchanged from the client to the
- * log, over the wire, and into `apply`.
+ * The payload passes unchanged from the client through the log and the network to `apply`.
  */
 
-/** The name of a server, unique in its cluster: 1 to 64 characters. */
+/** A server's id, unique in its cluster: 1 to 64 characters. */
 export type ServerId = string;
 
-/**
- * What an entry asks of those who apply it. The position in this list is its code on disk and wire.
- */
+/** The kinds of log entry. A kind's index in this list is its code on disk and on the wire. */
 export const entryKinds = [
-  'command', //       for the state machine
+  'command', //       applied to the state machine
   'noOp', //          a leader's first entry: commits those of earlier terms (§5.4.2, §8)
   'configuration', // the members of the cluster (§6)
-  'openSession', //   a client's session begins, named by this entry's index (thesis §6.3)
-  'closeSession', //  a session ends
-  'tick', //          log time moves on, and nothing else
-  'newerCommand', //  for the state machine, where earlier releases would apply it otherwise
+  'openSession', //   opens a client session, whose id is this entry's index (thesis §6.3)
+  'closeSession', //  closes a client session
+  'tick', //          only advances log time
+  'newerCommand', //  a command that earlier releases would apply differently
 ] as const;
 
-/** What an entry of the log is for: a client's command, or one that the servers need themselves. */
+/** The kind of a log entry: a client command or one of the internal kinds. */
 export type EntryKind = (typeof entryKinds)[number];
 
-/** What a client asks to have appended; the leader adds index, term and stamp. */
+/** An entry before it is appended. The leader adds index, term and timestamp. */
 export interface Proposal {
   readonly kind: EntryKind;
   /** Index of the session's openSession entry; 0 for none. */
   readonly sessionId: number;
-  /** Number of the request within its session; without one it means nothing to the log. */
+  /** The request's sequence number in its session. Ignored if there is no session. */
   readonly sequence: number;
   /**
-   * Lowest sequence whose answer the client still waits for: the answers below it may be forgotten.
+   * The lowest sequence whose result the client still awaits. Cached results below it may be
+   * discarded.
    */
   readonly firstUnacknowledged: number;
   readonly bytes: Uint8Array;
 }
 
-/** One slot of the replicated log (Figure 2, `log[]`). Never changed once made. */
+/** An immutable entry of the replicated log (Figure 2, `log[]`). */
 export interface Entry extends Proposal {
   /** Position in the log, from 1. */
   readonly index: number;
-  /** Term in which a leader received it. */
+  /** The term of the leader that appended the entry. */
   readonly term: number;
   /**
-   * Log time in ms: the leader's wall clock when it received it, or the stamp before if that is
-   * later.
+   * Log time in ms: the leader's wall clock at append, but never less than the previous entry's.
    */
   readonly stampMs: number;
 }
 
 const none = new Uint8Array(0);
 
-/** A proposal of a kind that carries neither session nor bytes, or only bytes. */
+/** Creates a proposal that belongs to no session. */
 export function proposal(kind: EntryKind, bytes: Uint8Array = none): Proposal {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }

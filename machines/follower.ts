@@ -1,4 +1,4 @@
-/** The follower: answers candidates and leaders, and issues nothing of its own (§5.2). */
+/** The follower role: responds to candidates and leaders, and sends no requests (§5.2). */
 import { raft, updateTerm } from './raft.js';
 
 export const follower = raft.createStateConfig({
@@ -6,41 +6,41 @@ export const follower = raft.createStateConfig({
   on: {
     'timer.election': [
       { guard: 'mayCampaign', target: 'preCandidate' },
-      { actions: 'restartElectionTimer' }, //                 a learner waits on (thesis §4.2.1)
+      { actions: 'restartElectionTimer' }, //                 cannot campaign (thesis §4.2.1)
     ],
     AppendEntriesRequest: [
       updateTerm,
       { guard: 'isStale', actions: 'rejectAppend' }, //       (Figure 2, AppendEntries 1)
-      { guard: 'hasNoRoom', actions: 'hearLeaderOnly' }, //   heard, and not answered
-      { guard: 'logOk', actions: 'acceptEntries' }, //        (3 to 5; answered once durable)
+      { guard: 'hasNoRoom', actions: 'hearLeaderOnly' }, //   disk full: no response
+      { guard: 'logOk', actions: 'acceptEntries' }, //        (3 to 5; responds once durable)
       { actions: 'askForEarlierEntries' }, //                 (2, with the conflicting term, §5.3)
     ],
     RequestVoteRequest: [
-      { guard: 'isDisturbing', actions: 'ignore' }, //        a live leader's time (thesis §4.2.3)
+      { guard: 'isDisturbing', actions: 'ignore' }, //        the leader is alive (thesis §4.2.3)
       updateTerm,
       { guard: 'mayGrantVote', actions: 'grantVote' }, //     (RequestVote 2, §5.4.1; once durable)
       { actions: 'refuseVote' }, //                           (RequestVote 1)
     ],
     PreVoteRequest: [
       { guard: 'hearsFromLeader', actions: 'refusePreVote' }, // (thesis §9.6)
-      { guard: 'mayGrantPreVote', actions: 'grantPreVote' }, //  it would vote so; nothing is kept
+      { guard: 'mayGrantPreVote', actions: 'grantPreVote' }, // term and vote stay unchanged
       { actions: 'refusePreVote' },
     ],
     InstallSnapshotRequest: [
       updateTerm,
       { guard: 'isStale', actions: 'rejectSnapshot' }, //     (Figure 13, 1)
-      { guard: 'isCovered', actions: 'acknowledgeSnapshot' }, // we have what it has
-      { guard: 'isWantedChunk', actions: 'takeChunk' }, //    (2 to 4; answered once put aside)
-      { actions: 'askForChunk' }, //                          lost, doubled or overtaken
+      { guard: 'isCovered', actions: 'acknowledgeSnapshot' }, // already committed here
+      { guard: 'isWantedChunk', actions: 'takeChunk' }, //    (2 to 4; responds once written)
+      { actions: 'askForChunk' }, //                          lost, duplicated or reordered
     ],
     TimeoutNowRequest: [
       updateTerm,
       { guard: 'isStale', actions: 'ignore' },
-      { guard: 'mayCampaign', target: 'candidate' }, //       no pre-vote: the leader wants it
+      { guard: 'mayCampaign', target: 'candidate' }, //       leadership transfer skips pre-vote
     ],
-    pieceArrived: { guard: 'isOfLeader', actions: 'waitOn' }, // it lives, and is still speaking
-    connectionEnded: { guard: 'isOfLeader', actions: 'waitNoLonger' }, // it is gone, not busy
-    RequestVoteResponse: [updateTerm], //                     to an election that is over
+    pieceArrived: { guard: 'isOfLeader', actions: 'waitOn' }, // counts as a heartbeat
+    connectionEnded: { guard: 'isOfLeader', actions: 'waitNoLonger' }, // the leader is down
+    RequestVoteResponse: [updateTerm], //                     late response to a past election
     PreVoteResponse: [updateTerm],
     AppendEntriesResponse: [updateTerm],
     InstallSnapshotResponse: [updateTerm],

@@ -1,13 +1,13 @@
 /**
- * Why a server did what it did: every guard that was asked, what it was asked about, and what it
- * said. Off unless asked for: it makes another machine, whose guards are the same and report.
+ * Optional tracing of guard evaluations, to explain why a server took a transition. It wraps the
+ * guards in a copy of the machine, so it costs nothing when unused.
  */
 import type { ServerContext, ServerEvent } from './context.js';
 import type { server } from './server.js';
 import { implementationsOf } from './xstateInternals.js';
 
 export interface GuardOutcome {
-  /** As on the diagrams, such as `mayGrantVote`. */
+  /** The guard's name as shown in the diagrams, such as `mayGrantVote`. */
   readonly guard: string;
   readonly holds: boolean;
   readonly context: ServerContext;
@@ -21,7 +21,7 @@ interface GuardArguments {
 
 type Guard = (args: GuardArguments, params: unknown) => boolean;
 
-/** The machine, with guards that report each answer before it is used. */
+/** Returns a copy of the machine that reports the result of every guard evaluation. */
 export function withGuardOutcomes(
   machine: typeof server,
   report: (outcome: GuardOutcome) => void,

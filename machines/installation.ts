@@ -1,13 +1,13 @@
 /**
- * The receiving end of InstallSnapshot (§7, Figure 13), as a statechart of its own: pieces come one
- * after another, whatever the network does to them; the last one makes a snapshot, or the whole
- * begins anew.
+ * The receiving side of InstallSnapshot (§7, Figure 13). Chunks are accepted strictly in order,
+ * despite loss, duplication and reordering.
  *
- * One piece at a time is put aside. Until that is done nothing else fits, and nothing is answered;
- * then a duplicate or a piece out of order is answered by what is wanted next. A newer leader, or a
- * newer snapshot of the same one, begins anew with its first piece; an older one never does. The
- * server keeps an installation as plain data in its context and steps it by the functions below;
- * `installationMachine` is the same functions as a chart.
+ * One chunk is written at a time. During the write, other chunks of that snapshot are dropped.
+ * Afterwards, a duplicate or out-of-order chunk gets a response with the expected offset. The first
+ * chunk from a newer leader, or of a newer snapshot, restarts the installation.
+ *
+ * The server keeps an `Installation` as plain data in its context and updates it with the functions
+ * below. `installationMachine` presents the same functions as a statechart.
  */
 import { assign, setup } from 'xstate';
 import type { ServerId } from './entry.js';
@@ -15,24 +15,24 @@ import type { LogBase } from './log.js';
 import type { InstallSnapshotRequest } from './messages.js';
 
 export interface Installation {
-  /** Whose snapshot it is: a leader, and its term. */
+  /** The leader that sends the snapshot, and its term. */
   readonly leaderId: ServerId;
   readonly term: number;
-  /** The last entry that it covers. */
+  /** The last entry that the snapshot covers. */
   readonly base: LogBase;
-  readonly state: /** The piece before `offset` is on its way to the disk. */
+  readonly state: /** The chunk that ends at `offset` is being written. */
     | 'storing'
-    /** The piece at `offset` is wanted. */
+    /** The chunk at `offset` is expected next. */
     | 'waiting'
-    /** All pieces are there; they are being put in place. */
+    /** All chunks have arrived, and the snapshot is being finalized. */
     | 'completing';
-  /** So many bytes were taken. */
+  /** Number of bytes accepted so far. */
   readonly offset: number;
 }
 
 type Chunk = Pick<InstallSnapshotRequest, 'from' | 'term' | 'base' | 'offset' | 'bytes' | 'isLast'>;
 
-/** Whether this piece fits: the next one, or the first of a snapshot that counts for more. */
+/** Whether to accept a chunk: it is the next one, or the first of a newer snapshot. */
 export function isWanted(installation: Installation | undefined, chunk: Chunk): boolean {
   if (installation === undefined || isNewer(installation, chunk)) return chunk.offset === 0;
   if (!isSame(installation, chunk)) return false;
@@ -40,8 +40,8 @@ export function isWanted(installation: Installation | undefined, chunk: Chunk): 
 }
 
 /**
- * Where the sender of this piece is to go on: the beginning, if we have nothing of it; undefined
- * while the disk has yet to say so.
+ * Returns the offset at which the sender should continue: 0 for an unknown snapshot, and undefined
+ * while a write is in progress.
  */
 export function wantedOffset(
   installation: Installation | undefined,
@@ -51,13 +51,13 @@ export function wantedOffset(
   return installation.state === 'waiting' ? installation.offset : undefined;
 }
 
-/** A piece that fits is taken, and goes to the disk. */
+/** Returns the state after accepting a chunk, which is then being written. */
 export function chunkTaken({ from, term, base, offset, bytes, isLast }: Chunk): Installation {
   const state = isLast ? 'completing' : 'storing';
   return { leaderId: from, term, base, state, offset: offset + bytes.length };
 }
 
-/** Whether `base` and `offset` are what is on its way to the disk. */
+/** Whether the chunk being written is the one identified by `base` and `offset`. */
 export function isStoring(
   installation: Installation | undefined,
   base: LogBase,
@@ -70,7 +70,7 @@ export function isStoring(
   );
 }
 
-/** Whether what is at the disk is the snapshot of `base`. */
+/** Whether the snapshot at `base` is being written or finalized. */
 export function isAtDisk(
   installation: Installation | undefined,
   base: LogBase,
@@ -79,7 +79,7 @@ export function isAtDisk(
   return installation.base.index === base.index && installation.base.term === base.term;
 }
 
-/** The piece is put aside: the next one may come. */
+/** Returns the state after a chunk has been written: waiting for the next one. */
 export function chunkStored(installation: Installation): Installation {
   return { ...installation, state: 'waiting' };
 }
@@ -128,7 +128,7 @@ const chunk = [
   { guard: 'isWanted', target: 'storing', actions: 'chunkTaken' },
 ] as const;
 
-/** A snapshot on its way in: the functions above, as a chart. */
+/** Snapshot installation as a statechart over the functions above. */
 export const installationMachine = installationSetup.createMachine({
   id: 'installation',
   initial: 'idle',
@@ -137,7 +137,7 @@ export const installationMachine = installationSetup.createMachine({
     idle: { on: { chunk } },
     storing: {
       on: {
-        chunk, //                                    only of a newer leader or snapshot
+        chunk, // only from a newer leader or snapshot
         chunkStored: { guard: 'isStoring', target: 'waiting', actions: 'chunkStored' },
         snapshotFailed: { target: 'idle', actions: 'forget' },
       },
@@ -145,7 +145,7 @@ export const installationMachine = installationSetup.createMachine({
     waiting: { on: { chunk } },
     completing: {
       on: {
-        chunk, //                                    only of a newer leader or snapshot
+        chunk, // only from a newer leader or snapshot
         snapshotStored: { target: 'idle', actions: 'forget' },
         snapshotFailed: { target: 'idle', actions: 'forget' },
       },

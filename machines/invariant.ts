@@ -1,10 +1,10 @@
 /**
- * What must hold, by its name. A broken invariant is a bug in this project, never in what a user
- * did; the server that meets one stops, because going on could only spread the damage.
+ * Named runtime assertions. A violation indicates a bug or lost durable state. The server stops,
+ * because continuing could spread the damage.
  */
 
 /**
- * A law of the protocol that did not hold. `law` is its name as in the paper (Figure 3) or in
+ * A violated protocol invariant. `law` is the invariant's name in the paper (Figure 3) or in
  * `properties/`.
  */
 export class InvariantBroken extends Error {
@@ -16,7 +16,7 @@ export class InvariantBroken extends Error {
   }
 }
 
-/** Throws {@link InvariantBroken} unless `held`. */
+/** Throws {@link InvariantBroken} unless `condition` is true. */
 export function invariant(held: boolean, law: string, detail = ''): asserts held {
   if (!held) throw new InvariantBroken(law, detail);
 }

@@ -1,10 +1,7 @@
-/**
- * The leader: the one server of a term that appends, and that decides what is committed (§5.3,
- * §5.4).
- */
+/** The leader role: appends entries, replicates them and advances the commit index (§5.3, §5.4). */
 import { dropStale, raft, updateTerm } from './raft.js';
 
-/** No quorum answers: others may have elected another leader by now (thesis §6.2). */
+/** Check quorum: without responses from a quorum, another leader may exist (thesis §6.2). */
 const loseOffice = {
   guard: 'hasLostQuorum',
   target: '#raft.follower',
@@ -24,7 +21,7 @@ export const leader = raft.createStateConfig({
         'timer.heartbeat': [
           loseOffice,
           {
-            guard: 'shouldHandOver', //                       its disk does not serve, or it left
+            guard: 'shouldHandOver', //                       disk unhealthy, or server removed
             target: 'transferring',
             actions: 'sendHeartbeats',
           },
@@ -36,7 +33,7 @@ export const leader = raft.createStateConfig({
       entry: 'startTransfer', //                              (thesis §3.10)
       exit: 'endTransfer',
       on: {
-        ClientRequest: { actions: 'ignore' }, //              nobody asks: it would never end
+        ClientRequest: { actions: 'ignore' }, //              so that the target can catch up
         'timer.heartbeat': [
           loseOffice,
           { guard: 'isTransferOverdue', target: 'serving', actions: 'sendHeartbeats' },
@@ -51,7 +48,7 @@ export const leader = raft.createStateConfig({
       { actions: 'startReadRound' }, //                       (§8, thesis §6.4)
     ],
     'timer.heartbeat': [loseOffice, { actions: 'sendHeartbeats' }],
-    heartbeatOverdue: { actions: 'showLife' }, //             who answered it is yet to be read
+    heartbeatOverdue: { actions: 'showLife' }, //             responses are still unread
     persisted: { guard: 'isOfThisTerm', actions: 'recordOwnMatch' },
     AppendEntriesResponse: [
       updateTerm,
@@ -62,13 +59,13 @@ export const leader = raft.createStateConfig({
     InstallSnapshotResponse: [
       updateTerm,
       dropStale,
-      { guard: 'isInstalled', actions: 'recordInstall' }, //  entries follow
+      { guard: 'isInstalled', actions: 'recordInstall' }, //  resume with AppendEntries
       { actions: 'sendNextChunk' }, //                        (§7)
     ],
     AppendEntriesRequest: [updateTerm, { actions: 'rejectAppend' }],
     InstallSnapshotRequest: [updateTerm, { actions: 'rejectSnapshot' }],
     RequestVoteRequest: [
-      { guard: 'isDisturbingQuorum', actions: 'ignore' }, //  a quorum answers it (thesis §4.2.3)
+      { guard: 'isDisturbingQuorum', actions: 'ignore' }, //  still has a quorum (thesis §4.2.3)
       updateTerm,
       { actions: 'refuseVote' },
     ],
@@ -77,9 +74,9 @@ export const leader = raft.createStateConfig({
       { guard: 'mayGrantPreVote', actions: 'grantPreVote' },
       { actions: 'refusePreVote' },
     ],
-    RequestVoteResponse: [updateTerm, { actions: 'ignore' }], // a vote that was not needed any more
+    RequestVoteResponse: [updateTerm, { actions: 'ignore' }], // the election is already won
     PreVoteResponse: [updateTerm, { actions: 'ignore' }],
     TimeoutNowRequest: [updateTerm, { actions: 'ignore' }],
-    snapshotStored: { actions: 'ignore' }, //                 it leads: it has all that is committed
+    snapshotStored: { actions: 'ignore' }, //                 a leader has all committed entries
   },
 });

@@ -1,48 +1,48 @@
-/** What a leader knows besides what every server does: of its term, and of its followers. */
+/** The leader's volatile state for one term, including the progress of each follower. */
 import { changing } from './changing.js';
 import type { ServerId } from './entry.js';
 import type { Progress } from './progress.js';
 
-/** Reads that wait for a quorum to confirm the leader (thesis §6.4). */
+/** A batch of reads that waits for a quorum to confirm leadership (thesis §6.4). */
 export interface PendingReads {
-  /** The actor's name for them. */
+  /** The id that the actor gave the batch. */
   readonly batch: number;
-  /** Confirmed by the answers to this round, or to a later one. */
+  /** The heartbeat round that a quorum must acknowledge; later rounds count too. */
   readonly round: number;
   readonly readIndex: number;
 }
 
-/** Figure 2's volatile state on leaders, begun anew with every election won. */
+/** Figure 2's volatile state on leaders, reinitialized after each election. */
 export interface Leadership {
-  /** Index of this term's no-op: nothing is committed or read before it is (§5.4.2, §8). */
+  /** Index of this term's no-op. Commits and reads wait for it to commit (§5.4.2, §8). */
   readonly noOpIndex: number;
   /** Number of the write that holds the no-op. */
   readonly noOpWrite: number;
-  /** Last index that this server's own disk is known to hold: its own `matchIndex`. */
+  /** The last index durable on the leader's disk: the leader's own `matchIndex`. */
   readonly durableIndex: number;
-  /** `nextIndex` and `matchIndex` of each other server, and what else is known of it. */
+  /** Replication progress of every other server, including `nextIndex` and `matchIndex`. */
   readonly progress: Readonly<Record<ServerId, Progress>>;
-  /** Number of the latest round of confirming leadership. */
+  /** Number of the latest heartbeat round that confirms leadership for reads. */
   readonly round: number;
   readonly reads: readonly PendingReads[];
-  /** When heartbeats were sent last, ms on the monotonic clock. */
+  /** When heartbeats were last sent, in ms on the monotonic clock. */
   readonly beatMs: number;
-  /** Whether the next heartbeat was pulled forward to tell of a new commit index. */
+  /** Whether the next heartbeat is scheduled early to announce a new commit index. */
   readonly isNoticeDue: boolean;
-  /** The followers that get entries only many at a time, where it is `thrifty`. */
+  /** The followers whose entries are deferred and batched in `thrifty` mode. */
   readonly spared: readonly ServerId[];
-  /** Whom it hands over to, while it does (thesis §3.10). */
+  /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;
-  /** Somebody was told to stand for election at once: leases hold no more in this term. */
+  /** Whether TimeoutNow was sent in this term, which invalidates leases. */
   readonly hasToldTimeoutNow: boolean;
 }
 
-/** Leadership on its way to another server. */
+/** A leadership transfer in progress. */
 export interface Transfer {
   readonly to: ServerId;
-  /** Since when, ms on the monotonic clock. */
+  /** When the transfer began, in ms on the monotonic clock. */
   readonly sinceMs: number;
-  /** Whether it has everything, and was told to stand for election. */
+  /** Whether the target has caught up and was sent TimeoutNow. */
   readonly isTold: boolean;
 }
 
@@ -60,7 +60,7 @@ export const changedLeadership = changing<Leadership>((leadership) => ({
   hasToldTimeoutNow: leadership.hasToldTimeoutNow,
 }));
 
-/** What is known of all followers, with news of one. */
+/** Returns a copy of the progress map with one follower's entry replaced. */
 export function progressWith(
   progress: Leadership['progress'],
   of: ServerId,

@@ -1,10 +1,9 @@
 /**
- * The replicated log in memory: an immutable list of entries, kept in shared chunks.
+ * The in-memory log: an immutable list of entries, stored in structurally shared chunks.
  *
- * A `Log` is a value. `append` and `truncate` answer another log; the old one stays as it was, at
- * no cost, which is what lets a simulator look back and a checker compare. An append writes in
- * place where nobody could see it (behind the true end of the last chunk), and copies that one
- * chunk otherwise.
+ * `append` and `truncate` return a new `Log` and leave the old one intact, so the simulator and the
+ * checkers can keep past versions cheaply. An append at the true end of the last chunk writes in
+ * place, where no older version can see it. Any other append first copies that chunk.
  */
 import type { Entry } from './entry.js';
 import { invariant } from './invariant.js';
@@ -12,8 +11,8 @@ import { invariant } from './invariant.js';
 const chunkLength = 256;
 
 /**
- * Where a log begins: the entry before its first, which a snapshot covers (`lastIncludedIndex`,
- * `lastIncludedTerm`, §7); 0 throughout at the very beginning.
+ * The entry just before a log's first entry, which a snapshot covers (`lastIncludedIndex`,
+ * `lastIncludedTerm`, §7). All fields are 0 for a log that was never compacted.
  */
 export interface LogBase {
   readonly index: number;
@@ -46,7 +45,7 @@ export class Log {
     this.#origin = origin;
   }
 
-  /** A log that holds nothing after `base`. */
+  /** Returns an empty log that starts after `base`. */
   static empty(base: LogBase = logStart): Log {
     return new Log(base, base.index, base.term, [], base.index + 1);
   }
@@ -59,29 +58,27 @@ export class Log {
     return this.lastIndex - this.base.index;
   }
 
-  /** The entry at `index`, or undefined where the log holds none. */
+  /** Returns the entry at `index`, or undefined if it is out of range. */
   entryAt(index: number): Entry | undefined {
     if (index <= this.base.index || index > this.lastIndex) return undefined;
     const position = index - this.#origin;
     return this.#chunks[Math.floor(position / chunkLength)]![position % chunkLength];
   }
 
-  /**
-   * The term of the entry at `index`, also just before the first; undefined where it is not known.
-   */
+  /** Returns the term of the entry at `index`, which may be the base; undefined if out of range. */
   termAt(index: number): number | undefined {
     if (index === this.lastIndex) return this.lastTerm;
     return index === this.base.index ? this.base.term : this.entryAt(index)?.term;
   }
 
-  /** Log time at the end, ms. */
+  /** Log time of the last entry, in ms. */
   get lastStampMs(): number {
     return this.entryAt(this.lastIndex)?.stampMs ?? this.base.stampMs;
   }
 
   /**
-   * Entries from `from` on, or from the first that there is: at most `count`, and at most `bytes`
-   * of them unless the first alone is larger.
+   * Returns up to `count` entries starting at `from`, or at `firstIndex` if that is later. Their
+   * total size is at most `bytes`, unless the first entry alone is larger.
    */
   slice(from: number, count: number, bytes = Number.POSITIVE_INFINITY): readonly Entry[] {
     const entries: Entry[] = [];
@@ -97,7 +94,7 @@ export class Log {
     return entries;
   }
 
-  /** How many bytes the entries from `from` on hold. */
+  /** Returns the total payload size of the entries from index `from` to the end. */
   bytesFrom(from: number): number {
     let bytes = 0;
     for (let index = Math.max(from, this.firstIndex); index <= this.lastIndex; index++) {
@@ -106,7 +103,7 @@ export class Log {
     return bytes;
   }
 
-  /** This log with `entries` behind its end. Their indexes must follow on. */
+  /** Returns a log with `entries` appended. Their indexes must be contiguous with this log. */
   append(entries: readonly Entry[]): Log {
     if (entries.length === 0) return this;
     invariant(entries[0]!.index === this.lastIndex + 1, 'Log Matching', 'an append leaves a gap');
@@ -121,14 +118,14 @@ export class Log {
     return new Log(this.base, last.index, last.term, chunks, this.#origin);
   }
 
-  /** This log without the entry at `index` and all that follow it (Figure 2, AppendEntries 3). */
+  /** Returns a log without the entries from `index` on (Figure 2, AppendEntries 3). */
   truncate(index: number): Log {
     if (index > this.lastIndex) return this;
     invariant(index > this.base.index, 'Log Matching', 'a truncation reaches into the snapshot');
     return new Log(this.base, index - 1, this.termAt(index - 1)!, this.#chunks, this.#origin);
   }
 
-  /** This log without the entries up to `index`, which becomes its base (§7). */
+  /** Returns a log without the entries up to `index`, which becomes the new base (§7). */
   compact(index: number): Log {
     if (index <= this.base.index) return this;
     const last = this.entryAt(index);
@@ -141,7 +138,7 @@ export class Log {
   }
 
   /**
-   * First index from which every entry up to `index` has the term of `index` (§5.3, conflicting
+   * Returns the first index of the term that the entry at `index` belongs to (§5.3, conflicting
    * term).
    */
   firstIndexOfTermAt(index: number): number {
@@ -152,8 +149,8 @@ export class Log {
   }
 
   /**
-   * Last index at or before `index` whose term is at most `term`: where two logs may still agree
-   * (§5.3).
+   * Returns the last index at or before `index` whose term is at most `term`: the last point where
+   * two logs may match (§5.3).
    */
   lastIndexUpToTerm(index: number, term: number): number {
     let last = Math.min(index, this.lastIndex);
@@ -166,8 +163,8 @@ export class Log {
   }
 
   /**
-   * The chunks, if this log ends where they end; else a copy of the list and of the last chunk up
-   * to our end.
+   * Returns chunks that are safe to append to: the shared ones if this log ends where they end,
+   * otherwise a copy of the list with the last chunk cut to this log's end.
    */
   #writableChunks(): Entry[][] {
     const length = this.lastIndex + 1 - this.#origin;

@@ -1,21 +1,20 @@
 /**
- * The messages between servers: the RPCs of Figure 2, each as a request and a response that cross
- * independently, as in raft.tla. Every name is the paper's; what the paper does not have says why
- * it is there.
+ * Messages between servers: the RPCs of Figure 2, each split into an independent request and
+ * response, as in raft.tla. Fields use the paper's names; additional fields are documented.
  */
 import type { Entry, ServerId } from './entry.js';
 import type { LogBase } from './log.js';
 
 interface Envelope {
   readonly from: ServerId;
-  /** When the receiver took it up, ms on its monotonic clock; set at delivery, never sent. */
+  /** When the receiver processes it, in ms on its monotonic clock. Set on delivery, not sent. */
   atMs: number;
 }
 
-/** Asks whether an election could be won, and changes nobody's term (thesis §9.6). */
+/** Asks whether the sender could win an election, without changing any term (thesis §9.6). */
 export interface PreVoteRequest extends Envelope {
   readonly type: 'PreVoteRequest';
-  /** The term that the sender would campaign in: its own and one. */
+  /** The term that the sender would campaign in: its current term plus one. */
   readonly term: number;
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
@@ -25,7 +24,7 @@ export interface PreVoteResponse extends Envelope {
   readonly type: 'PreVoteResponse';
   /** The responder's own term. */
   readonly term: number;
-  /** The term that was asked for. */
+  /** The term in the request. */
   readonly forTerm: number;
   readonly voteGranted: boolean;
 }
@@ -35,7 +34,7 @@ export interface RequestVoteRequest extends Envelope {
   readonly term: number;
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
-  /** The leader itself asked for this election: stickiness does not apply (thesis §4.2.3). */
+  /** The election is a leadership transfer, so stickiness does not apply (thesis §4.2.3). */
   readonly isTransfer: boolean;
 }
 
@@ -52,11 +51,9 @@ export interface AppendEntriesRequest extends Envelope {
   readonly prevLogTerm: number;
   readonly entries: readonly Entry[];
   readonly leaderCommit: number;
-  /**
-   * Number of the leader's latest round of confirming its leadership for reads (§8, thesis §6.4).
-   */
+  /** The leader's latest heartbeat round, which confirms leadership for reads (§8, thesis §6.4). */
   readonly round: number;
-  /** When it was sent, whole ms on the leader's monotonic clock: leases begin then. */
+  /** Send time, in whole ms on the leader's monotonic clock. Leases are measured from it. */
   readonly sentMs: number;
 }
 
@@ -65,31 +62,31 @@ export interface AppendEntriesResponse extends Envelope {
   readonly term: number;
   readonly success: boolean;
   /**
-   * On success: the last index known to be the leader's, durable here. Else: the refused
-   * `prevLogIndex`.
+   * On success: the last index that matches the leader's log and is durable on the follower. On
+   * rejection: the rejected `prevLogIndex`.
    */
   readonly matchIndex: number;
-  /** On refusal: the term at that place, 0 if the log is too short (§5.3). */
+  /** On rejection: the follower's term at `prevLogIndex`, or 0 if its log is shorter (§5.3). */
   readonly conflictTerm: number;
-  /** On refusal: the first index of that term, or where the log ends plus one. */
+  /** On rejection: the first index of `conflictTerm`, or the follower's last index plus one. */
   readonly conflictIndex: number;
-  /** The round of the request that this answers, and when that was sent. */
+  /** `round` and `sentMs` are echoed from the request. */
   readonly round: number;
   readonly sentMs: number;
-  /** Index of the configuration under which the responder sees itself as a member. */
+  /** Index of the responder's latest configuration. */
   readonly configurationIndex: number;
 }
 
-/** A piece of a snapshot, for a follower that is behind the leader's log (§7, Figure 13). */
+/** A snapshot chunk, for a follower that needs compacted entries (§7, Figure 13). */
 export interface InstallSnapshotRequest extends Envelope {
   readonly type: 'InstallSnapshotRequest';
   readonly term: number;
   /** The last entry that the snapshot covers: `lastIncludedIndex` and `lastIncludedTerm`. */
   readonly base: LogBase;
-  /** Where in the snapshot the bytes stand. */
+  /** Byte offset of this chunk in the snapshot. */
   readonly offset: number;
   readonly bytes: Uint8Array;
-  /** Whether they are its last (`done`). */
+  /** Whether this is the last chunk (`done` in the paper). */
   readonly isLast: boolean;
   readonly sentMs: number;
 }
@@ -97,22 +94,22 @@ export interface InstallSnapshotRequest extends Envelope {
 export interface InstallSnapshotResponse extends Envelope {
   readonly type: 'InstallSnapshotResponse';
   readonly term: number;
-  /** Which snapshot this is about: its last included index. */
+  /** Identifies the snapshot by its last included index. */
   readonly baseIndex: number;
-  /** The bytes from here on are wanted next. */
+  /** The byte offset that the follower expects next. */
   readonly offset: number;
-  /** Everything up to `baseIndex` is durable here, by this snapshot or without it. */
+  /** Whether the follower durably holds everything up to `baseIndex`, in a snapshot or its log. */
   readonly isInstalled: boolean;
   readonly sentMs: number;
 }
 
-/** The leader wants the receiver to take over, at once (thesis §3.10). */
+/** Leadership transfer: makes the receiver start an election immediately (thesis §3.10). */
 export interface TimeoutNowRequest extends Envelope {
   readonly type: 'TimeoutNowRequest';
   readonly term: number;
 }
 
-/** What servers say to each other: the RPCs of Figures 2 and 13, pre-vote and hand-over. */
+/** Any message between servers: the RPCs of Figures 2 and 13, PreVote and TimeoutNow. */
 export type Message =
   | PreVoteRequest
   | PreVoteResponse

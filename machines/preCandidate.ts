@@ -1,6 +1,6 @@
 /**
- * The pre-candidate: asks whether an election could be won, and disturbs nobody by it (thesis
- * §9.6).
+ * The pre-candidate role: checks whether it could win an election before it increments its term
+ * (thesis §9.6).
  */
 import { dropStale, raft, updateTerm } from './raft.js';
 
@@ -9,7 +9,7 @@ export const preCandidate = raft.createStateConfig({
   always: { guard: 'hasMajority', target: 'candidate' },
   on: {
     'timer.election': [
-      { guard: 'mayCampaign', target: 'preCandidate', reenter: true }, // too few answered
+      { guard: 'mayCampaign', target: 'preCandidate', reenter: true }, // no quorum: retry
       { target: 'follower' },
     ],
     PreVoteResponse: [
@@ -20,7 +20,7 @@ export const preCandidate = raft.createStateConfig({
     AppendEntriesRequest: [
       updateTerm,
       { guard: 'isStale', actions: 'rejectAppend' },
-      { target: 'follower', actions: 'readAgain' }, //        there is a leader after all
+      { target: 'follower', actions: 'readAgain' }, //        a leader exists
     ],
     InstallSnapshotRequest: [
       updateTerm,
@@ -33,12 +33,12 @@ export const preCandidate = raft.createStateConfig({
       { actions: 'refuseVote' },
     ],
     PreVoteRequest: [
-      { guard: 'mayGrantPreVote', actions: 'grantPreVote' }, // any number may be encouraged
+      { guard: 'mayGrantPreVote', actions: 'grantPreVote' }, // not limited to one per term
       { actions: 'refusePreVote' },
     ],
     RequestVoteResponse: [updateTerm, dropStale],
     AppendEntriesResponse: [updateTerm, dropStale],
     InstallSnapshotResponse: [updateTerm, dropStale],
-    TimeoutNowRequest: [updateTerm, { actions: 'ignore' }], // the leader will say it again
+    TimeoutNowRequest: [updateTerm, { actions: 'ignore' }], // the leader will resend it
   },
 });

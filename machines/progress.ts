@@ -1,54 +1,55 @@
 /**
- * What a leader knows of one follower, and how fast it may send to it: a statechart of its own.
+ * The leader's replication progress and flow control for one follower.
  *
- * Figure 2 has `nextIndex` and `matchIndex`; a leader that sends ahead of the answers needs to know
- * besides whether the two logs have been seen to meet. While *probing* they have not: one message
- * at a time, until one fits. While *replicating* they have, and messages follow one another without
- * waiting, within a window. While *snapshotting* the follower needs entries that the leader's log
- * does not have any more, and gets a snapshot, piece by piece (§7). The leader keeps these as plain
- * data and steps them by the functions below; `progressMachine` is the same functions as a chart.
+ * Pipelining needs a state in addition to Figure 2's `nextIndex` and `matchIndex`. In *probing*,
+ * the point where the logs match is unknown, so one message is sent at a time. In *replicating*,
+ * messages are pipelined within a window. In *snapshotting*, the follower needs compacted entries
+ * and receives a snapshot in chunks (§7).
+ *
+ * The leader keeps `Progress` as plain data and updates it with the functions below.
+ * `progressMachine` presents the same functions as a statechart.
  */
 import { assign, setup } from 'xstate';
 import { changing } from './changing.js';
 import type { LogBase } from './log.js';
 import type { Settings } from './settings.js';
 
-/** An AppendEntries under way. */
+/** An unacknowledged AppendEntries request. */
 interface InFlight {
   readonly lastIndex: number;
   readonly bytes: number;
 }
 
-/** A snapshot under way. */
+/** A snapshot being sent. */
 interface Installing {
-  /** The last entry that it covers. */
+  /** The last entry that the snapshot covers. */
   readonly base: LogBase;
-  /** Where the piece begins that is under way, */
+  /** Offset of the chunk in flight. */
   readonly offset: number;
-  /** and when it was sent, ms on the leader's monotonic clock. */
+  /** When that chunk was sent, in ms on the leader's monotonic clock. */
   readonly sentMs: number;
 }
 
 export interface Progress {
   readonly state: 'probing' | 'replicating' | 'snapshotting';
-  /** Last index known to be the same as the leader's, and durable there (Figure 2). */
+  /** The last index known to match the leader's log and be durable on the follower (Figure 2). */
   readonly matchIndex: number;
   /** Next index to send (Figure 2). */
   readonly nextIndex: number;
-  /** Probing: whether the one probe is under way. */
+  /** While probing: whether the probe is in flight. */
   readonly isProbed: boolean;
-  /** Replicating: what is under way, oldest first. */
+  /** While replicating: the unacknowledged requests, oldest first. */
   readonly inFlight: readonly InFlight[];
   readonly bytesInFlight: number;
-  /** When `matchIndex` or what is under way last moved on, ms on the leader's monotonic clock. */
+  /** When `matchIndex` last advanced or an empty window was first used; ms, monotonic clock. */
   readonly movedMs: number;
-  /** Snapshotting: the snapshot. */
+  /** While snapshotting: the snapshot being sent. */
   readonly installing: Installing | undefined;
-  /** The latest round that it answered in this term (thesis §6.4). */
+  /** The latest heartbeat round that the follower acknowledged in this term (thesis §6.4). */
   readonly round: number;
-  /** When it last answered, ms on the leader's monotonic clock. */
+  /** When the follower last responded, in ms on the leader's monotonic clock. */
   readonly contactMs: number;
-  /** When the latest of those messages was sent that it has answered: a lease begins then. */
+  /** Send time of the latest acknowledged request. Leases are measured from it. */
   readonly answeredSentMs: number;
 }
 
@@ -69,8 +70,9 @@ export const changedProgress = changing<Progress>((progress) => ({
 }));
 
 /**
- * A follower at the start of a term: nothing known, probed from the log's end (Figure 2,
- * `nextIndex[]`). It counts as heard at `nowMs`, so that a new leader does not step down at once.
+ * Returns a follower's progress at the start of a term: probing from the end of the log (Figure 2,
+ * `nextIndex[]`). Its last contact is set to `nowMs`, so that a new leader does not step down
+ * immediately.
  */
 export function unknownProgress(nextIndex: number, nowMs: number): Progress {
   return {
@@ -88,7 +90,7 @@ export function unknownProgress(nextIndex: number, nowMs: number): Progress {
   };
 }
 
-/** Whether a message with entries may go out now. */
+/** Whether flow control allows another message with entries. */
 export function maySend(progress: Progress, settings: Settings): boolean {
   if (progress.state === 'snapshotting') return false;
   if (progress.state === 'probing') return !progress.isProbed;
@@ -98,7 +100,7 @@ export function maySend(progress: Progress, settings: Settings): boolean {
   );
 }
 
-/** Entries up to `lastIndex` went out, `bytes` of them. */
+/** Records that entries up to `lastIndex`, of total size `bytes`, were sent. */
 export function sent(
   progress: Progress,
   lastIndex: number,
@@ -115,8 +117,9 @@ export function sent(
 }
 
 /**
- * The logs are the same up to `matchIndex`: from now on, replicate. An older answer takes nothing
- * back; and a follower that gets a snapshot goes on getting it until it has what that covers.
+ * Records that the logs match up to `matchIndex`, and switches to replicating. A stale response
+ * never lowers `matchIndex`. A snapshot transfer continues until the follower has everything that
+ * the snapshot covers.
  */
 export function accepted(progress: Progress, matchIndex: number, nowMs: number): Progress {
   const match = Math.max(progress.matchIndex, matchIndex);
@@ -140,10 +143,7 @@ export function accepted(progress: Progress, matchIndex: number, nowMs: number):
   });
 }
 
-/**
- * Whether a refusal of `prevLogIndex` is about what was sent last, and not an answer that comes
- * late.
- */
+/** Whether a rejection of `prevLogIndex` refers to a current request rather than a stale one. */
 export function isCurrentRefusal(progress: Progress, prevLogIndex: number): boolean {
   if (progress.state === 'snapshotting') return false;
   return progress.state === 'probing'
@@ -151,10 +151,7 @@ export function isCurrentRefusal(progress: Progress, prevLogIndex: number): bool
     : prevLogIndex > progress.matchIndex;
 }
 
-/**
- * The logs do not meet where it was tried: probe from `nextIndex`, but never from what is known to
- * match.
- */
+/** Records a log mismatch: probes again from `nextIndex`, but never below `matchIndex + 1`. */
 export function refused(progress: Progress, nextIndex: number): Progress {
   return {
     ...progress,
@@ -166,7 +163,7 @@ export function refused(progress: Progress, nextIndex: number): Progress {
   };
 }
 
-/** What it needs next is not in the log any more: the snapshot of `base`, from its beginning. */
+/** Starts sending the snapshot at `base`, because the next entries were compacted. */
 export function compacted(progress: Progress, base: LogBase, nowMs: number): Progress {
   return {
     ...progress,
@@ -180,9 +177,9 @@ export function compacted(progress: Progress, base: LogBase, nowMs: number): Pro
 }
 
 /**
- * Where a heartbeat stands: at the end of what was sent, so that it notices a loss. While much is
- * under way and moves on it stands on what is known to match instead, and may overtake the rest: an
- * entry of many megabytes must not keep it waiting.
+ * Returns a heartbeat's `prevLogIndex`. Normally this is the last index sent, so that the heartbeat
+ * detects lost messages. While much data is in flight and progressing, it is `matchIndex`, so that
+ * the heartbeat may overtake large entries without being rejected.
  */
 export function heartbeatIndex(progress: Progress, nowMs: number, settings: Settings): number {
   const { state, matchIndex, nextIndex, bytesInFlight, movedMs } = progress;
@@ -192,7 +189,7 @@ export function heartbeatIndex(progress: Progress, nowMs: number, settings: Sett
   return isMuch && movesOn ? matchIndex : nextIndex - 1;
 }
 
-/** The piece at `offset` of the snapshot under way goes out now. */
+/** Records that the snapshot chunk at `offset` was sent. */
 export function chunkSent(progress: Progress, offset: number, nowMs: number): Progress {
   const { base } = progress.installing!;
   return { ...progress, installing: { base, offset, sentMs: nowMs } };
@@ -212,7 +209,7 @@ interface Step {
   readonly event: ProgressEvent;
 }
 
-/** One of the functions above as an action, for the events of its name. */
+/** Adapts one of the functions above to an `assign` action for events of type `T`. */
 function step<T extends ProgressEvent['type']>(next: (p: Progress, event: Of<T>) => Progress) {
   return ({ context, event }: Step) => ({ progress: next(context.progress, event as Of<T>) });
 }
@@ -238,7 +235,7 @@ const progressSetup = setup({
   },
 });
 
-/** One follower in its leader's eyes: the functions above, as a chart. */
+/** A follower's progress as a statechart over the functions above. */
 export const progressMachine = progressSetup.createMachine({
   id: 'progress',
   initial: 'probing',

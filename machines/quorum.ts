@@ -1,13 +1,13 @@
 /**
- * Quorum arithmetic, for elections, commitment and reads alike, over joint configurations (§6):
- * whatever needs agreement needs a majority of every half.
+ * Quorum arithmetic for elections, commits and reads. In a joint configuration (§6), a quorum needs
+ * a majority of each half.
  */
 import type { ServerId } from './entry.js';
 
-/** The voters of each half in force. */
+/** The voter ids of each half of a configuration: one list, or two while it is joint. */
 export type Halves = readonly (readonly ServerId[])[];
 
-/** Whether those for whom `agrees` holds are a majority of every half. Nobody is no quorum. */
+/** Whether the voters that satisfy `agrees` are a majority of every half. False if empty. */
 export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boolean {
   for (const voters of halves) {
     let count = 0;
@@ -17,14 +17,14 @@ export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boo
   return halves.length > 0;
 }
 
-/** Whether so many refuse that no quorum can come about any more. */
+/** Whether so many voters have rejected that a quorum is impossible. */
 export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): boolean {
   return !isQuorum(halves, (id) => !refuses(id));
 }
 
 /**
- * The largest value that a quorum has reached: with `matchIndex` for `reached`, what may be
- * committed.
+ * Returns the largest value that a quorum has reached. Applied to `matchIndex`, this is the
+ * candidate commit index.
  */
 export function quorumValue(halves: Halves, reached: (id: ServerId) => number): number {
   let lowest = Number.POSITIVE_INFINITY;
@@ -35,7 +35,7 @@ export function quorumValue(halves: Halves, reached: (id: ServerId) => number): 
   return halves.length === 0 ? 0 : lowest;
 }
 
-/** In descending order, the value at the place where a majority has at least as much. */
+/** Returns the largest value that a majority of `voters` has reached. */
 function majorityValue(voters: readonly ServerId[], reached: (id: ServerId) => number): number {
   if (voters.length === 1) return reached(voters[0]!);
   const values = voters.map(reached).sort((a, b) => b - a);

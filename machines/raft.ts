@@ -1,6 +1,6 @@
 /**
- * The words that the statecharts of the roles are written in: every guard and every rule, by its
- * name in the paper (Figure 2) or in raft.tla. The functions behind the names are in `rules/`.
+ * The XState `setup` shared by all roles: every guard and action, named as in the paper (Figure 2)
+ * or raft.tla. The implementations are in `rules/`.
  */
 import { raise, setup } from 'xstate';
 import type { EventOf, ServerContext, ServerEvent, ServerInput } from './context.js';
@@ -22,7 +22,7 @@ interface GuardArguments {
   readonly event: ServerEvent;
 }
 
-/** A guard that is only ever asked about events of the given type. */
+/** Narrows a guard's event to the type of the transitions that use the guard. */
 function about<T extends ServerEvent['type']>(holds: (c: ServerContext, e: EventOf<T>) => boolean) {
   return ({ context, event }: GuardArguments) => holds(context, event as EventOf<T>);
 }
@@ -97,9 +97,9 @@ export const raft = setup({
     hasCommittedNoOp: ({ context }) => context.commitIndex >= context.leadership!.noOpIndex,
   },
   actions: {
-    /** What every rule's effects leave the machine by. */
+    /** Receives the effects of every rule as parameters. The stepper collects them. */
     perform: (_args, _params: { effects: readonly Effect[] }) => {},
-    /** The event is read once more, by the state that it led to. */
+    /** Raises the event again, so that the target state handles it. */
     readAgain: raise(({ event }: GuardArguments) => event),
 
     updateTerm: rule(terms.updateTerm),
@@ -159,12 +159,12 @@ export const raft = setup({
   },
 });
 
-/** A newer term: become a follower in it, then read the message again (raft.tla UpdateTerm). */
+/** On a newer term: become a follower, then handle the message again (raft.tla UpdateTerm). */
 export const updateTerm = {
   guard: 'isNewerTerm',
   target: 'follower',
   actions: ['updateTerm', 'readAgain'],
 } as const;
 
-/** A response of an older term (raft.tla DropStaleResponse). */
+/** Drops a response from an older term (raft.tla DropStaleResponse). */
 export const dropStale = { guard: 'isStale', actions: 'ignore' } as const;

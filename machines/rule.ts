@@ -1,16 +1,15 @@
 /**
- * How a rule becomes an action of a statechart. A rule is one pure function `(context, event) => {
- * patch, effects }`: the patch goes into the next snapshot's context, and the effects leave the
- * machine as the parameters of `perform`.
+ * Turns a rule into a statechart action. A rule is a pure function from `(context, event)` to `{
+ * patch, effects }`. The patch is merged into the context, and the effects become the parameters of
+ * the `perform` action.
  *
- * It is XState's `enqueueActions` with one `assign` and one `perform`, in the form in which
- * XState's own actions are made (a function with `resolve`). The library's would build nine
- * closures and two snapshots for every message; `stepper.test.ts` holds this one against an
- * ordinary actor.
+ * This is equivalent to `enqueueActions` with one `assign` and one `perform`, but written like
+ * XState's built-in actions (a function with `resolve`), because `enqueueActions` allocates nine
+ * closures and two snapshots per message. `stepper.test.ts` compares it with a plain actor.
  */
 import type { Outcome, ServerContext, ServerEvent } from './context.js';
 
-/** What a rule answers, in any chart: what changes, and what is to be done. */
+/** The result of a rule in any chart: a context patch and the effects to perform. */
 export interface Answer<C, F> {
   readonly patch: Partial<C>;
   readonly effects: readonly F[];
@@ -21,12 +20,12 @@ interface ResolveArguments<C> {
   readonly event: never;
 }
 
-/** An action of the server's chart that was made of a rule. */
+/** A server action created by `rule`, which exposes the underlying function. */
 export interface RuleAction {
   readonly rule: (context: ServerContext, event: ServerEvent) => Outcome;
 }
 
-/** A machine's snapshot, as far as a rule is concerned. */
+/** The part of a machine snapshot that a rule needs. */
 interface Snapshot<C> {
   readonly context: C;
 }
@@ -37,13 +36,12 @@ type Perform<F> = readonly {
 }[];
 
 /**
- * The action of a rule. Its type is left open towards XState (an action cannot say there for which
- * events it is meant); the guard here is that each rule is written for the events of the lines that
- * name it.
+ * Creates the action for a rule. The return type is `any` because XState cannot restrict an action
+ * to certain events. Use a rule only on transitions whose event it accepts.
  */
 export function rule<C, F>(step: (context: C, event: never) => Answer<C, F>): any {
   const action = () => {
-    throw new Error('a rule is resolved by its machine, never called');
+    throw new Error('a rule action must be resolved by its machine, not called directly');
   };
   const resolve = (
     _scope: unknown,

@@ -1,6 +1,6 @@
 /**
- * The lines of a state, read off the chart once: by event, in the order in which they are tried,
- * with the functions that their names stand for. XState looks all that up for each event anew.
+ * A cached transition table for each state, with guard and rule names resolved to functions. It
+ * saves the lookups that XState repeats for every event.
  */
 import type { AnyStateNode } from 'xstate';
 import type { ServerContext, ServerEvent } from './context.js';
@@ -10,13 +10,13 @@ import { implementationsOf, type Line, linesByEvent, type Made } from './xstateI
 export interface RuleLine {
   readonly line: Line;
   readonly guard: ((about: { context: ServerContext; event: ServerEvent }) => boolean) | undefined;
-  /** Undefined where there is more to a line than one rule: from here on it is left to XState. */
+  /** Undefined unless the transition is targetless with a single rule. XState runs the others. */
   readonly rule: RuleAction['rule'] | undefined;
 }
 
 export type RuleTable = ReadonlyMap<string, readonly RuleLine[]>;
 
-/** A machine may ask to be told of the lines that are taken without XState. */
+/** An optional hook on a machine, called for each transition that bypasses XState. */
 export interface LineListener {
   readonly lineTaken?: (line: Line) => void;
 }
@@ -24,8 +24,8 @@ export interface LineListener {
 const tables = new WeakMap<AnyStateNode, RuleTable | undefined>();
 
 /**
- * The lines of a state, and then those of the states around it. Undefined where some are for no
- * event, or for several.
+ * Returns the transitions of a state and its ancestors by event type, in priority order. Undefined
+ * if any of them is eventless or uses a wildcard.
  */
 export function ruleTable(state: AnyStateNode): RuleTable | undefined {
   if (!tables.has(state)) tables.set(state, tableOf(state));
@@ -60,7 +60,7 @@ function ruleLine({ machine }: AnyStateNode, line: Line): RuleLine {
   };
 }
 
-/** Whether a guard can be called: `and`, `or`, `not` and `stateIn` are for XState to work out. */
+/** Whether a guard can be called directly. XState must evaluate `and`, `or`, `not`, `stateIn`. */
 function isPlain(guard: unknown): boolean {
   if (typeof guard !== 'function') return false;
   const { guards, stateValue } = guard as Made;

@@ -1,7 +1,33 @@
 /**
- * A Raft server as one statechart: follower, pre-candidate, candidate, leader (Figure 4 of the
- * paper, with the pre-vote of thesis §9.6). It holds no timer, socket, file or clock: events in,
- * effects out.
+ * The Raft protocol as one XState statechart (Figure 4 of the paper, plus pre-vote). "§" cites the
+ * extended Raft paper, and "thesis" cites Ongaro's dissertation.
+ *
+ * The chart is pure: it has no timers, sockets, files or clock. Each step takes a `ServerEvent` and
+ * yields the next snapshot and a list of effects, which `actors/serverActor.ts` performs.
+ *
+ * Parts:
+ * - `follower.ts`, `preCandidate.ts`, `candidate.ts`, `leader.ts`: one transition table per role.
+ * - `raft.ts` binds the names of guards and actions to the pure functions in `rules/`.
+ * - `context.ts`, `messages.ts`, `effects.ts`: state and events, RPCs, and outputs.
+ * - `log.ts`, `progress.ts`, `installation.ts`, `change.ts`: the data that the rules update.
+ * - `stepper.ts` runs the chart, and bypasses XState for steps that stay in one state.
+ *
+ * The cases for a message are tried in order: messages that must not change the term, a newer term,
+ * a stale term, then the rest.
+ *
+ * Invariants:
+ * - Nothing is acknowledged before it is durable: every `send` names the write that it waits for.
+ * - A server counts its own vote and its own entries only once they are durable.
+ * - A leader commits by counting replicas only for entries of its own term (§5.4.2).
+ * - The latest configuration in the log is in effect, committed or not (§6).
+ *
+ * Extensions from the thesis: pre-vote (§9.6), leader stickiness (§4.2.3), check quorum (§6.2),
+ * ReadIndex and optional leases (§6.4), learners (§4.2.1) and leadership transfer (§3.10). In
+ * addition, election timeouts grow with measured latency (`rules/timeouts.ts`), and a server with a
+ * full or stalled disk avoids leadership.
+ *
+ * Limits: servers must not be Byzantine, and disks must keep synced data. `rules/lostState.ts`
+ * detects some violations of the latter. Only leases depend on clock rates for safety.
  */
 import type { AnyStateMachine, SnapshotFrom } from 'xstate';
 import { candidate } from './candidate.js';
@@ -15,7 +41,7 @@ const roles = { follower, preCandidate, candidate, leader };
 
 export type Role = keyof typeof roles;
 
-/** What a server hears from its own disk, in whatever role (§7). */
+/** Local storage and latency events, which every role handles (§7). */
 const ownDisk = {
   persisted: { actions: 'noteSaved' },
   snapshotTaken: { actions: 'compactLog' },
@@ -27,8 +53,8 @@ const ownDisk = {
 } as const;
 
 /**
- * The server. Its events are `ServerEvent`s; its effects are the parameters of the action
- * `perform`.
+ * The server statechart. Its events are `ServerEvent`s, and its effects are the parameters of the
+ * action `perform`.
  */
 export const server = raft.createMachine({
   id: 'raft',
@@ -40,15 +66,15 @@ export const server = raft.createMachine({
 
 export type ServerSnapshot = SnapshotFrom<typeof server>;
 
-/** The role that a server is in. */
+/** Returns the server's current role. */
 export function roleOf(snapshot: ServerSnapshot): Role {
   const { value } = snapshot;
   return (typeof value === 'string' ? value : Object.keys(value)[0]) as Role;
 }
 
 /**
- * One role as a chart of its own, where the other roles are ends: for its diagram and its model
- * test.
+ * Returns one role as a standalone chart, with the other roles as final states. Used for diagrams
+ * and model-based tests.
  */
 export function roleMachine(role: Role): AnyStateMachine {
   const ends = Object.fromEntries(Object.keys(roles).map((name) => [name, { type: 'final' }]));

@@ -1,60 +1,53 @@
-/** What may be tuned of the protocol: times and bounds, with their defaults. */
+/** The protocol's tunable timeouts and limits, with their defaults and validation. */
 
-/**
- * Times in ms, and bounds on what is under way. All may be set; {@link defaultSettings} has the
- * defaults.
- */
+/** Timeouts (in ms) and limits of the protocol. See {@link defaultSettings} for the defaults. */
 export interface Settings {
-  /** A leader lets its followers hear from it at least this often. */
+  /** The leader's heartbeat interval. */
   readonly heartbeatMs: number;
-  /** How soon followers learn of a new commit index when no entries follow it. */
+  /** Delay before the leader announces a new commit index that no entries have carried. */
   readonly commitNoticeMs: number;
-  /**
-   * A follower that hears nothing for a time drawn between these two stands for election (§5.2).
-   */
+  /** Bounds of the random election timeout (§5.2). */
   readonly electionTimeoutMinMs: number;
   readonly electionTimeoutMaxMs: number;
-  /**
-   * After a lost election or pre-vote, the next one follows after a time drawn between these two.
-   */
+  /** Bounds of the random delay before retrying a lost election or pre-vote. */
   readonly retryMinMs: number;
   readonly retryMaxMs: number;
-  /** One AppendEntries carries at most so many entries, */
+  /** Maximum number of entries in one AppendEntries request. */
   readonly entriesPerMessageMax: number;
-  /** and so many bytes of them, unless the first alone is larger. */
+  /** Maximum payload bytes in one request. A larger entry is sent alone. */
   readonly bytesPerMessageMax: number;
-  /** So many messages with entries may be under way to one follower, */
+  /** Maximum unacknowledged requests with entries, per follower. */
   readonly messagesInFlightMax: number;
-  /** and so many bytes of entries. */
+  /** Maximum unacknowledged payload bytes, per follower. */
   readonly bytesInFlightMax: number;
   /**
-   * Whether a leader sends entries at once only to as many followers as a quorum needs, and to the
-   * others many at a time. It saves processor time; these others apply up to a heartbeat later, and
-   * a needed one that falls silent holds commits up for `commitNoticeMs`.
+   * Whether the leader sends entries immediately only to a quorum, and in batches to the other
+   * followers. This saves CPU time. In exchange, those followers apply up to a heartbeat later, and
+   * a failure within the quorum delays commits by `commitNoticeMs`.
    */
   readonly thrifty?: boolean;
-  /** A command is refused while so many bytes of entries are not committed, unless none are. */
+  /** Limit on uncommitted bytes. A command that exceeds it is rejected, unless none are pending. */
   readonly uncommittedBytesMax: number;
   /**
-   * A snapshot is taken once so many bytes of entries were applied since the last one (or as many
-   * as that one has, if it is larger), each entry counted with 128 bytes besides its own;
+   * Takes a snapshot once this many bytes were applied since the last one, or that snapshot's size
+   * if it is larger. Each entry counts as its payload plus 128 bytes.
    */
   readonly snapshotAfterBytes: number;
-  /** or once so many entries were. */
+  /** Takes a snapshot once this many entries were applied since the last one. */
   readonly snapshotAfterEntries: number;
-  /** A piece of a snapshot on its way to a follower has at most so many bytes. */
+  /** Maximum size of a snapshot chunk sent to a follower. */
   readonly chunkBytesMax: number;
-  /** Behind a snapshot, at most so many entries stay in the log for slow followers, */
+  /** Maximum number of entries kept after compaction, for slow followers. */
   readonly trailingEntriesMax: number;
-  /** and at most so many bytes of them. */
+  /** Maximum total size of the entries kept after compaction. */
   readonly trailingBytesMax: number;
   /**
-   * Whether reads rest on a lease where one holds, and ask nobody then. It costs what makes leases
-   * safe: a server that starts grants no vote within the shortest election timeout. To be the same
-   * on all servers.
+   * Whether the leader serves reads under a lease, without a heartbeat round. For safety, a server
+   * then grants no vote for the minimum election timeout after it starts. Must be the same on all
+   * servers.
    */
   readonly leaseReads: boolean;
-  /** By how much monotonic clocks may run apart, in percent: leases end so much earlier. */
+  /** Maximum drift between monotonic clocks, in percent. Leases are shortened by this much. */
   readonly clockDriftPercentMax: number;
 }
 
@@ -80,16 +73,13 @@ export const defaultSettings: Settings = {
   clockDriftPercentMax: 10,
 };
 
-/**
- * What is wrong with settings that would make a cluster that cannot work, in one line; undefined if
- * nothing is.
- */
+/** Validates settings. Returns a one-line error message, or undefined if they are valid. */
 export function settingsFlaw(settings: Settings): string | undefined {
   for (const [name, value] of Object.entries(settings)) {
     if (typeof value !== 'number') continue;
     const isBound = name === 'trailingEntriesMax' || name === 'trailingBytesMax';
     const least = isBound || name === 'clockDriftPercentMax' ? 0 : 1;
-    if (!(value >= least)) return `${name}: ${value} is not a number from ${least} on`;
+    if (!(value >= least)) return `${name}: ${value} must be a number of at least ${least}`;
   }
   const tooLarge = ordered.find(([small, large]) => settings[small] > settings[large]);
   if (tooLarge !== undefined) {
@@ -99,7 +89,7 @@ export function settingsFlaw(settings: Settings): string | undefined {
   if (2 * settings.heartbeatMs > settings.electionTimeoutMinMs) {
     return (
       `heartbeatMs: ${settings.heartbeatMs} is more than half of electionTimeoutMinMs, ` +
-      `${settings.electionTimeoutMinMs}: one lost heartbeat would make an election`
+      `${settings.electionTimeoutMinMs}: one lost heartbeat would trigger an election`
     );
   }
   const { clockDriftPercentMax } = settings;
@@ -108,7 +98,7 @@ export function settingsFlaw(settings: Settings): string | undefined {
     : `clockDriftPercentMax: ${clockDriftPercentMax} leaves no lease at all`;
 }
 
-/** The first of each pair must not be the larger one. */
+/** Pairs of settings in which the first must not exceed the second. */
 const ordered = [
   ['electionTimeoutMinMs', 'electionTimeoutMaxMs'],
   ['retryMinMs', 'retryMaxMs'],

@@ -1,9 +1,9 @@
 /**
- * Steps a server's statechart: one event in; the next snapshot, and what is to be done, out.
+ * Runs the server statechart synchronously: each event yields the next snapshot and its effects.
  *
- * XState's exported `transition()` builds a whole actor for every call. A stepper keeps one scope
- * and calls the machine's own `transition` with it, which is what an actor does, at an actor's
- * speed (`stepper.test.ts` holds the two against each other).
+ * XState's exported `transition()` creates an actor on every call. A stepper reuses one scope and
+ * calls the machine's `transition` directly, as an actor does. `stepper.test.ts` checks that both
+ * behave the same.
  */
 import type { ServerEvent, ServerInput } from './context.js';
 import type { Effect } from './effects.js';
@@ -15,20 +15,20 @@ import { inertScope, innermostNode, withContext } from './xstateInternals.js';
 export interface Stepper {
   readonly snapshot: ServerSnapshot;
   /**
-   * Takes one event, and answers what is to be done, in order. The list is the stepper's own and is
-   * used again by the next step. What an invariant throws reaches the caller, and the snapshot
-   * stays as it was.
+   * Processes one event and returns the effects to perform, in order. The array is valid only until
+   * the next step. If an invariant fails, the error propagates and the snapshot is unchanged.
    */
   step(event: ServerEvent): readonly Effect[];
   /**
-   * Goes on from another snapshot: an earlier one, or that of another server, if it is of the same
-   * machine. A search that forks steps all its servers so.
+   * Continues from another snapshot of the same machine, such as an earlier one or another
+   * server's. State-space search uses this to fork.
    */
   resume(from: ServerSnapshot): void;
 }
 
 /**
- * A stepper at its start, and the effects of starting. `machine` may be a mutant made by `provide`.
+ * Creates a stepper and returns it with the initial effects. `machine` may be a mutant created with
+ * `provide`.
  */
 export function createStepper(
   input: ServerInput,
@@ -69,9 +69,9 @@ function tableOf(snapshot: ServerSnapshot): RuleTable | undefined {
 }
 
 /**
- * A step that stays in its state, and whose action is one rule: most of them. What XState does
- * besides the guards and the rule is to find out at length that no state is left or entered.
- * Undefined where there is more to do than that; nothing has happened then.
+ * Fast path for the common case: a targetless transition with a single rule. It skips XState's
+ * computation of exited and entered states. Returns undefined, without side effects, if the
+ * transition needs XState.
  */
 function stepWithin(
   table: RuleTable,

@@ -1,7 +1,7 @@
-/** The two parts of the platform that pure code may use: they read no clock and touch no world. */
+/** The only platform APIs that pure code may use. Both are deterministic and do no I/O. */
 declare class TextEncoder {
   encode(text?: string): Uint8Array;
-  /** As much as there is room for: how much was read, in code units, and written, in bytes. */
+  /** Encodes as much as fits. Returns the code units read and the bytes written. */
   encodeInto(text: string, bytes: Uint8Array): { read: number; written: number };
 }
 declare class TextDecoder {

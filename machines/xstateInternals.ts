@@ -1,7 +1,6 @@
 /**
- * What this package knows of the inside of XState, beyond its types and documents: all of it, so
- * that no other file has to. `xstateInternals.test.ts` names each piece: a release of XState that
- * changes one fails there first.
+ * All access to undocumented XState internals is confined to this file. `xstateInternals.test.ts`
+ * covers each one, so an incompatible XState release fails there first.
  */
 import {
   type AnyActorScope,
@@ -14,15 +13,15 @@ import {
   type EventObject,
 } from 'xstate';
 
-/** What a machine wants to be done. */
+/** An action as XState passes it to the action executor. */
 export interface Performed {
   readonly type: string;
   readonly params?: unknown;
 }
 
 /**
- * An actor's scope without an actor: what `transition` needs of one, and no more. A machine that
- * steps in it starts, sends and logs nothing; `perform` is told what is to be done.
+ * Creates the minimal actor scope that `transition` needs. A machine stepped in it starts, sends
+ * and logs nothing; its actions are passed to `perform` instead.
  */
 export function inertScope(
   machine: AnyStateMachine,
@@ -44,7 +43,7 @@ export function inertScope(
   return scope as AnyActorScope;
 }
 
-/** Tells of the lines of each step that is made in a scope, also of those without an event. */
+/** Reports the transitions of every microstep in a scope, including eventless ones. */
 export function onLinesTaken(
   { system }: Pick<AnyActorScope, 'system'>,
   take: (lines: readonly AnyTransitionDefinition[]) => void,
@@ -54,18 +53,18 @@ export function onLinesTaken(
   });
 }
 
-/** A state that a machine is in, as far as it is looked at here. */
+/** The fields of an active state node that this package reads. */
 export interface ActiveNode {
   readonly after: readonly { readonly eventType: string; readonly delay: number | string }[];
   readonly invoke: readonly { readonly id: string }[];
 }
 
-/** The states that a machine is in, each with its timers and what it invokes. */
+/** Returns the active state nodes, with their delayed transitions and invocations. */
 export function activeNodes(snapshot: object): readonly ActiveNode[] {
   return (snapshot as { readonly _nodes: readonly ActiveNode[] })._nodes;
 }
 
-/** The innermost state that a machine is in; undefined where it is in several side by side. */
+/** Returns the active atomic state, or undefined if a parallel state is active. */
 export function innermostNode(snapshot: object): AnyStateNode | undefined {
   let innermost: AnyStateNode | undefined;
   for (const node of activeNodes(snapshot) as readonly unknown[] as readonly AnyStateNode[]) {
@@ -76,8 +75,8 @@ export function innermostNode(snapshot: object): AnyStateNode | undefined {
 }
 
 /**
- * The same snapshot with another context: what a snapshot can do goes by what it holds. Its names
- * are written out for the reason that `changing.ts` gives.
+ * Returns a copy of a snapshot with another context. Its methods use `this`, so they can be shared.
+ * The properties are listed explicitly for speed: see `patch.ts`.
  */
 export function withContext<S extends { readonly context: unknown }>(
   snapshot: S,
@@ -103,7 +102,7 @@ export function withContext<S extends { readonly context: unknown }>(
   } as unknown as S;
 }
 
-/** By history state, the ids of the states that a snapshot remembers. */
+/** Returns the state ids that a snapshot has recorded for each history state. */
 export function remembered(snapshot: object): Readonly<Record<string, readonly string[]>> {
   const { historyValue } = snapshot as {
     readonly historyValue: Readonly<Record<string, readonly { readonly id: string }[]>>;
@@ -112,7 +111,7 @@ export function remembered(snapshot: object): Readonly<Record<string, readonly s
   return Object.fromEntries(entries.map(([id, nodes]) => [id, nodes.map((node) => node.id)]));
 }
 
-/** A line of a state's table as XState keeps it. */
+/** A transition as XState stores it. */
 export interface Line {
   readonly eventType: string;
   readonly target: readonly AnyStateNode[] | undefined;
@@ -124,14 +123,14 @@ export interface Line {
   readonly meta?: unknown;
 }
 
-/** The lines of a state by their events; XState looks for their targets now, and may throw. */
+/** Returns a state's transitions by event type. May throw, as XState resolves targets lazily. */
 export function linesByEvent({ transitions }: AnyStateNode): ReadonlyMap<string, readonly Line[]> {
   return transitions as ReadonlyMap<string, readonly Line[]>;
 }
 
 type Named = Readonly<Record<string, unknown>>;
 
-/** What a machine was given by name. */
+/** Returns a machine's named implementations. */
 export function implementationsOf(machine: AnyStateMachine): {
   readonly actions: Named;
   readonly guards: Named;
@@ -141,13 +140,13 @@ export function implementationsOf(machine: AnyStateMachine): {
   return machine.implementations as never;
 }
 
-/** The same machine with something else in its configuration. */
+/** Returns a copy of a machine with `changes` merged into its config. */
 export function reconfigured(machine: AnyStateMachine, changes: object): AnyStateMachine {
   const config = { ...machine.config, ...changes };
   return createMachine(config as never, machine.implementations as never);
 }
 
-/** The types of XState's own actions, in a machine and when they are performed. */
+/** The type strings of XState's built-in actions. */
 export const ownActions = {
   assign: 'xstate.assign',
   cancel: 'xstate.cancel',
@@ -160,22 +159,22 @@ export const ownActions = {
   stopChild: 'xstate.stopChild',
 } as const;
 
-/** What the own actions are performed with, each with what is its. */
+/** The parameters that built-in actions are executed with. Each action uses a subset. */
 export interface OwnParams {
-  /** Of `raise` and `emit`. */
+  /** Used by `raise` and `emit`. */
   readonly event: EventObject;
-  /** Of `raise` and `spawnChild`. */
+  /** Used by `raise` and `spawnChild`. */
   readonly id?: string;
-  /** Of `raise`, in ms; one without is done within the step. */
+  /** Used by `raise`, in ms. Without a delay, the event is handled in the same macrostep. */
   readonly delay?: number;
-  /** Of `cancel`. */
+  /** Used by `cancel`. */
   readonly sendId: string;
-  /** Of `spawnChild`. */
+  /** Used by `spawnChild`. */
   readonly src: string;
   readonly input: unknown;
 }
 
-/** What an own action or guard was made of: it is a function that carries its parts. */
+/** A built-in action or guard: a function that carries its creator's arguments as properties. */
 export interface Made {
   readonly type?: unknown;
   readonly name?: unknown;
@@ -191,28 +190,28 @@ export interface Made {
   readonly params?: unknown;
   readonly assignment?: unknown;
   readonly input?: unknown;
-  /** Of `and`, `or` and `not`, whose name is theirs. */
+  /** The operands of `and`, `or` and `not`. The function's name identifies the operator. */
   readonly guards?: readonly unknown[];
-  /** Of `stateIn`. */
+  /** The argument of `stateIn`. */
   readonly stateValue?: unknown;
 }
 
-/** Whether an action is an own one, and no function of the user's. */
+/** Whether an action is built into XState rather than a user's function. */
 export function isOwnAction(action: unknown): boolean {
   return (action as { readonly resolve?: unknown }).resolve !== undefined;
 }
 
-/** An event that XState itself sends: a delay is over, or something has become of an actor. */
+/** An event that XState generates: an elapsed delay, or an update from an actor or state. */
 export interface OwnEvent {
   readonly kind: 'after' | 'done' | 'error' | 'snapshot';
-  /** The id of an actor or a state; of a delay, both: `1000.order.placed`. */
+  /** The id of the actor or state. For a delay, the delay and the state: `1000.order.placed`. */
   readonly about: string;
   readonly isOfActor: boolean;
 }
 
 const ownEventType = /^xstate\.(?:(after|snapshot)|(done|error)\.(actor|state))\.(.+)$/su;
 
-/** What an event of this type tells; undefined for those of users. */
+/** Parses the type of a built-in event. Returns undefined for user events. */
 export function ownEvent(type: string): OwnEvent | undefined {
   const [, early, ended, whose, about = ''] = ownEventType.exec(type) ?? [];
   const kind = (early ?? ended) as OwnEvent['kind'] | undefined;
@@ -220,17 +219,17 @@ export function ownEvent(type: string): OwnEvent | undefined {
   return { kind, about, isOfActor: kind === 'snapshot' || whose === 'actor' };
 }
 
-/** Whether logic was written where it is invoked: XState makes up a name for it then. */
+/** Whether invoked logic is defined inline, in which case XState generates its name. */
 export function isInline(source: unknown): boolean {
   return typeof source !== 'string' || source.startsWith('xstate.invoke.');
 }
 
-/** The id of what a state invokes in this place without giving it one. */
+/** Returns the id that XState generates for a state's unnamed invocation at `index`. */
 export function idByPlace(stateId: string, place: number): string {
   return `${place}.${stateId}`;
 }
 
-/** The logic of each actor that a state invokes: itself, or its name, as the source has it. */
+/** Returns the `src` of each invocation of a state, as written: logic or a name. */
 export function invokedBy({ config }: AnyStateNode): readonly unknown[] {
   const { invoke = [] } = config as { readonly invoke?: Invoked | readonly Invoked[] };
   return [invoke].flat().map(({ src }) => src);
@@ -241,8 +240,8 @@ interface Invoked {
 }
 
 /**
- * Whether actor logic is one of `fromPromise`, which ends with one outcome. Nothing marks it; but
- * it alone is done once its promise is resolved.
+ * Whether actor logic comes from `fromPromise`. It has no marker, so this checks whether the logic
+ * finishes on the event for a resolved promise.
  */
 export function isPromiseLogic(logic: unknown): boolean {
   const { transition } = Object(logic) as { transition?: (...of: readonly unknown[]) => unknown };
@@ -256,7 +255,7 @@ export function isPromiseLogic(logic: unknown): boolean {
   }
 }
 
-/** Those who observe an actor. One that takes no errors has XState throw them at the process. */
+/** Returns an actor's observers. XState throws globally if one of them has no error handler. */
 export function observersOf(actor: object): Iterable<{ error?: (error: unknown) => void }> {
   return (actor as { readonly observers?: ReturnType<typeof observersOf> }).observers ?? [];
 }

@@ -1,14 +1,13 @@
 /**
- * A client with a session: every command applied exactly once, or its outcome honestly unknown (§8,
- * thesis §6.3).
+ * The client statechart: each command is applied exactly once, or its outcome is reported as
+ * unknown (§8, thesis §6.3).
  *
- * It opens a session when the first command comes, numbers its commands, and sends a command again,
- * as the same session and sequence, until it has an answer: the servers' session table sees to it
- * that a second copy is only answered. Nothing else may be sent again. When the servers have given
- * the session up, what was under way in it stays unknown, and the next command gets a new session.
+ * The client opens a session for its first command and gives each command a sequence number. It
+ * retries a command with the same session and sequence until it gets a response; the servers'
+ * session table deduplicates the retries. When the session expires, the commands in flight end as
+ * unknown, and the next command opens a new session.
  *
- * The states are those of the session. The requests beside it are plain values, stepped by the same
- * rules in every state.
+ * The states model the session. Requests are plain data in the context.
  */
 import { setup } from 'xstate';
 import { rule } from '../rule.js';
@@ -29,7 +28,7 @@ interface GuardArguments {
   readonly event: ClientEvent;
 }
 
-/** A guard that is only ever asked about events of the given type. */
+/** Narrows a guard's event to the type of the transitions that use the guard. */
 function about<T extends ClientEvent['type']>(
   holds: (client: ClientContext, event: ClientEventOf<T>) => boolean,
 ) {
@@ -56,7 +55,7 @@ const clientSetup = setup({
     isCloseOverdue: about<'wake'>(sessions.isCloseOverdue),
   },
   actions: {
-    /** What every rule's effects leave the machine by. */
+    /** Receives the effects of every rule as parameters. The stepper overrides it. */
     perform: (_args, _params: { effects: readonly ClientEffect[] }) => {},
 
     openSession: rule(sessions.openSession),
@@ -81,7 +80,7 @@ const clientSetup = setup({
   },
 });
 
-/** The client. Its effects are the parameters of the action `perform`. */
+/** The client statechart. Its effects are the parameters of the action `perform`. */
 export const clientMachine = clientSetup.createMachine({
   id: 'client',
   initial: 'idle',
@@ -101,7 +100,7 @@ export const clientMachine = clientSetup.createMachine({
     wake: { actions: 'keepTime' },
   },
   states: {
-    /** Nobody needs a session. */
+    /** No session is open, and no command needs one. */
     idle: {
       always: { guard: 'hasWaiting', target: 'opening' },
       on: { stop: { target: 'stopped', actions: 'settleAll' } },
@@ -124,7 +123,7 @@ export const clientMachine = clientSetup.createMachine({
         stop: { target: 'closing', actions: 'settleAll' },
       },
     },
-    /** A courtesy: the servers need not remember it. One answer or none, and it is over. */
+    /** Best effort: closing lets the servers free the session early. It is not retried. */
     closing: {
       entry: 'closeSession',
       on: {

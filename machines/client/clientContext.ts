@@ -1,12 +1,9 @@
-/**
- * What a client knows and says: its session, its requests, the events that it hears, and the
- * effects by which it acts.
- */
+/** Types of the client statechart: settings, context, events and effects. */
 
-/** What a client asks a leader for. */
+/** The kinds of request that a client sends to the leader. */
 export type CallKind = 'command' | 'query' | 'openSession' | 'closeSession';
 
-/** A request as it goes out. Command and session are as in the entry that it becomes. */
+/** A request as it is sent. The session fields are copied into the log entry. */
 export interface Call {
   readonly kind: CallKind;
   readonly sessionId: number;
@@ -15,36 +12,36 @@ export interface Call {
   readonly bytes: Uint8Array;
 }
 
-/** What came back of a call. */
+/** The response to one attempt of a call. */
 export type CallAnswer =
   | { readonly type: 'done'; readonly index: number; readonly bytes: Uint8Array }
   | { readonly type: 'threw'; readonly message: string }
   | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
 
-/** How a request ended. *Not done*: it has no effect and never will. *Unknown*: it may have one. */
+/** The final outcome of a request. `notDone`: it never takes effect. `unknown`: it may. */
 export type CallOutcome =
   | Extract<CallAnswer, { type: 'done' | 'threw' }>
   | { readonly type: 'notDone' | 'unknown'; readonly cause: CallCause; readonly reason: string };
 
-/** Why a request ended without its answer. */
+/** Why a request ended without a result. */
 export type CallCause = 'timeout' | 'aborted' | 'overloaded' | 'sessionExpired' | 'stopped';
 
 export interface ClientSettings {
-  /** Commands under way (256): what the session table allows, and no more. */
+  /** Maximum commands in flight (default 256). Must not exceed the session table's limit. */
   readonly requestsInFlightMax: number;
-  /** Requests without an answer, sent or not; more are refused at once (4,096). */
+  /** Maximum outstanding requests, queued or sent (default 4,096). More are rejected at once. */
   readonly unansweredMax: number;
-  /** Their bytes, likewise (64 MiB). */
+  /** Maximum total size of outstanding requests, in bytes (default 64 MiB). */
   readonly unansweredBytesMax: number;
-  /** After so long without an answer a request is sent once more, ms (2,000). */
+  /** Timeout of one attempt, in ms (default 2,000). The request is then sent again. */
   readonly patienceMs: number;
-  /** The rest before a refused request is sent again, ms (20); doubles with each refusal. */
+  /** Initial backoff after a failed attempt, in ms (default 20). Doubles with each attempt. */
   readonly retryMinMs: number;
-  /** Its bound, ms (320). */
+  /** Maximum backoff, in ms (default 320). */
   readonly retryMaxMs: number;
   /**
-   * A session that was not used for so long is left for another one, ms (30 minutes): well within
-   * the time after which servers give it up.
+   * Idle time after which the client replaces its session, in ms (default 30 minutes). Keep it well
+   * below the servers' session expiry.
    */
   readonly sessionUnusedMs: number;
 }
@@ -59,46 +56,46 @@ export const defaultClientSettings: ClientSettings = {
   sessionUnusedMs: 30 * 60 * 1000,
 };
 
-/** A request that has no answer yet. */
+/** An outstanding request. */
 export interface ClientRequest {
-  /** Names it towards whoever asked, from 1; the client's own requests are numbered below. */
+  /** Request id. The caller's requests count from 1; internal requests use 0 and -1. */
   readonly number: number;
   readonly kind: CallKind;
   readonly bytes: Uint8Array;
   readonly timeoutMs: number;
-  /** When it ends without an answer, ms on the monotonic clock. */
+  /** When the request times out, in ms on the monotonic clock. */
   readonly deadlineMs: number;
-  /** *Waiting*: never sent. *Sent*: an answer may come. *Resting*: refused, to be sent again. */
+  /** `waiting`: queued. `sent`: in flight. `resting`: backing off before a retry. */
   readonly state: 'waiting' | 'sent' | 'resting';
-  /** Number within its session, given when it is first sent; 0 for none. */
+  /** Sequence number in the session, assigned on the first send; 0 for none. */
   readonly sequence: number;
-  /** How often it was sent. */
+  /** Number of times the request has been sent. */
   readonly attempts: number;
-  /** When it is to be sent again, ms; also where an answer might still come. */
+  /** When the next retry is due, in ms. Also set while an attempt is in flight. */
   readonly dueMs: number;
-  /** Some attempt before this one may have taken effect. */
+  /** Whether an earlier attempt may have taken effect. */
   readonly isUncertain: boolean;
-  /** What was said when it was last refused. */
+  /** The reason given for the last failed attempt. */
   readonly reason: string;
 }
 
 export interface ClientContext {
   readonly settings: ClientSettings;
-  /** 0: none. */
+  /** The id of the open session, or 0 for none. */
   readonly sessionId: number;
-  /** The sequence of the next command. */
+  /** The sequence number of the next command. */
   readonly nextSequence: number;
-  /** When a command of the session was sent or answered last, ms. */
+  /** When the session last sent a command or received a result, in ms. */
   readonly usedMs: number;
-  /** Commands that were never sent, in the order in which they were asked for. */
+  /** Commands queued to be sent, in submission order. */
   readonly waiting: readonly ClientRequest[];
-  /** What was sent; its commands in the order of their sequences. */
+  /** Requests that have been sent. Commands appear in sequence order. */
   readonly inFlight: readonly ClientRequest[];
-  /** Of all these requests. */
+  /** Total size of the requests in `waiting` and `inFlight`. */
   readonly unansweredBytes: number;
 }
 
-/** `atMs` is the monotonic clock when it happened. */
+/** An input to the client. `atMs` is the time of the event on the monotonic clock. */
 export type ClientEvent = { readonly atMs: number } & (
   | {
       readonly type: 'ask';
@@ -107,16 +104,16 @@ export type ClientEvent = { readonly atMs: number } & (
       readonly bytes: Uint8Array;
       readonly timeoutMs: number;
     }
-  /** `attempt` says which of the request's calls the answer is for. */
+  /** A response. `attempt` identifies the attempt that it belongs to. */
   | {
       readonly type: 'answered';
       readonly number: number;
       readonly attempt: number;
       readonly answer: CallAnswer;
     }
-  /** Whoever asked waits no longer. */
+  /** The caller cancelled the request. */
   | { readonly type: 'abort'; readonly number: number }
-  /** A time has come that was asked for. */
+  /** The timer requested by `wakeBy` fired. */
   | { readonly type: 'wake' }
   | { readonly type: 'stop' }
 );
@@ -124,27 +121,27 @@ export type ClientEvent = { readonly atMs: number } & (
 export type ClientEventOf<T extends ClientEvent['type']> = Extract<ClientEvent, { type: T }>;
 
 export type ClientEffect =
-  /** Send this; answer with the same number and attempt. */
+  /** Sends a call. The response must carry the same `number` and `attempt`. */
   | {
       readonly type: 'send';
       readonly number: number;
       readonly attempt: number;
       readonly call: Call;
     }
-  /** Tell whoever asked. */
+  /** Reports a request's outcome to its caller. */
   | { readonly type: 'settle'; readonly number: number; readonly outcome: CallOutcome }
-  /** Wake the client at `atMs` at the latest. */
+  /** Requests a `wake` event no later than `atMs`. */
   | { readonly type: 'wakeBy'; readonly atMs: number }
-  /** The client is over. */
+  /** The client has stopped. */
   | { readonly type: 'stopped' };
 
-/** What a rule answers: what changes, and what is to be done. */
+/** The result of a client rule: a context patch and the effects to perform. */
 export interface ClientStep {
   readonly patch: Partial<ClientContext>;
   readonly effects: readonly ClientEffect[];
 }
 
-/** A client without a session. */
+/** Returns the initial context: no session and no requests. */
 export function newClient(settings: Partial<ClientSettings>): ClientContext {
   return {
     settings: { ...defaultClientSettings, ...settings },

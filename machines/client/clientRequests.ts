@@ -1,6 +1,6 @@
 /**
- * A client's requests as values: which there are, how they are sent, and how they end without an
- * answer. The rules in `rules/calling.ts` and `rules/sessions.ts` are made of these.
+ * Pure helpers that create, send and remove a client's requests. The rules in `rules/requests.ts`
+ * and `rules/sessions.ts` are built from them.
  */
 import type {
   Call,
@@ -14,27 +14,27 @@ import type {
   ClientStep,
 } from './clientContext.js';
 
-/** The numbers of the requests that the client makes for itself. */
+/** Ids of the internal requests that open and close the session. */
 export const openNumber = 0;
 export const closeNumber = -1;
 
 const never = Number.POSITIVE_INFINITY;
 const noBytes = new Uint8Array(0);
 
-/** A step that leads nowhere. */
+/** A rule result with no patch and no effects. */
 export const noStep: ClientStep = { patch: {}, effects: [] };
 
-/** How many commands may be sent before an answer comes: the session table's own bound. */
+/** Returns how many more commands fit in the session's in-flight window. */
 export function room(client: ClientContext): number {
   return firstUnacknowledged(client) + client.settings.requestsInFlightMax - client.nextSequence;
 }
 
-/** The lowest sequence whose answer somebody waits for. */
+/** Returns the lowest sequence number that still awaits a result. */
 export function firstUnacknowledged({ inFlight, nextSequence }: ClientContext): number {
   return inFlight.find(({ sequence }) => sequence > 0)?.sequence ?? nextSequence;
 }
 
-/** Whether the answer is to the latest attempt of a request, and the first that it got. */
+/** Whether this is the first response to the request's latest attempt. */
 export function isCurrent(
   client: ClientContext,
   { number, attempt }: ClientEventOf<'answered'>,
@@ -43,12 +43,12 @@ export function isCurrent(
   return request !== undefined && request.state === 'sent' && request.attempts === attempt;
 }
 
-/** What was sent under this number and has no answer. */
+/** Finds the in-flight request with the given id. */
 export function requestOf({ inFlight }: ClientContext, number: number): ClientRequest | undefined {
   return inFlight.find((request) => request.number === number);
 }
 
-/** What was asked for, before it is sent. */
+/** Creates an unsent request from an `ask` event. */
 export function asked({
   number,
   kind,
@@ -59,12 +59,12 @@ export function asked({
   return { ...own(number, kind), bytes, timeoutMs, deadlineMs: atMs + timeoutMs };
 }
 
-/** The client, with the bytes of what is asked for now. */
+/** Returns the context with a new request's size added to `unansweredBytes`. */
 export function withBytes(client: ClientContext, { bytes }: ClientEventOf<'ask'>): ClientContext {
   return { ...client, unansweredBytes: client.unansweredBytes + bytes.length };
 }
 
-/** Waits for a session, or for its turn. */
+/** Queues a command until a session is open and the window has space. */
 export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
   const request = asked(event);
   return {
@@ -73,7 +73,7 @@ export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>):
   };
 }
 
-/** A request that has no deadline. */
+/** Creates a request with no payload and no deadline. */
 export function own(number: number, kind: CallKind): ClientRequest {
   return {
     number,
@@ -90,7 +90,7 @@ export function own(number: number, kind: CallKind): ClientRequest {
   };
 }
 
-/** Sends what waits, as far as there is a session and room. */
+/** Sends as many queued commands as the window allows, if a session is open. */
 export function sendWaiting(
   client: ClientContext,
   atMs: number,
@@ -105,7 +105,7 @@ export function sendWaiting(
     nextSequence: nextSequence + count,
     usedMs: atMs,
   };
-  // Those that go together say of the first of them that its answer is still waited for.
+  // Computed before the batch is added, so that no command acknowledges another of its batch.
   const first = firstUnacknowledged(client);
   const step = sending({ ...client, ...rest }, next, atMs, first);
   return { patch: step.patch, effects: [...effects, ...step.effects] };
@@ -125,7 +125,7 @@ export function sending(
   };
 }
 
-/** The request, sent once more. */
+/** Returns the request with one more attempt recorded. */
 export function attempted(
   client: ClientContext,
   request: ClientRequest,
@@ -140,7 +140,7 @@ export function attempted(
   };
 }
 
-/** What sends a request that was `attempted`; `first` is what the client still waits for. */
+/** Returns the effects that send an attempt and arm its retry timer. */
 export function sendEffects(
   { sessionId }: ClientContext,
   { number, kind, sequence, attempts, bytes, dueMs, deadlineMs }: ClientRequest,
@@ -160,28 +160,28 @@ export function sendEffects(
   ];
 }
 
-/** An attempt is under way, or one before it was not definitely refused. */
+/** Whether an attempt is in flight, or an earlier one was not definitely rejected. */
 export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
   return state === 'sent' || isUncertain;
 }
 
-/** A query has no effect, whatever became of it. */
+/** Returns the outcome of an abandoned request. Only a command can end as `unknown`. */
 export function unanswered(request: ClientRequest, cause: CallCause, reason: string): CallOutcome {
   const isUnknown = request.kind === 'command' && mayHaveEffect(request);
   return { type: isUnknown ? 'unknown' : 'notDone', cause, reason };
 }
 
-/** It was never sent. */
+/** Returns the outcome of a request that was never sent. */
 export function notDone(cause: CallCause, reason: string): CallOutcome {
   return { type: 'notDone', cause, reason };
 }
 
-/** Tells whoever asked. */
+/** Returns the effect that reports an outcome to the caller. */
 export function settled(number: number, outcome: CallOutcome): ClientEffect {
   return { type: 'settle', number, outcome };
 }
 
-/** The client without `requests`. */
+/** Returns the context with `requests` removed. */
 export function without(client: ClientContext, requests: readonly ClientRequest[]): ClientContext {
   const gone = new Set(requests);
   const stays = (request: ClientRequest) => !gone.has(request);
@@ -193,7 +193,7 @@ export function without(client: ClientContext, requests: readonly ClientRequest[
   };
 }
 
-/** The client without a request that was sent: for every answer, and so without looking at all. */
+/** Removes one in-flight request: a fast path of `withoutRequests` for each response. */
 export function withoutSent(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,

@@ -1,20 +1,20 @@
-/** Steps a client's statechart: one event in, what is to be done out. */
+/** Runs the client statechart synchronously: each event returns its effects. */
 import { createActor } from 'xstate';
 import { clientMachine } from './client.js';
 import type { ClientContext, ClientEffect, ClientEvent, ClientSettings } from './clientContext.js';
 
-/** What the chart of a client may be in. */
+/** The name of a state of the client statechart. */
 export type ClientState = keyof typeof clientMachine.states;
 
-/** A client at work: one event in, what is to be done out. */
+/** A running client statechart. */
 export interface ClientStepper {
   readonly state: ClientState;
   readonly context: ClientContext;
-  /** Takes one event, and answers what is to be done, in order. */
+  /** Processes one event and returns the effects to perform, in order. */
   step(event: ClientEvent): readonly ClientEffect[];
 }
 
-/** A client at its start. `machine` may be one that tells of the lines that it takes. */
+/** Starts a client. Tests may pass an instrumented or mutated `machine`. */
 export function createClientStepper(
   settings: Partial<ClientSettings> = {},
   machine: typeof clientMachine = clientMachine,

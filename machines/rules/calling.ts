@@ -1,6 +1,6 @@
 /**
- * A client's requests: sent in the order in which they were asked for, and sent again, under the
- * same session and sequence, until they have an answer (§8, thesis §6.3).
+ * Client rules for requests. Commands are sent in submission order, and retried with the same
+ * session and sequence until they have a result (§8, thesis §6.3).
  */
 import type {
   CallOutcome,
@@ -29,7 +29,7 @@ import {
   withoutSent,
 } from '../client/clientRequests.js';
 
-// ---- questions
+// ---- guards
 
 export function isOverloaded(client: ClientContext, { bytes }: ClientEventOf<'ask'>): boolean {
   const { unansweredMax, unansweredBytesMax } = client.settings;
@@ -39,18 +39,18 @@ export function isOverloaded(client: ClientContext, { bytes }: ClientEventOf<'as
   );
 }
 
-/** Whether a command may go out at once, behind all those before it. */
+/** Whether a command can be sent immediately: none is queued, and the window has space. */
 export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boolean {
   const isNext = event.kind === 'command' && client.waiting.length === 0;
   return isNext && room(client) > 0;
 }
 
-/** The request has ended, or was sent again since. A final answer is never too late to be true. */
+/** Whether a response is stale. A result is accepted from any attempt of a pending request. */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   return !isFinal(client, event) && !isCurrent(client, event);
 }
 
-/** Whether the answer ends what somebody asked for. */
+/** Whether the response carries the result of a caller's pending request. */
 export function isFinal(
   client: ClientContext,
   { number, answer }: ClientEventOf<'answered'>,
@@ -59,15 +59,15 @@ export function isFinal(
   return isAsked && (answer.type === 'done' || answer.type === 'threw');
 }
 
-// ---- what is asked for
+// ---- new requests
 
-/** Too much waits already. */
+/** Rejects a request because too many are outstanding. */
 export function refuseOverloaded(_: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
-  const reason = 'too many requests of this client wait for their answers';
+  const reason = 'this client has too many outstanding requests';
   return { patch: {}, effects: [settled(event.number, notDone('overloaded', reason))] };
 }
 
-/** Queries need no session: asked twice, they change nothing twice. */
+/** Sends a query. Queries are idempotent, so they need no session. */
 export function sendQuery(client: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
   return sending(withBytes(client, event), [asked(event)], event.atMs);
 }
@@ -76,9 +76,9 @@ export function sendCommand(client: ClientContext, event: ClientEventOf<'ask'>):
   return sendWaiting({ ...withBytes(client, event), waiting: [asked(event)] }, event.atMs, []);
 }
 
-// ---- what comes back
+// ---- responses and timers
 
-/** Somebody has an answer, and the next may go. */
+/** Completes a request, and sends the queued commands that then fit in the window. */
 export function settle(client: ClientContext, event: ClientEventOf<'answered'>): ClientStep {
   const outcome = event.answer as CallOutcome;
   const left = withoutSent(client, requestOf(client, event.number)!);
@@ -86,7 +86,7 @@ export function settle(client: ClientContext, event: ClientEventOf<'answered'>):
   return sendWaiting(used, event.atMs, [settled(event.number, outcome)]);
 }
 
-/** No answer, but *not done*, or *unknown*: the same once more, in a while. */
+/** Schedules a retry with exponential backoff after an attempt that brought no result. */
 export function restBeforeRetry(
   client: ClientContext,
   { number, answer, atMs }: ClientEventOf<'answered'>,
@@ -107,7 +107,7 @@ export function restBeforeRetry(
   };
 }
 
-/** Whoever asked waits no longer: what was sent and never refused may have an effect. */
+/** Cancels a request. A command that was sent and not rejected ends as `unknown`. */
 export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): ClientStep {
   const isIt = ({ number }: ClientRequest) => number === event.number;
   const request = client.inFlight.find(isIt) ?? client.waiting.find(isIt);
@@ -116,7 +116,7 @@ export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): Cl
   return sendWaiting(without(client, [request]), event.atMs, [settled(event.number, outcome)]);
 }
 
-/** Ends what is past its deadline, and sends again what has rested or waited long enough. */
+/** Fails the requests that are past their deadline, and resends those whose retry is due. */
 export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>): ClientStep {
   const all = [...client.inFlight, ...client.waiting];
   const late = all.filter(({ deadlineMs }) => deadlineMs <= atMs);
@@ -137,7 +137,7 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
   ]);
 }
 
-/** What was never sent has waited for the session, and for the same reason as that. */
+/** Returns a timeout outcome. An unsent request reports why opening the session failed. */
 function timedOut(client: ClientContext, request: ClientRequest): CallOutcome {
   const reason = request.reason || requestOf(client, openNumber)?.reason || '';
   const last = reason === '' ? '' : `; the last answer was: ${reason}`;

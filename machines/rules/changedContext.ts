@@ -1,4 +1,4 @@
-/** A context with a change, as every step of a server makes one. */
+/** Fast copy-with-patch for the server context, which every step performs. */
 import { changing } from '../changing.js';
 import type { ServerContext } from '../context.js';
 

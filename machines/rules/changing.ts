@@ -1,6 +1,6 @@
 /**
- * Members that change (§6): when a leader may begin a change, and when it takes the next step of
- * one. What the steps are is in `change.ts`.
+ * Leader rules for membership changes (§6): when a change may start, and when it advances.
+ * `change.ts` computes the configurations.
  */
 import { changeState, changeTo, joint, settled, votersOf } from '../change.js';
 import { type Configuration, encodeConfiguration } from '../configuration.js';
@@ -11,7 +11,7 @@ import { append, stamp } from './leading.js';
 
 type ChangeMembers = EventOf<'ChangeMembers'>;
 
-/** Why this change cannot begin now, in one line; undefined if it can. */
+/** Returns a one-line reason why the change cannot start now, or undefined if it can. */
 export function objectionToChange(
   context: ServerContext,
   event: ChangeMembers,
@@ -19,17 +19,20 @@ export function objectionToChange(
   const { configuration: c } = context;
   const { wanted, ifIndex } = event;
   if (ifIndex !== undefined && ifIndex !== c.index) {
-    return `the members have changed meanwhile, at ${c.index}, after the ${ifIndex} that was seen`;
+    return (
+      `the members have changed meanwhile: the configuration is at index ${c.index}, not ` +
+      `${ifIndex}`
+    );
   }
   if (wanted.length === 0) return 'a cluster needs a voter: the last one cannot be removed';
   const retired = wanted.find((id) => c.retired.includes(id));
   if (retired !== undefined) {
-    return `${retired} was removed from this cluster, and an id is used once; choose a new one`;
+    return `${retired} was removed from this cluster, and ids cannot be reused; choose a new one`;
   }
   if (!isAtRest(context) && !isTakenBack(context, wanted)) {
     const to = c.wanted.length > 0 ? ` to ${c.wanted.join(', ')}` : '';
     const newcomers = c.wanted.filter((id) => !votersOf(c).includes(id)).join(', ');
-    const remedy = newcomers === '' ? '' : `, or remove ${newcomers} to take it back`;
+    const remedy = newcomers === '' ? '' : `, or remove ${newcomers} to cancel it`;
     return `a change${to} is under way; wait until it is done${remedy}`;
   }
   if (canConfirm(context, wanted, event.atMs)) return undefined;
@@ -40,15 +43,15 @@ export function mayChange(context: ServerContext, event: ChangeMembers): boolean
   return objectionToChange(context, event) === undefined;
 }
 
-/** Begins a change: from now on the latest entry says who is wanted. */
+/** Starts a change by appending its first configuration. */
 export function changeMembers(context: ServerContext, event: ChangeMembers): Outcome {
   const { wanted, known, founding, atMs } = event;
   return write(context, changeTo(context.configuration, wanted, known, founding), atMs);
 }
 
 /**
- * Whether the next step of a change is due: the one before is committed, newcomers have caught up,
- * and the new members can confirm it.
+ * Whether the change can advance. The latest configuration must be committed. Before the joint
+ * phase, the learners must also have caught up and a majority of the new voters be reachable.
  */
 export function isChangeDue(context: ServerContext, event: { readonly atMs: number }): boolean {
   const { configuration: c, commitIndex } = context;
@@ -69,12 +72,12 @@ export function continueChange(
   return write(context, changeState(c) === 'joint' ? settled(c) : joint(c), atMs);
 }
 
-/** The next configuration rests on a committed one: never two majorities that do not meet. */
+/** Whether no change is in progress or uncommitted. Overlapping changes could split the quorum. */
 function isAtRest({ configuration: c, commitIndex }: ServerContext): boolean {
   return changeState(c) === 'settled' && c.index <= commitIndex;
 }
 
-/** A change whose newcomers still learn can be given up. */
+/** Whether the request cancels a change in its learning phase by restoring the current voters. */
 function isTakenBack(
   { configuration: c, commitIndex }: ServerContext,
   wanted: readonly ServerId[],
@@ -84,7 +87,7 @@ function isTakenBack(
   return changeState(c) === 'learning' && c.index <= commitIndex && isSame;
 }
 
-/** What it has not of what is committed fits into one message. */
+/** Whether the committed entries that a learner lacks fit in one message. */
 function hasCaughtUp({ log, commitIndex, leadership, settings }: ServerContext, id: ServerId) {
   const { state, matchIndex } = leadership!.progress[id]!;
   if (state !== 'replicating') return false;
@@ -94,8 +97,8 @@ function hasCaughtUp({ log, commitIndex, leadership, settings }: ServerContext, 
 }
 
 /**
- * Whether a majority of them answers. Of somebody that has no log yet only whoever proposes the
- * change can know it.
+ * Whether a majority of `wanted` has responded recently. A server without progress yet counts as
+ * reachable: the proposer of the change must check it.
  */
 function canConfirm(context: ServerContext, wanted: readonly ServerId[], atMs: number): boolean {
   const { id, leadership, settings } = context;

@@ -1,6 +1,6 @@
 /**
- * Elections, from both sides: those who ask for votes and those who give them (§5.2, §5.4.1;
- * pre-vote and stickiness, thesis §9.6 and §4.2.3).
+ * Election rules for candidates and voters (§5.2, §5.4.1), with pre-vote (thesis §9.6) and leader
+ * stickiness (thesis §4.2.3).
  */
 import { serversOf } from '../configuration.js';
 import type { EventOf, Outcome, ServerContext } from '../context.js';
@@ -12,9 +12,9 @@ import { isLost, isQuorum } from '../quorum.js';
 import { answer, persistVote, savedBy, send } from './persistence.js';
 import { electionMs, leaderTimer, outcomeTimer, retryTimer } from './timeouts.js';
 
-// ---- those who ask
+// ---- candidate side
 
-/** Asks everybody whether an election could be won, and changes no term (thesis §9.6). */
+/** Sends PreVote requests to all peers without changing the term (thesis §9.6). */
 export function startPreVote(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
   const { id, currentTerm, log, askingSinceMs = atMs } = context;
   const request: Message = {
@@ -32,8 +32,8 @@ export function startPreVote(context: ServerContext, { atMs }: { readonly atMs: 
 }
 
 /**
- * Begins an election: a new term, a vote for itself, and requests that wait until both are saved
- * (§5.2).
+ * Starts an election: increments the term and votes for itself. The vote requests wait until both
+ * are durable (§5.2).
  */
 export function startElection(
   context: ServerContext,
@@ -75,21 +75,19 @@ export function startElection(
   };
 }
 
-/** What the pre-vote took, which a vote will take as well; of a long silence it says nothing. */
+/** Estimates the round trip from the pre-vote's duration, capped so that an outage is ignored. */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
   return Math.min(nowMs - askingSinceMs, settings.electionTimeoutMinMs);
 }
 
-/** The candidate's own vote counts like any other: once it is durable. */
+/** Counts the candidate's own vote, once it is durable. */
 export function countOwnVote(context: ServerContext, event: EventOf<'persisted'>): Outcome {
   const votesGranted = withOne(context.votesGranted, context.id);
   return { patch: { ...savedBy(context, event), votesGranted }, effects: [] };
 }
 
-/**
- * A vote is a member of a set: a duplicate changes nothing (raft.tla HandleRequestVoteResponse).
- */
+/** Counts a granted vote. Duplicates have no effect (raft.tla HandleRequestVoteResponse). */
 export function countVote(context: ServerContext, event: Message): Outcome {
   return { patch: { votesGranted: withOne(context.votesGranted, event.from) }, effects: [] };
 }
@@ -106,12 +104,12 @@ export function cannotWin({ configuration, votesRefused }: ServerContext): boole
   return isLost(configuration.voters, (id) => votesRefused.includes(id));
 }
 
-/** A lost election is followed by another soon, after a short time of chance (§5.2). */
+/** Schedules the next attempt after a lost election, with a short random delay (§5.2). */
 export function retrySoon(context: ServerContext): Outcome {
   return { patch: {}, effects: [retryTimer(context)] };
 }
 
-// ---- those who answer
+// ---- voter side
 
 /** Voting restriction: the candidate's log is at least as up-to-date as ours (§5.4.1). */
 export function isUpToDate(
@@ -124,13 +122,13 @@ export function isUpToDate(
   );
 }
 
-/** Whether the vote of this term is free, or already this candidate's (Figure 2, RequestVote 2). */
+/** Whether this term's vote is unused or went to this candidate (Figure 2, RequestVote 2). */
 export function isVoteFree(context: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
   if (event.term !== context.currentTerm) return false;
   return context.votedFor === undefined || context.votedFor === event.from;
 }
 
-/** Grants the vote; the answer waits until it is saved (raft.tla HandleRequestVoteRequest). */
+/** Grants the vote. The response waits until it is durable (raft.tla HandleRequestVoteRequest). */
 export function grantVote(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
   if (context.votedFor === event.from) {
     return {
@@ -156,8 +154,8 @@ export function refuseVote(context: ServerContext, event: EventOf<'RequestVoteRe
 }
 
 /**
- * Says that this server would vote so, and keeps nothing of it (thesis §9.6), but for letting the
- * other go first where that is needed.
+ * Grants a pre-vote, which persists nothing (thesis §9.6). On a slow cluster, it also delays this
+ * server's own campaign: see `shouldYield`.
  */
 export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): Outcome {
   const answered = preVote(context, event, true);
@@ -166,9 +164,9 @@ export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequ
 }
 
 /**
- * Where saving a vote takes longer than chance keeps two candidates apart, they would split the
- * votes again and again: whoever is not asking itself waits for the other's outcome. Once only, or
- * one that cannot win could keep others from standing.
+ * Whether to defer to a pre-candidate. If an election takes longer than the random delay that
+ * separates candidates, votes would split repeatedly, so a server that is not campaigning waits for
+ * the result. It defers only once, or a server that cannot win could block all others.
  */
 function shouldYield(context: ServerContext): boolean {
   const { leadership, askingSinceMs, hasYielded, settings } = context;
@@ -181,29 +179,29 @@ export function refusePreVote(context: ServerContext, event: EventOf<'PreVoteReq
 }
 
 /**
- * A follower that heard its leader within the shortest election timeout disturbs it for nobody
- * (thesis §4.2.3): within its own, where that is longer by now.
+ * Leader stickiness: whether the leader was heard within this follower's minimum election timeout,
+ * as scaled by measured latencies (thesis §4.2.3).
  */
 export function hearsFromLeader(context: ServerContext, event: { readonly atMs: number }): boolean {
   return event.atMs - context.leaderContactMs < leaderTimer(context).minMs;
 }
 
-/** A leader is live while a quorum has answered it within that time. */
+/** Whether a quorum has responded to this leader within the minimum election timeout. */
 export function hearsFromQuorum(context: ServerContext, event: { readonly atMs: number }): boolean {
   return isHeardSince(context, event.atMs - context.settings.electionTimeoutMinMs);
 }
 
 /**
- * No quorum has answered for as long as followers wait at most: others may lead by now (thesis
- * §6.2).
+ * Whether no quorum has responded for the maximum election timeout, so that another leader may
+ * exist (thesis §6.2).
  */
 export function hasLostQuorum(context: ServerContext, event: { readonly atMs: number }): boolean {
   return !isHeardSince(context, event.atMs - leaderTimer(context).maxMs);
 }
 
 /**
- * Whoever receives much at once answers late: a slow network or machine takes so many in a ms, and
- * one that is known to be slow fewer.
+ * Assumed worst-case throughput to a follower. A follower with much data in flight gets extra time
+ * to respond, and more if the cluster is measured to be slow.
  */
 const bytesPerMs = 10_000;
 
@@ -218,9 +216,9 @@ function isHeardSince(context: ServerContext, sinceMs: number): boolean {
 }
 
 /**
- * Only a voter stands for election (thesis §4.2.1), and only one whose disk could serve. One that
- * its own log removes stands until that is committed: nobody else may have the entry that says so,
- * and whoever lacks it needs the vote of this one (thesis §4.2.2).
+ * Whether this server may start an election: it needs a healthy disk and must be a voter (thesis
+ * §4.2.1). A removed server may campaign until its removal commits, because it may be the only one
+ * with that entry, and the others still need its vote (thesis §4.2.2).
  */
 export function mayCampaign({ id, configuration, commitIndex, disk }: ServerContext): boolean {
   const { voters, retired, index } = configuration;

@@ -1,4 +1,4 @@
-/** AppendEntries as its receiver sees it (Figure 2; raft.tla HandleAppendEntriesRequest). */
+/** Follower rules for AppendEntries (Figure 2; raft.tla HandleAppendEntriesRequest). */
 import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
 import type { Effect, Persist, Send } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
@@ -9,23 +9,20 @@ import { leaderTimer, silenceMs } from './timeouts.js';
 
 type Request = EventOf<'AppendEntriesRequest'>;
 
-/**
- * Whether our log holds, at the place before the entries, what the leader has there (AppendEntries
- * 2).
- */
+/** The consistency check: whether the log matches at `prevLogIndex` (AppendEntries 2). */
 export function logOk({ log }: ServerContext, event: Request): boolean {
   return (
     event.prevLogIndex < log.base.index || log.termAt(event.prevLogIndex) === event.prevLogTerm
   );
 }
 
-/** AppendEntries 1: a leader of an older term is told the newer one. */
+/** AppendEntries 1: rejects a stale leader's request and reports the current term. */
 export function rejectAppend(context: ServerContext, event: Request): Outcome {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
   return { patch: {}, effects: [refusal(context, event)] };
 }
 
-/** AppendEntries 2: says from where on the logs differ, by the conflicting term (§5.3). */
+/** AppendEntries 2: rejects the request, with the conflicting term as a hint (§5.3). */
 export function askForEarlierEntries(context: ServerContext, event: Request): Outcome {
   return {
     patch: hearLeader(context, event),
@@ -34,9 +31,9 @@ export function askForEarlierEntries(context: ServerContext, event: Request): Ou
 }
 
 /**
- * AppendEntries 3 to 5. Only a real conflict truncates: a late duplicate that carries a prefix of
- * what we have changes nothing. The answer waits until everything that it claims is durable; to a
- * heartbeat it claims no more than is, so that a leader hears its followers while they write.
+ * AppendEntries 3 to 5. Only a real conflict truncates the log; a late duplicate changes nothing.
+ * The response waits until the entries are durable. A heartbeat's response acknowledges only what
+ * is already durable, so that slow writes do not delay it.
  */
 export function acceptEntries(context: ServerContext, event: Request): Outcome {
   const matchIndex = event.prevLogIndex + event.entries.length;
@@ -62,10 +59,10 @@ export function acceptEntries(context: ServerContext, event: Request): Outcome {
   return { patch, effects };
 }
 
-/** What is to change; whoever makes it may add to it. */
+/** A mutable context patch, built up in several steps. */
 type Patch = { -readonly [K in keyof ServerContext]?: ServerContext[K] };
 
-/** Puts entries into the log, in place of what it may have there. */
+/** Appends new entries, truncating any conflicting suffix first. */
 function appendFresh(context: ServerContext, fresh: readonly Entry[], patch: Patch): Persist {
   const { log, savedIndex } = context;
   const first = fresh[0]!.index;
@@ -87,10 +84,7 @@ function appendFresh(context: ServerContext, fresh: readonly Entry[], patch: Pat
   return write;
 }
 
-/**
- * The entries from the first on that our log does not have, or has of another term (AppendEntries
- * 3, 4).
- */
+/** Skips the leading entries that the log already has with the same term (AppendEntries 3, 4). */
 function withoutKnown({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
   const start = entries.findIndex((entry) => {
     if (entry.index <= log.base.index) return false;
@@ -103,12 +97,12 @@ function withoutKnown({ log }: ServerContext, entries: readonly Entry[]): readon
   return start === 0 ? entries : entries.slice(start);
 }
 
-/** A disk without room for entries: the leader is heard, and gets no answer. */
+/** With a full disk: records the contact with the leader, but drops the entries and the reply. */
 export function hearLeaderOnly(context: ServerContext, event: Request): Outcome {
   return { patch: hearLeader(context, event), effects: [leaderTimer(context)] };
 }
 
-/** A long message of the leader is arriving, which is as good as a heartbeat behind it. */
+/** Treats a fragment of a large message from the leader as a heartbeat. */
 export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): Outcome {
   const patch = hearLeader(context, event);
   const { pace = context.pace } = patch;
@@ -116,8 +110,8 @@ export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): 
 }
 
 /**
- * The process of the leader has ended, or its network: nothing that it may be busy with is waited
- * for. The time runs from its last message, as that of a leader which is only silent.
+ * The leader's connection closed, so the leader is down rather than slow. Removes the allowance for
+ * a busy leader from the election timeout, which still counts from the last contact.
  */
 export function waitNoLonger(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
   const { settings, leaderContactMs } = context;
@@ -130,7 +124,7 @@ export function waitNoLonger(context: ServerContext, { atMs }: { readonly atMs: 
   };
 }
 
-/** What a follower learns from any message of the leader of its term. */
+/** Returns the patch that records a message from the current term's leader. */
 export function hearLeader(
   context: ServerContext,
   event: { readonly from: ServerId; readonly atMs: number },
@@ -177,8 +171,8 @@ function acceptance(
 }
 
 /**
- * A refusal claims nothing of what the disk has, so it does not wait for entries to be there: a
- * leader whose heartbeats have overtaken entries would hear nothing for as long as a write takes.
+ * Builds a rejection. It acknowledges no entries, so it does not wait for pending entry writes.
+ * Otherwise a heartbeat that overtook entries would get no response during a slow write.
  */
 function refusal(context: ServerContext, event: Request): Send {
   const { log } = context;

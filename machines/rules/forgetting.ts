@@ -1,7 +1,7 @@
 /**
- * What shows that a server has forgotten what it had promised: it runs on an older copy of its
- * folder, or its disk lost what it had called durable. Raft knows no such server; so what is here
- * only looks at what the messages say anyhow, and acts where nothing else can explain it.
+ * Detects servers that lost durable state, because they run on an old copy of their folder or their
+ * disk dropped synced writes. Raft assumes that this never happens. These checks use only existing
+ * message fields, and fire only when there is no other explanation.
  */
 import type { Entry, ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
@@ -9,10 +9,10 @@ import type { AppendEntriesResponse } from '../messages.js';
 import type { Progress } from '../progress.js';
 
 const remedy =
-  'a server has forgotten its vote, as on an older copy of its folder; ' +
+  'a server has lost its vote, for example by running on an old copy of its folder; ' +
   'restore the folders of all servers from one backup';
 
-/** One term has one leader, since nobody votes twice in it (Figure 3). */
+/** Asserts Election Safety: a term has at most one leader (Figure 3). */
 export function assertOneLeader(known: ServerId | undefined, from: ServerId, term: number): void {
   invariant(
     known === undefined || known === from,
@@ -22,8 +22,8 @@ export function assertOneLeader(known: ServerId | undefined, from: ServerId, ter
 }
 
 /**
- * One term has one entry at an index, since its one leader makes it once. The bytes are not looked
- * at: two leaders hardly stamp a different entry alike.
+ * Asserts that two entries with the same index and term are equal. Comparing payloads is skipped,
+ * because two leaders are very unlikely to produce the same header.
  */
 export function assertSameEntry(ours: Entry, theirs: Entry): void {
   const isSame =
@@ -33,12 +33,16 @@ export function assertSameEntry(ours: Entry, theirs: Entry): void {
     ours.sequence === theirs.sequence &&
     ours.bytes.length === theirs.bytes.length;
   const { index, term } = ours;
-  invariant(isSame, 'Log Matching', `two entries are ${index} of term ${term}: ${remedy}`);
+  invariant(
+    isSame,
+    'Log Matching',
+    `two different entries have index ${index} in term ${term}: ${remedy}`,
+  );
 }
 
 /**
- * Whether a follower's log ends before what it has acknowledged to the leader of this term, who
- * had heard that when it sent the message which is refused here.
+ * Whether a follower's log ends before an index that it acknowledged in this term. Only a request
+ * sent after the acknowledgement arrived can prove this.
  */
 export function hasForgotten(progress: Progress, refusal: AppendEntriesResponse): boolean {
   const { conflictTerm, conflictIndex, sentMs } = refusal;

@@ -1,6 +1,5 @@
 /**
- * When a leader sends its next heartbeats: after the usual time, or early, as a notice of a new
- * commit index that no entries have carried to its followers.
+ * Schedules the leader's heartbeats: at the regular interval, or early to announce a commit index.
  */
 import type { ServerContext } from '../context.js';
 import type { Effect, SetTimer } from '../effects.js';
@@ -10,7 +9,7 @@ export function heartbeatTimer({ settings }: ServerContext, ms = settings.heartb
   return { type: 'setTimer', timer: 'heartbeat', minMs: ms, maxMs: ms };
 }
 
-/** More is committed: the next heartbeats are pulled forward, unless they are already. */
+/** Schedules an early heartbeat to announce a new commit index, unless one is scheduled. */
 export function withNotice(
   context: ServerContext,
   leadership: Leadership,
@@ -22,10 +21,9 @@ export function withNotice(
 }
 
 /**
- * New entries have just been sent. If every follower gets them, and with them the commit index, the
- * next heartbeats go back to their usual time. They are never put off beyond it, since that is also
- * when a leader asks itself whether a quorum answers. While some are spared, the others have the
- * time of a notice to commit these entries.
+ * Cancels the early heartbeat if new entries have just carried the commit index to every follower.
+ * The heartbeat never moves past its regular time, which is also the quorum check. In thrifty mode
+ * the timer restarts at `commitNoticeMs`, which bounds the delay for the deferred followers.
  */
 export function withoutNotice(
   context: ServerContext,

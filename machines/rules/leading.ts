@@ -1,4 +1,6 @@
-/** What a leader does: replication and commitment (§5.3, §5.4.2). Reads are in `reading.ts`. */
+/**
+ * Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). For reads see `reads.ts`.
+ */
 import { serversOf } from '../configuration.js';
 import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
@@ -25,7 +27,8 @@ import { sendThriftily, spareNobody, spareUnneeded } from './thrift.js';
 import { tellTimeoutNow, toldSuccessor } from './transfer.js';
 
 /**
- * Takes office: a no-op of its own term, by which all that came before gets committed (§5.4.2, §8).
+ * Initializes the leader state and appends a no-op, which commits all earlier entries with it
+ * (§5.4.2, §8).
  */
 export function becomeLeader(context: ServerContext, event: { readonly atMs: number }): Outcome {
   const { id, log } = context;
@@ -51,7 +54,7 @@ export function becomeLeader(context: ServerContext, event: { readonly atMs: num
   };
 }
 
-/** Leaves office: what belonged to it is gone, and its timer is stopped. */
+/** Discards the leader state and stops the heartbeat timer. */
 export function leaveOffice(): Outcome {
   return {
     patch: { leadership: undefined },
@@ -60,7 +63,7 @@ export function leaveOffice(): Outcome {
 }
 
 /**
- * Appends what clients ask for, and sends it on at once, while the own disk still writes (raft.tla
+ * Appends client proposals and replicates them in parallel with the local write (raft.tla
  * ClientRequest).
  */
 export function clientRequest(context: ServerContext, event: EventOf<'ClientRequest'>): Outcome {
@@ -68,10 +71,7 @@ export function clientRequest(context: ServerContext, event: EventOf<'ClientRequ
   return append(context, stamp(context, event.proposals, event.wallMs), event.atMs);
 }
 
-/**
- * Lets every follower hear from its leader, and with that of the commit index and the latest round
- * (§5.2).
- */
+/** Sends every follower a heartbeat with the commit index and the latest read round (§5.2). */
 export function sendHeartbeats(
   context: ServerContext,
   { atMs }: { readonly atMs: number },
@@ -90,20 +90,20 @@ export function sendHeartbeats(
 }
 
 /**
- * Heartbeats that do not wait until the leader has read what came in while it stood still. The
- * timer follows as soon as it has, and judges by that whether a quorum answers.
+ * Sends heartbeats right after a process pause. The quorum check is left to the timer, which fires
+ * once the queued responses have been read.
  */
 export function showLife(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
   const followers = Object.keys(context.leadership!.progress);
   return { patch: {}, effects: followers.map((to) => heartbeat(context, to, atMs)) };
 }
 
-/** Too few answer: whoever leads now, it is not known to be this server (thesis §6.2). */
+/** Forgets the leader's id after losing contact with a quorum (thesis §6.2). */
 export function stepDown(): Outcome {
   return { patch: { leaderId: undefined }, effects: [] };
 }
 
-/** A follower holds our log up to `matchIndex`: note it, send what is next, commit what can be. */
+/** Records a follower's `matchIndex`, sends more entries and advances the commit index. */
 export function recordMatch(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
@@ -115,9 +115,8 @@ export function recordMatch(
 }
 
 /**
- * A follower's log does not meet ours there: try where it may, skipping a whole term at once
- * (§5.3). One that has forgotten what it had acknowledged is asked from where its log ends, and
- * counts for nothing but what it acknowledges anew.
+ * Handles a log mismatch by moving `nextIndex` back a whole term at a time (§5.3). If the follower
+ * lost entries that it had acknowledged, its `matchIndex` is reset to 0.
  */
 export function backTrack(
   context: ServerContext,
@@ -132,9 +131,9 @@ export function backTrack(
 }
 
 /**
- * The own disk holds the log up to `lastIndex`: the leader counts itself only now (raft.tla
- * AdvanceCommitIndex). Whoever is left alone by a change of members waits for nobody else's answer:
- * its reads move on here.
+ * Records that the leader's own log is durable up to `lastIndex`; only then does it count toward
+ * the quorum (raft.tla AdvanceCommitIndex). Also confirms pending reads, because a leader that
+ * became the only voter gets no responses that would.
  */
 export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted'>): Outcome {
   const before = context.leadership!;
@@ -147,8 +146,8 @@ export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted
 }
 
 /**
- * Commits what a quorum holds, if it is of this term: an entry of an older one, though a quorum may
- * hold it, can still be overwritten (§5.4.2, Figure 8). Those before it are committed with it.
+ * Commits the highest index that a quorum holds, if its entry is from the current term. An entry of
+ * an older term can be overwritten even when a quorum holds it (§5.4.2, Figure 8).
  */
 function advanceCommitIndex(
   context: ServerContext,
@@ -163,13 +162,13 @@ function advanceCommitIndex(
   if (agreed <= context.commitIndex || log.termAt(agreed) !== currentTerm) {
     return { patch: { leadership }, effects };
   }
-  invariant(agreed <= log.lastIndex, 'Leader Append-Only', 'more is agreed on than the leader has');
+  invariant(agreed <= log.lastIndex, 'Leader Append-Only', 'the quorum index is past the log');
   effects.push({ type: 'apply', commitIndex: agreed });
   const noticed = withNotice(context, spareUnneeded(context, leadership, agreed), effects);
   return { patch: { leadership: noticed, commitIndex: agreed }, effects };
 }
 
-/** An answer of a follower, in this term, to what was sent at `sentMs`. */
+/** Sender and timing of a response. `sentMs` is the send time of its request. */
 interface Answer {
   readonly from: ServerId;
   readonly atMs: number;
@@ -177,17 +176,16 @@ interface Answer {
 }
 
 /**
- * A refusal may be about what this server sent when it led in an older term: the answer is of this
- * one nevertheless, as its sender is. So it tells that a follower is there, and confirms nothing:
- * no read, and no lease.
+ * Discards a response's send time, so that it shows liveness but extends no lease. A rejection in
+ * the current term may respond to a request that this server sent in an older term.
  */
 export function withoutTime({ from, atMs }: Pick<Answer, 'from' | 'atMs'>): Answer {
   return { from, atMs, sentMs: Number.NEGATIVE_INFINITY };
 }
 
 /**
- * What follows any answer of this term: the round counts, the next entries go, commits and reads
- * move on, and a successor that has everything is told so.
+ * Common handling of a current-term response: updates the follower's progress, sends more entries,
+ * confirms reads, continues a leadership transfer and advances the commit index.
  */
 export function afterAnswer(
   context: ServerContext,
@@ -213,7 +211,8 @@ export function afterAnswer(
 }
 
 /**
- * §5.3: back over the whole conflicting term if we do not have it, else to where we have it last.
+ * Returns the next index to probe (§5.3): just after the leader's last entry of the conflicting
+ * term, or the follower's first index of that term if the leader has none.
  */
 function meetingPoint(log: Log, event: EventOf<'AppendEntriesResponse'>): number {
   if (event.conflictTerm === 0) return event.conflictIndex;
@@ -221,7 +220,7 @@ function meetingPoint(log: Log, event: EventOf<'AppendEntriesResponse'>): number
   return log.termAt(last) === event.conflictTerm ? last + 1 : event.conflictIndex;
 }
 
-/** Gives proposals their place: index, term, and the time of the log, which never goes back. */
+/** Turns proposals into entries by assigning index, term and a non-decreasing log time. */
 export function stamp(
   context: ServerContext,
   proposals: readonly Proposal[],
@@ -242,7 +241,7 @@ export function stamp(
   }));
 }
 
-/** Appends to the own log (Leader Append-Only) and sends to whoever may be sent to. */
+/** Appends entries to the leader's log, and sends them as far as flow control allows. */
 export function append(context: ServerContext, entries: readonly Entry[], atMs: number): Outcome {
   const log = context.log.append(entries);
   const office = context.leadership!;
@@ -260,15 +259,12 @@ export function append(context: ServerContext, entries: readonly Entry[], atMs: 
   const write = persistEntries(context, entries);
   effects.push(write);
   const sending = changedLeadership(office, { progress });
-  // A change goes on with heartbeats: the sooner they come, the better.
+  // Heartbeats advance a membership change, so keep an early one scheduled.
   const leadership = isChange ? sending : withoutNotice(after, sending, atMs, effects);
   return { patch: { log, configuration, writeNumber: write.number, leadership }, effects };
 }
 
-/**
- * What is known of each server that gets the log: of one that a new configuration brings, nothing
- * (§6).
- */
+/** Returns the progress map for the current members, with initial progress for new ones (§6). */
 function progressOf(
   { id, configuration }: ServerContext,
   known: Leadership['progress'],

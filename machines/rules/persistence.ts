@@ -1,7 +1,6 @@
 /**
- * How rules ask for writes and answers. A write has a number; an answer names the write that it
- * waits for, so that nothing is promised before it is saved (Figure 2: "updated on stable storage
- * before responding to RPCs").
+ * Builds write and send effects. Each write has a number, and each message names the write that it
+ * waits for (Figure 2: "updated on stable storage before responding to RPCs").
  */
 import type { EventOf, Outcome, ServerContext } from '../context.js';
 import type { Persist, Send } from '../effects.js';
@@ -26,7 +25,7 @@ export function persistVote(
   };
 }
 
-/** Saves entries, which replace whatever the log held from the first one's index on. */
+/** Saves entries, overwriting the log from the first entry's index. */
 export function persistEntries(context: ServerContext, entries: readonly Entry[]): Persist {
   return {
     type: 'persist',
@@ -39,7 +38,7 @@ export function persistEntries(context: ServerContext, entries: readonly Entry[]
   };
 }
 
-/** Has the log begin anew behind `base`, which a snapshot in place covers (§7). */
+/** Resets the stored log to start after `base`, which a stored snapshot covers (§7). */
 export function persistBase(context: ServerContext, base: LogBase): Persist {
   return {
     type: 'persist',
@@ -53,7 +52,7 @@ export function persistBase(context: ServerContext, base: LogBase): Persist {
   };
 }
 
-/** Every write up to one is durable, and with it the log, as far as nothing has replaced it. */
+/** Returns the patch that advances `savedIndex` for a durable write, unless it was truncated. */
 export function savedBy(context: ServerContext, event: EventOf<'persisted'>): Outcome['patch'] {
   const { savedIndex, savedSince } = context;
   const isNews = event.number >= savedSince && event.lastIndex > savedIndex;
@@ -64,12 +63,12 @@ export function noteSaved(context: ServerContext, event: EventOf<'persisted'>): 
   return { patch: savedBy(context, event), effects: [] };
 }
 
-/** A message that promises nothing but the sender's term. */
+/** Sends a message once the current term and vote are durable. */
 export function send(context: ServerContext, to: ServerId, message: Message): Send {
   return { type: 'send', to, message, awaits: context.voteNumber };
 }
 
-/** An answer: it waits until all that was written before it is durable. */
+/** Sends a message once write number `awaits` is durable. */
 export function answer(to: ServerId, message: Message, awaits: number): Send {
   return { type: 'send', to, message, awaits };
 }

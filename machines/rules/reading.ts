@@ -1,4 +1,4 @@
-/** Linearizable reads without a log entry: ReadIndex (§8, thesis §6.4). */
+/** Linearizable reads without a log entry: ReadIndex and leader leases (§8, thesis §6.4). */
 import type { EventOf, Outcome, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { changedLeadership, type Leadership } from '../leadership.js';
@@ -8,9 +8,8 @@ import { heartbeat } from './sending.js';
 import { spareNobody } from './thrift.js';
 
 /**
- * Notes the commit index, and asks everybody whether this is still the leader, in a round with a
- * number of its own. Before this term's no-op is committed the commit index may be behind what an
- * earlier leader committed, so the read then waits for the no-op.
+ * Records the read index and starts a heartbeat round to confirm leadership. Until this term's
+ * no-op commits, the commit index may be stale, so the read index is at least the no-op's.
  */
 export function startReadRound(context: ServerContext, event: EventOf<'ReadRequest'>): Outcome {
   const before = context.leadership!;
@@ -20,15 +19,15 @@ export function startReadRound(context: ServerContext, event: EventOf<'ReadReque
   const leadership = changedLeadership(before, { round, reads });
   const asking = changedContext(context, { leadership });
   const effects = Object.keys(leadership.progress).map((to) => heartbeat(asking, to, event.atMs));
-  // A follower may be waiting to answer from its own state.
+  // Flush deferred entries: a follower may need them to serve this read.
   const told = spareNobody(asking, leadership, effects, event.atMs);
   return { patch: { leadership: confirmedReads(context, told, effects) }, effects };
 }
 
 /**
- * Whether a quorum answered something that was sent so recently that none of it can have voted for
- * another since: followers refuse their vote for the shortest election timeout after they heard
- * their leader, later than it sent (thesis §6.4.1). What bypasses that refusal ends leases.
+ * Whether the leader holds a lease: a quorum acknowledged a request so recently that none of them
+ * can have voted since. Followers withhold votes for the minimum election timeout after hearing
+ * from the leader (thesis §6.4.1). TimeoutNow bypasses that rule, so it ends the lease.
  */
 export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>): boolean {
   const { id, configuration, settings } = context;
@@ -43,7 +42,7 @@ export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>
   return event.atMs < since + leaseMs;
 }
 
-/** Answers from the commit index as it is: nobody else can have moved it on. */
+/** Confirms reads at the current commit index. Under a lease no other leader can exist. */
 export function confirmByLease(
   { commitIndex }: ServerContext,
   { batch }: EventOf<'ReadRequest'>,
@@ -51,7 +50,7 @@ export function confirmByLease(
   return { patch: {}, effects: [{ type: 'confirmReads', batch, readIndex: commitIndex }] };
 }
 
-/** Lets those reads go whose round a quorum has answered. */
+/** Confirms the pending reads whose round a quorum has acknowledged. */
 export function confirmedReads(
   { id, configuration }: ServerContext,
   leadership: Leadership,

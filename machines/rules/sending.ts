@@ -1,4 +1,4 @@
-/** How a leader sends its log: entries in a window, heartbeats, and a snapshot where it must be. */
+/** Builds the leader's outgoing messages: pipelined entries, heartbeats and snapshot chunks. */
 import type { ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
@@ -7,8 +7,8 @@ import { chunkSent, compacted, heartbeatIndex, maySend, type Progress, sent } fr
 import { send } from './persistence.js';
 
 /**
- * Sends entries from `nextIndex` on, as many messages as the window leaves room for; or begins to
- * send the snapshot, if the log does not reach back so far (§7).
+ * Sends entries from `nextIndex` until the window is full. Starts a snapshot transfer instead if
+ * those entries were compacted (§7).
  */
 export function sendEntries(
   context: ServerContext,
@@ -39,18 +39,18 @@ export function sendEntries(
 }
 
 /**
- * An empty AppendEntries: it carries the commit index and the round, and notices what was lost. One
- * for a follower that gets a snapshot claims nothing of its log.
+ * Builds an empty AppendEntries, which carries the commit index and the read round, and detects
+ * lost messages. During a snapshot transfer its `prevLogIndex` is 0.
  */
 export function heartbeat(context: ServerContext, to: ServerId, nowMs: number): Effect {
   const progress = context.leadership!.progress[to]!;
   const index = heartbeatIndex(progress, nowMs, context.settings);
-  // What matches may have left the log since; of the beginning every log says the same.
+  // The index may have been compacted. Index 0 matches every log.
   const isKnown = context.log.termAt(index) !== undefined;
   return appendEntries(context, to, isKnown ? index : 0, [], nowMs);
 }
 
-/** The piece at `offset` of a snapshot (§7). */
+/** Builds the effect that sends the snapshot chunk at `offset` (§7). */
 export function chunk(
   context: ServerContext,
   to: ServerId,
@@ -75,7 +75,7 @@ export function chunk(
   };
 }
 
-/** A piece that was not answered in the time of an election is sent again. */
+/** Resends a chunk that has not been acknowledged within the maximum election timeout. */
 export function resendChunk(
   context: ServerContext,
   leadership: Leadership,

@@ -1,6 +1,6 @@
 /**
- * A client's session: opened when it is needed, numbered through, given up when the servers have
- * given it up, and closed at the end (thesis §6.3).
+ * Client rules for the session: opened on demand, replaced when it expires or is idle, and closed
+ * when the client stops (thesis §6.3).
  */
 import type {
   CallOutcome,
@@ -24,38 +24,38 @@ import {
   without,
 } from '../client/clientRequests.js';
 
-// ---- questions
+// ---- guards
 
 export function isOpened(_: ClientContext, { number, answer }: ClientEventOf<'answered'>) {
   return number === openNumber && answer.type === 'done';
 }
 
-/** Whether the servers have given the session up. */
+/** Whether the servers report that the session has expired. */
 export function isExpired(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   const isOfSession = requestOf(client, event.number)?.kind === 'command';
   return isOfSession && event.answer.type === 'expired' && isCurrent(client, event);
 }
 
-/** Whether the session is so long unused that the servers may have given it up. */
+/** Whether the session has been idle for so long that it may have expired. */
 export function isUnused(client: ClientContext, { kind, atMs }: ClientEventOf<'ask'>): boolean {
   const isUsed = client.inFlight.some((request) => request.kind === 'command');
   const unusedMs = atMs - client.usedMs;
   return kind === 'command' && !isUsed && unusedMs > client.settings.sessionUnusedMs;
 }
 
-/** Whether the servers were asked to close the session, and have had their time. */
+/** Whether the request to close the session has timed out. */
 export function isCloseOverdue(client: ClientContext, { atMs }: ClientEventOf<'wake'>): boolean {
   const request = requestOf(client, closeNumber);
   return request !== undefined && request.dueMs <= atMs;
 }
 
-// ---- its life
+// ---- session lifecycle
 
 export function openSession(client: ClientContext, { atMs }: { atMs: number }): ClientStep {
   return sending(client, [own(openNumber, 'openSession')], atMs);
 }
 
-/** The session is there, and with it everything may go that waited. */
+/** Stores the new session's id and sends the queued commands. */
 export function adoptSession(client: ClientContext, event: ClientEventOf<'answered'>): ClientStep {
   const sessionId = (event.answer as Extract<CallOutcome, { type: 'done' }>).index;
   const opened = client.inFlight.filter(({ number }) => number === openNumber);
@@ -69,8 +69,8 @@ export function adoptSession(client: ClientContext, event: ClientEventOf<'answer
 }
 
 /**
- * The session is gone: what may have been applied stays unknown for ever, since no other session
- * may try it again. What certainly was not goes with the next one.
+ * Handles an expired session. Commands that may have been applied end as `unknown`, since a retry
+ * in another session would not be deduplicated. The others are queued for the next session.
  */
 export function loseSession(
   client: ClientContext,
@@ -95,19 +95,19 @@ export function loseSession(
 }
 
 /**
- * A command that finds the session long unused waits for another one: in the old one it might only
- * learn that nobody knows what became of it. The servers forget the old one by themselves.
+ * Abandons an idle session and queues the command for a new one. If the old session had expired,
+ * the command would end as `unknown`. The servers expire the old session on their own.
  */
 export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
   return keepWaiting({ ...client, sessionId: 0 }, event);
 }
 
-/** The last request of a session. */
+/** Sends the request that closes the session. */
 export function closeSession(client: ClientContext, { atMs }: { atMs: number }): ClientStep {
   return sending(client, [own(closeNumber, 'closeSession')], atMs);
 }
 
-/** Nobody gets an answer any more. */
+/** Fails every outstanding request because the client is stopping. */
 export function settleAll(client: ClientContext): ClientStep {
   const all = [...client.inFlight, ...client.waiting].filter(({ number }) => number > 0);
   return {

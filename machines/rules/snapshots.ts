@@ -1,4 +1,4 @@
-/** Snapshots (§7): compaction of the own log, and InstallSnapshot on both of its sides. */
+/** Snapshot rules (§7): log compaction, and both sides of InstallSnapshot. */
 import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
@@ -17,11 +17,11 @@ import { leaderTimer } from './timeouts.js';
 type Request = EventOf<'InstallSnapshotRequest'>;
 type Response = EventOf<'InstallSnapshotResponse'>;
 
-// ---- the own log
+// ---- compaction
 
 /**
- * A snapshot of our own is in place: the log loses what it covers, but for what slow followers may
- * still need. A leader sends the snapshot to those who need more.
+ * Compacts the log after a local snapshot, keeping some trailing entries for slow followers. A
+ * leader sends the snapshot to followers that are further behind.
  */
 export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken'>): Outcome {
   const { snapshot } = event;
@@ -34,8 +34,8 @@ export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken
 }
 
 /**
- * Up to where the log can go: what trails stays, and what follows a snapshot that is being sent, if
- * that is the one before this.
+ * Returns the index to compact up to. Keeps the trailing entries, and the entries after the
+ * previous snapshot if that one is still being sent.
  */
 function baseIndex({ log, leadership, settings, snapshot }: ServerContext, index: number): number {
   const { trailingEntriesMax, trailingBytesMax } = settings;
@@ -52,7 +52,7 @@ function baseIndex({ log, leadership, settings, snapshot }: ServerContext, index
   return base;
 }
 
-/** Begins to send the snapshot to whoever needs what the log has no more. */
+/** Starts a snapshot transfer to each follower that needs compacted entries. */
 function withSnapshots(
   context: ServerContext,
   nowMs: number,
@@ -67,21 +67,21 @@ function withSnapshots(
   return { ...leadership, progress: Object.fromEntries(progress) };
 }
 
-// ---- the leader's side
+// ---- leader side
 
-/** The follower has all that the snapshot covers: from there on it gets entries. */
+/** Resumes replication to a follower that has everything the snapshot covers. */
 export function recordInstall(context: ServerContext, event: Response): Outcome {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return nothingHappens;
-  // One that a disk has kept waiting does not say what it answers.
+  // A response that waited for a disk write carries no send time.
   const answer = event.sentMs === 0 ? withoutTime(event) : event;
   const { round } = progress;
   return afterAnswer(context, answer, round, accepted(progress, event.baseIndex, event.atMs));
 }
 
 /**
- * The follower says where to go on. It names the piece under way again where an answer comes twice;
- * that one is not sent twice for it.
+ * Sends the chunk that the follower requests. A duplicate response requests the chunk that is
+ * already in flight, which is not sent again.
  */
 export function sendNextChunk(context: ServerContext, event: Response): Outcome {
   const progress = context.leadership!.progress[event.from];
@@ -98,15 +98,15 @@ export function sendNextChunk(context: ServerContext, event: Response): Outcome 
   return afterAnswer(context, answer, progress.round, next, effects);
 }
 
-// ---- the follower's side
+// ---- follower side
 
-/** Figure 13, 1: a leader of an older term is told the newer one. */
+/** Figure 13, step 1: rejects a stale leader's request and reports the current term. */
 export function rejectSnapshot(context: ServerContext, event: Request): Outcome {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
   return { patch: {}, effects: [response(context, event, 0, false)] };
 }
 
-/** Whether everything that the snapshot covers is committed here, and so in our log or snapshot. */
+/** Whether this server has already committed everything that the snapshot covers. */
 export function isCovered({ commitIndex }: ServerContext, event: Request): boolean {
   return event.base.index <= commitIndex;
 }
@@ -119,7 +119,7 @@ export function isWantedChunk(context: ServerContext, event: Request): boolean {
   return installation.isWanted(context.installation, event);
 }
 
-/** Figure 13, 2 and 3: the piece is put aside; it is answered when that is done. */
+/** Figure 13, steps 2 and 3: writes the chunk. The response follows on `chunkStored`. */
 export function takeChunk(context: ServerContext, event: Request): Outcome {
   const { base, offset, bytes, isLast } = event;
   const { patch, effects } = heard(context, event, [
@@ -128,19 +128,19 @@ export function takeChunk(context: ServerContext, event: Request): Outcome {
   return { patch: { ...patch, installation: installation.chunkTaken(event) }, effects };
 }
 
-/** A piece that does not fit is answered by the one that would, once that is known. */
+/** Responds to an unexpected chunk with the expected offset, unless a write is in progress. */
 export function askForChunk(context: ServerContext, event: Request): Outcome {
   const offset = installation.wantedOffset(context.installation, event);
   if (offset === undefined) return heard(context, event, []);
   return heard(context, event, [response(context, event, offset, false)]);
 }
 
-/** Whether this is the piece that was on its way to the disk. */
+/** Whether the event refers to the chunk being written. */
 export function isStoringChunk(context: ServerContext, event: EventOf<'chunkStored'>): boolean {
   return installation.isStoring(context.installation, event.base, event.offset);
 }
 
-/** Figure 13, 3 and 4: the piece is put aside, and the next one may come. */
+/** Figure 13, steps 3 and 4: acknowledges the written chunk and requests the next one. */
 export function acknowledgeChunk(context: ServerContext): Outcome {
   const next = installation.chunkStored(context.installation!);
   const { leaderId, base, offset } = next;
@@ -149,8 +149,9 @@ export function acknowledgeChunk(context: ServerContext): Outcome {
 }
 
 /**
- * Figure 13, 5 to 8: the snapshot is in place. A log that holds its last entry keeps what follows;
- * any other is discarded whole. Both is durable before it is answered.
+ * Figure 13, steps 5 to 8: installs the stored snapshot. If the log contains the snapshot's last
+ * entry, the suffix is kept; otherwise the log is discarded. The response waits until the result is
+ * durable.
  */
 export function installSnapshot(context: ServerContext, event: EventOf<'snapshotStored'>): Outcome {
   const { snapshot } = event;
@@ -181,7 +182,7 @@ export function installSnapshot(context: ServerContext, event: EventOf<'snapshot
   return { patch: { ...patch, writeNumber: number, savedIndex: 0, savedSince: number }, effects };
 }
 
-/** No room, or wrong bytes: whoever sends it begins anew. */
+/** Abandons a failed installation. The leader then restarts from the first chunk. */
 export function abandonInstallation(
   context: ServerContext,
   event: EventOf<'snapshotFailed'>,
@@ -190,7 +191,7 @@ export function abandonInstallation(
   return isThis ? { patch: { installation: undefined }, effects: [] } : nothingHappens;
 }
 
-/** The leader is heard by this message as by any other. */
+/** Records the contact with the leader and restarts the election timer. */
 function heard(context: ServerContext, event: Request, effects: Effect[]): Outcome {
   return { patch: hearLeader(context, event), effects: [...effects, leaderTimer(context)] };
 }
@@ -201,7 +202,7 @@ function installed(context: ServerContext, base: LogBase, awaits: number): Effec
   return [stored(context, receiving.leaderId, base, receiving.offset, true, awaits)];
 }
 
-/** The answer to a request, which says all that it can say at once. */
+/** Builds an immediate response, which echoes the request's send time. */
 function response(
   context: ServerContext,
   { from, base, sentMs }: Request,
@@ -211,7 +212,7 @@ function response(
   return installAnswer(context, from, { base, offset, isInstalled, sentMs }, context.writeNumber);
 }
 
-/** An answer that the disk has kept waiting: it says nothing of when it was asked for. */
+/** Builds a response that follows a disk write. It carries no send time. */
 function stored(
   context: ServerContext,
   to: ServerId,

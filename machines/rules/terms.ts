@@ -1,4 +1,4 @@
-/** Terms: how a server comes to a newer one, and what it makes of older ones (§5.1). */
+/** Rules shared by all roles: term changes (§5.1), the election timer, and health updates. */
 import type { EventOf, Outcome, ServerContext } from '../context.js';
 import { invariant } from '../invariant.js';
 import type { Message } from '../messages.js';
@@ -7,8 +7,7 @@ import { persistVote } from './persistence.js';
 import { leaderTimer, outcomeTimer } from './timeouts.js';
 
 /**
- * Adopts the term of a message that has a newer one, and knows no leader of it yet (raft.tla
- * UpdateTerm).
+ * Adopts a message's newer term, and clears the vote and the known leader (raft.tla UpdateTerm).
  */
 export function updateTerm(context: ServerContext, event: Message): Outcome {
   invariant(event.term > context.currentTerm, 'Monotonic Term');
@@ -26,8 +25,8 @@ export function updateTerm(context: ServerContext, event: Message): Outcome {
 }
 
 /**
- * A follower waits anew for a leader or a candidate (§5.2): for the outcome of an election, if it
- * has voted in one. One that is a majority by itself, and fit to lead, has nobody to wait for.
+ * Restarts a follower's election timer (§5.2). After voting, it allows time for the election to
+ * finish. A healthy server that is a quorum by itself campaigns immediately.
  */
 export function restartElectionTimer(context: ServerContext): Outcome {
   const { id, configuration, disk, leaderId, votedFor } = context;
@@ -38,20 +37,17 @@ export function restartElectionTimer(context: ServerContext): Outcome {
   return { patch: { askingSinceMs: undefined }, effects };
 }
 
-/**
- * A message of an older term, or one that must not disturb: nothing happens (raft.tla
- * DropStaleResponse).
- */
+/** Drops a stale or disruptive message (raft.tla DropStaleResponse). */
 export function ignore(_context: ServerContext, _event: EventOf<Message['type']>): Outcome {
   return nothingHappens;
 }
 
-/** How the disk is from now on. */
+/** Records the disk's health. */
 export function noteDisk(_context: ServerContext, { disk }: EventOf<'diskChanged'>): Outcome {
   return { patch: { disk }, effects: [] };
 }
 
-/** How slow disk and process are from now on. */
+/** Records the latest latency measurements. */
 export function notePace({ pace }: ServerContext, event: EventOf<'paceMeasured'>): Outcome {
   const { syncMs, pauseMs, crowdMs } = event;
   return { patch: { pace: { ...pace, syncMs, pauseMs, crowdMs } }, effects: [] };

@@ -1,10 +1,11 @@
 /**
- * A thrifty leader sends each entry at once only to those whom a quorum needs. The followers that a
- * commit did without are *spared*: they get many entries by one message, and save them by one sync.
+ * Thrifty replication: the leader sends each entry immediately only to the followers needed for a
+ * quorum. Followers that the last commit did not need are deferred (`Leadership.spared`): they
+ * receive entries in batches, with one message and one fsync per batch.
  *
- * Nothing is changed but when messages leave, so what is committed is on a majority as ever.
- * Sparing ends with the next heartbeats, which are never further away than `commitNoticeMs` after
- * the entries that follow a commit: that is what a needed follower costs when it falls silent.
+ * Only the timing of messages changes, so a committed entry is still on a majority. The next
+ * heartbeat flushes the deferred followers, at most `commitNoticeMs` after the entries that follow
+ * a commit. That bounds the extra latency when a needed follower fails.
  */
 import type { ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
@@ -13,11 +14,11 @@ import { changedLeadership, type Leadership, progressWith } from '../leadership.
 import type { Progress } from '../progress.js';
 import { sendEntries } from './sending.js';
 
-/** So many entries, or so many bytes of them, are worth a message to anybody. */
+/** A deferred follower is sent its backlog once it reaches either of these sizes. */
 const worthEntries = 256;
 const worthBytes = 32 * 1024;
 
-/** Entries up to `index` are committed: whoever does not hold them yet was not needed. */
+/** Defers the followers that were not needed to commit `index`. */
 export function spareUnneeded(
   { settings }: ServerContext,
   leadership: Leadership,
@@ -29,7 +30,7 @@ export function spareUnneeded(
   return changedLeadership(leadership, { spared: unneeded });
 }
 
-/** As `sendEntries`, but a follower that is spared waits until there is more. */
+/** Like `sendEntries`, but holds back a deferred follower's entries until a batch is full. */
 export function sendThriftily(
   context: ServerContext,
   to: ServerId,
@@ -47,7 +48,7 @@ export function sendThriftily(
   return mayWait ? progress : sendEntries(context, to, progress, effects, nowMs);
 }
 
-/** Those who were spared get what they lack, and the next commit says anew who is needed. */
+/** Sends the deferred followers their backlog and clears the list until the next commit. */
 export function spareNobody(
   context: ServerContext,
   leadership: Leadership,

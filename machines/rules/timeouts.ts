@@ -1,21 +1,20 @@
 /**
- * How long a server waits for others: for a time drawn by chance between two bounds (§5.2), which
- * are those of the settings on a quick machine, and further away on a slow one. An election is won
- * only if votes arrive before the next one begins (§5.6: broadcastTime « electionTimeout), and a
- * vote is saved before it is given.
+ * Adaptive election timeouts. A timeout is random between two bounds (§5.2), which are the
+ * configured values scaled up by measured latencies. An election succeeds only if the votes, each
+ * of which needs an fsync, arrive before the next timeout (§5.6: broadcastTime « electionTimeout).
  *
- * The bounds never come nearer than the settings say: stickiness and leases rest on the shortest.
+ * The bounds never fall below the settings, because stickiness and leases rely on the minimum.
  */
 import type { ServerContext } from '../context.js';
 import type { SetTimer } from '../effects.js';
 
-/** What a time to wait depends on. */
+/** The inputs from which a timeout is computed. */
 type Waiting = Pick<ServerContext, 'settings' | 'pace'>;
 
-/** Further than this many times the settings no measurement moves a timeout. */
+/** The maximum factor by which measurements may scale a configured timeout. */
 const slownessMax = 10;
 
-/** A follower waits for its leader's next heartbeat, which a busy machine sends late. */
+/** Returns the election timer of a follower, which allows for late heartbeats on a busy host. */
 export function leaderTimer({ settings, pace }: Waiting): SetTimer {
   const { pauseMs, crowdMs, silenceMs } = pace;
   const heartbeatMs = settings.heartbeatMs + pauseMs;
@@ -23,9 +22,9 @@ export function leaderTimer({ settings, pace }: Waiting): SetTimer {
 }
 
 /**
- * How long the leader of this term was silent at worst, lately: it is heard again, so it was well.
- * Of a longer time than an election timeout a cut network is as likely a cause, so no more than
- * that is remembered; and with each ms that passes, an eighth of one is forgotten.
+ * Returns the longest recent gap between messages of the current leader, updated for a message at
+ * `nowMs`. The value is capped at the maximum election timeout, since a longer gap may be a
+ * partition, and decays by 1 ms for every 8 ms.
  */
 export function silenceMs(context: ServerContext, nowMs: number): number {
   const { pace, settings, leaderContactMs, leaderContactTerm, currentTerm } = context;
@@ -39,29 +38,29 @@ export function silenceMs(context: ServerContext, nowMs: number): number {
 }
 
 /**
- * A candidate waits for votes, and whoever has voted for the leader that comes of it. Each election
- * without outcome doubles the time, up to four times: what others' disks take is not known here.
+ * Returns the election timer of a candidate or voter that awaits the election's result. It doubles
+ * with each failed election, up to four times, since peers' disks may be slower than this one.
  */
 export function outcomeTimer(context: ServerContext): SetTimer {
   const doubled = 2 ** Math.min(2, Math.max(0, context.campaigns - 1));
   return electionTimer(context, electionMs(context) * doubled, doubled);
 }
 
-/** After a lost election or pre-vote the next one follows soon. */
+/** Returns the short timer for retrying a lost election or pre-vote. */
 export function retryTimer({ settings }: ServerContext): SetTimer {
   const { retryMinMs: minMs, retryMaxMs: maxMs } = settings;
   return { type: 'setTimer', timer: 'election', minMs, maxMs };
 }
 
 /**
- * What an election takes, as far as this server can tell: the candidate saves its vote, asks, and
- * each voter saves its own before it answers; both may come late to it.
+ * Estimates the duration of an election: one round trip, plus an fsync and event-loop lag on both
+ * the candidate and the voter.
  */
 export function electionMs({ pace }: ServerContext): number {
   return 2 * (pace.syncMs + pace.pauseMs) + pace.roundTripMs;
 }
 
-/** Waits at least twice as long as what is waited for takes, and `slownessMin` times as long. */
+/** Returns a timer of at least twice `expectedMs`, scaled by `slownessMin` to `slownessMax`. */
 function electionTimer(
   { settings }: Pick<Waiting, 'settings'>,
   expectedMs: number,

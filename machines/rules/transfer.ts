@@ -1,4 +1,4 @@
-/** Leadership handed over on purpose (thesis §3.10). */
+/** Leadership transfer (thesis §3.10). */
 import { serversOf } from '../configuration.js';
 import type { EventOf, Outcome, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
@@ -7,20 +7,20 @@ import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
 import { spareNobody } from './thrift.js';
 
-/** Whether there is somebody to hand over to: the voter that is named, or any that answers. */
+/** Whether a transfer target exists: the requested voter, or else any responsive voter. */
 export function mayTransfer(context: ServerContext, event: EventOf<'TransferLeadership'>): boolean {
   return successor(context, event) !== undefined;
 }
 
-/** A disk that does not serve, or no vote any more (§6): somebody else leads better. */
+/** Whether to transfer leadership because the disk is unhealthy or the server was removed (§6). */
 export function shouldHandOver(context: ServerContext, event: EventOf<'timer.heartbeat'>): boolean {
   const isUnfit = context.disk !== 'ok' || isRemoved(context);
   return isUnfit && successor(context, event) !== undefined;
 }
 
 /**
- * Chooses the successor, and tells it at once if it has everything; else when it has. Meanwhile
- * nothing is proposed, so that it can.
+ * Chooses the target, and sends it TimeoutNow if it has caught up. Proposals are blocked during the
+ * transfer so that it can catch up.
  */
 export function startTransfer(
   context: ServerContext,
@@ -34,7 +34,7 @@ export function startTransfer(
   return { patch: { leadership }, effects };
 }
 
-/** It did not work in the time of an election: this server serves on. */
+/** Whether the transfer has exceeded the maximum election timeout and should be aborted. */
 export function isTransferOverdue(
   { leadership, settings }: ServerContext,
   event: { readonly atMs: number },
@@ -42,7 +42,7 @@ export function isTransferOverdue(
   return event.atMs - leadership!.transfer!.sinceMs >= settings.electionTimeoutMaxMs;
 }
 
-/** Whether this server was removed for good (thesis §4.2.2). */
+/** Whether this server's removal is committed (thesis §4.2.2). */
 function isRemoved({ id, configuration, commitIndex }: ServerContext): boolean {
   const isVoter = configuration.voters.some((half) => half.includes(id));
   return configuration.index <= commitIndex && !isVoter;
@@ -52,7 +52,7 @@ export function endTransfer({ leadership }: ServerContext): Outcome {
   return { patch: { leadership: { ...leadership!, transfer: undefined } }, effects: [] };
 }
 
-/** Tells the successor to stand for election, once it has the whole log, durably. */
+/** Sends TimeoutNow, once, as soon as the target durably holds the whole log. */
 export function toldSuccessor(
   context: ServerContext,
   leadership: Leadership,
@@ -70,7 +70,7 @@ export function tellTimeoutNow(context: ServerContext, to: ServerId): Effect {
   return send(context, to, { type: 'TimeoutNowRequest', from: id, atMs: 0, term });
 }
 
-/** The voter that is named; or of those that answer, the one whose log is furthest. */
+/** Returns the requested voter, or else the responsive voter with the highest `matchIndex`. */
 function successor(
   { id, configuration, leadership, settings }: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,
