@@ -1,6 +1,6 @@
 /**
- * Whether a leader takes one more proposal: not while it hands over, while its disk is full, or
- * while too many bytes wait to be committed.
+ * Admission control for proposals. A leader rejects them during a leadership transfer, while its
+ * disk is full, and while too many bytes are uncommitted (backpressure).
  */
 import type { DiskCondition } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
@@ -15,7 +15,7 @@ export interface Refusal {
 export class Admission {
   readonly #id: ServerId;
   readonly #uncommittedBytesMax: number;
-  /** Bytes of entries in the log that are not applied, while this server leads. */
+  /** Total payload size of the unapplied log entries. Meaningful only on a leader. */
   #uncommittedBytes = 0;
 
   constructor(id: ServerId, uncommittedBytesMax: number) {
@@ -23,7 +23,7 @@ export class Admission {
     this.#uncommittedBytesMax = uncommittedBytesMax;
   }
 
-  /** Why nothing can be proposed now. `leadership`: that of this server, if it leads. */
+  /** Returns why a proposal must be rejected, if it must. A follower has no `leadership`. */
   refusal(leadership: Leadership | undefined, disk: DiskCondition): Refusal | undefined {
     if (leadership === undefined) {
       return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };
@@ -41,7 +41,7 @@ export class Admission {
     return { refusal: 'RAFT_OVERLOADED', reason };
   }
 
-  /** This server leads from now on, with so much in its log that it has not applied. */
+  /** Resets the count on becoming leader to the size of the unapplied entries. */
   tookOffice(uncommittedBytes: number): void {
     this.#uncommittedBytes = uncommittedBytes;
   }

@@ -1,7 +1,6 @@
 /**
- * A cluster in one process and in memory: for trying things out, for tests, and for programs that
- * want replicated state machines and bring their own durability. Its servers are the ones that
- * ship; only transport and store forget everything when the process ends.
+ * An in-memory cluster in a single process, for experiments, tests and programs that provide their
+ * own durability. It runs the production servers with an in-memory transport and store.
  */
 import type { ServerId } from '../machines/entry.js';
 import type { Settings } from '../machines/settings.js';
@@ -29,37 +28,37 @@ import { type Clock, systemClock } from './time/clock.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
 export interface ClusterOptions<C, R, Q = never, A = never> {
-  /** How many servers, 1 to 7. */
+  /** The number of servers, from 1 to 7. */
   readonly servers: number;
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
-  /** JSON */
+  /** Defaults to JSON. */
   readonly codec?: Codec;
   readonly settings?: Partial<Settings>;
-  /** Told of every step of every server, as XState tells inspectors. For development. */
+  /** An XState inspector that receives every step of every server. For development. */
   readonly inspect?: Inspect | undefined;
 }
 
-/** Who is to belong to a cluster whose servers live and die with it. All of it is one change. */
+/** A membership change of an in-memory cluster, applied as one change. */
 export interface ClusterChange {
-  /** Newcomers: they are made and started. */
+  /** Servers to create, start and add. */
   readonly add?: readonly ServerId[] | undefined;
-  /** Members that leave, and are stopped. No server ever has such an id again. */
+  /** Servers to remove and stop. Their ids cannot be reused. */
   readonly remove?: readonly ServerId[] | undefined;
 }
 
 export interface Cluster<C, R, Q = never, A = never> extends Connection<C, R, Q, A> {
-  /** The server that leads, if one does just now. */
+  /** Returns the current leader, if there is one. */
   leader(): Server<C, R, Q, A> | undefined;
-  /** As they are now, also when members change. */
+  /** The current servers. The map reflects membership changes. */
   readonly servers: ReadonlyMap<ServerId, Server<C, R, Q, A>>;
   /**
-   * Changes who belongs to the cluster, for example `{ add: ['s4'], remove: ['s1'] }`. Answers and
-   * rejects as `server.changeMembers` does.
+   * Changes the membership, for example `{ add: ['s4'], remove: ['s1'] }`. Resolves and rejects
+   * like `server.changeMembers`.
    */
   changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void>;
 }
 
-/** Founds and starts a cluster; answers once it has a leader. */
+/** Bootstraps and starts a cluster. Resolves once it has a leader. */
 export async function createCluster<C, R, Q = never, A = never>(
   options: ClusterOptions<C, R, Q, A>,
 ): Promise<Cluster<C, R, Q, A>> {
@@ -77,13 +76,13 @@ export async function createCluster<C, R, Q = never, A = never>(
   return cluster;
 }
 
-/** Makes a server: one of those that are founded together, or one that is to be added to them. */
+/** Creates a server: an initial member if `initialMembers` is given, else a joining server. */
 type MakeServer<C, R, Q, A> = (
   id: ServerId,
   founders?: readonly ServerId[],
 ) => Promise<Server<C, R, Q, A>>;
 
-/** Servers in memory, on a network of their own. */
+/** Returns a factory for servers that share a new in-memory network. */
 function serversIn<C, R, Q, A>(
   clock: Clock,
   codec: Codec,
@@ -102,7 +101,7 @@ function serversIn<C, R, Q, A>(
   };
 }
 
-/** One state machine behind several servers would apply each command once for each of them. */
+/** Rejects a factory that reuses an instance, which would apply each command once per server. */
 function oneEach<C, R, Q, A>(make: MakeStateMachine<C, R, Q, A>): MakeStateMachine<C, R, Q, A> {
   const made = new Set<unknown>();
   return (id, surroundings) => {
@@ -122,7 +121,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   readonly #port: RequestPort = {
     request: (what, done) => insideOf(this.#entrance()).port.request(what, done),
   };
-  /** A client of its own, so that what one server leaves open another one is asked. */
+  /** The cluster's own client, so that a request can be retried through another server. */
   readonly #client: PromisingClient<C, R, Q, A>;
 
   constructor(make: MakeServer<C, R, Q, A>, clock: Clock, codec: Codec) {
@@ -132,7 +131,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     this.#client = new PromisingClient({ port: this.#port, clock, codec });
   }
 
-  /** Makes a server that belongs to the cluster until it is removed from it. */
+  /** Creates a server, and keeps it in `servers` until it is removed. */
   async make(id: ServerId, founders?: readonly ServerId[]): Promise<Server<C, R, Q, A>> {
     const server = await this.#make(id, founders);
     this.servers.set(id, server);
@@ -162,7 +161,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     await this.#end(remove);
   }
 
-  /** These belong to the cluster no more, or never did. */
+  /** Stops these servers and deletes them from `servers`. */
   async #end(ids: readonly ServerId[]): Promise<void> {
     const ends = ids.map(async (id) => this.servers.get(id)?.stop());
     for (const id of ids) this.servers.delete(id);
@@ -187,7 +186,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     return this.#client.query(query, options);
   }
 
-  /** Goes on with another server when its own stops. */
+  /** Retries on another server if the watched one stops. */
   async watch(query: Q, options?: WatchOptions): Promise<A> {
     for (;;) {
       try {
@@ -216,7 +215,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     });
   }
 
-  /** A server that runs finds the way to the leader, also while a new one is being elected. */
+  /** Picks the server to send requests to. Any running server forwards them to the leader. */
   #entrance(): Server<C, R, Q, A> {
     return this.leader() ?? this.#running()[0] ?? [...this.servers.values()][0]!;
   }

@@ -1,16 +1,16 @@
-/** Replicated instances that have failed, as `events$` and `status()` tell them. */
+/** Failed replicated actors, as reported by `events$` and `status()`. */
 
 /** A replicated instance that has failed. */
 export interface FailedInstance {
   readonly machine: string;
   readonly key: string;
-  /** What its machine threw, or what an activity failed with, in words. */
+  /** The message of the error that its machine threw, or that an activity failed with. */
   readonly error: string;
 }
 
-/** Instances that have failed, and of which nobody has made anything yet. */
+/** The failed instances that have not been dealt with yet. */
 export interface Failures {
   readonly count: number;
-  /** At most 100 of them, those that have failed first in front. */
+  /** Up to 100 of the instances, oldest failure first. */
   readonly first: readonly FailedInstance[];
 }

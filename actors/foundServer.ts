@@ -1,14 +1,11 @@
-/**
- * What comes before the first start of a server: its empty store learns whose it is. It happens
- * once for each server, and on purpose, never because a folder is empty.
- */
+/** Initializes an empty store before a server's first start. */
 import type { ServerId } from '../machines/entry.js';
 import { found, foundingName, randomName } from './founding.js';
 import { RaftError } from './raftError.js';
 import { type Random, systemRandom } from './random.js';
 import type { LogStore, Recovered } from './store/logStore.js';
 
-/** Whose a store is to be. */
+/** The store to initialize, and the identity to give it. */
 export interface JoinOptions {
   readonly id: ServerId;
   /** Name of the cluster. */
@@ -18,14 +15,15 @@ export interface JoinOptions {
 }
 
 export interface FoundOptions extends JoinOptions {
-  /** Addresses by server id, the own one among them. */
+  /** The addresses of all initial members by id, including this server. */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
 /**
- * Founds a cluster's server in its empty store: writes who it is, and the first configuration. It
- * happens once for each server, before its first start, and on purpose. Where the same was founded
- * before, nothing is changed.
+ * Bootstraps an initial member of a new cluster: writes the server's identity and the first
+ * configuration to its empty store. Call it once per server, before the first start. Repeating it
+ * with the same ids changes nothing; any other initialized store is rejected with
+ * RAFT_WRONG_CLUSTER.
  */
 export function foundServer(options: FoundOptions): Promise<void> {
   const { id, cluster, servers, store, random = systemRandom() } = options;
@@ -38,9 +36,9 @@ export function foundServer(options: FoundOptions): Promise<void> {
 }
 
 /**
- * Prepares the empty store of a newcomer, which a cluster will add (`server.changeMembers`): writes
- * who it is, and no log, since that comes from the leader. Once for each server, before its first
- * start; where the same was prepared before, nothing is changed.
+ * Initializes the empty store of a server that will join a cluster through `server.changeMembers`.
+ * Writes only its identity, since the log comes from the leader. Call it once, before the first
+ * start. Repeating it changes nothing.
  */
 export function joinServer(options: JoinOptions): Promise<void> {
   const { id, cluster, store, random = systemRandom() } = options;
@@ -54,7 +52,7 @@ export function joinServer(options: JoinOptions): Promise<void> {
 }
 
 interface Preparation {
-  /** Whether a store that is this server's already was prepared in the same way. */
+  /** Whether a store that already belongs to this server was initialized the same way. */
   readonly isSame: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
 }

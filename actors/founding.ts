@@ -1,6 +1,6 @@
 /**
- * Founding a cluster: each server's store gets the same first entry, the configuration, and an
- * identity of its own. It happens once and on purpose, never because a folder is empty.
+ * Cluster bootstrap. Each initial member's store gets its own identity and the same first entry,
+ * the initial configuration. Bootstrap is always explicit: an empty folder never triggers it.
  */
 import {
   type Configuration,
@@ -17,16 +17,16 @@ import { crc32 } from './wire/crc32.js';
 export interface Founding {
   readonly clusterId: string;
   readonly serverId: ServerId;
-  /** Addresses by server id: all the voters of the first configuration. */
+  /** The addresses of the initial voters, by server id. */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
-/** The term of the first entry; the first leader is elected in a later one. */
+/** The term of the first entry. The first leader is elected in a later term. */
 const foundingTerm = 1;
-/** A longer list of servers is cut, and gets a checksum: a handshake has little room. */
+/** A longer fingerprint is truncated and gets a checksum, to fit in a handshake. */
 const foundingLengthMax = 500;
 
-/** Founds this server's part, in a store that was opened and held nothing. */
+/** Writes a server's identity and the first entry to an open, empty store. */
 export function found(
   store: LogStore,
   founders: Founding,
@@ -39,7 +39,7 @@ export function found(
   store.found(identity, foundingTerm, [firstEntry(servers)], done);
 }
 
-/** The same on every server: it depends on nothing but the addresses. */
+/** Returns the first log entry, which is identical on all servers given the same addresses. */
 export function firstEntry(servers: Readonly<Record<ServerId, string>>): Entry {
   const members = Object.keys(servers)
     .sort()
@@ -49,8 +49,8 @@ export function firstEntry(servers: Readonly<Record<ServerId, string>>): Entry {
 }
 
 /**
- * The founding that a server goes back to, as it says in handshakes: the ids of all servers that
- * were founded together. It stays the same for ever, whoever belongs to the cluster later.
+ * Returns the bootstrap fingerprint that servers compare in handshakes: the sorted ids of the
+ * initial members. Membership changes do not affect it.
  */
 export function foundingName(servers: readonly ServerId[]): string {
   const names = servers.map((id) => id.replaceAll('%', '%25').replaceAll(',', '%2C'));
@@ -61,16 +61,16 @@ export function foundingName(servers: readonly ServerId[]): string {
 }
 
 /**
- * The founding of a store that was opened, and whose log says `configuration`. Folders of the first
- * release do not name it, nor do those of newcomers: then the log does, or its members are those
- * that it was founded with, since nothing has changed them.
+ * Returns the bootstrap fingerprint of an opened store. The identity lacks it in folders of the
+ * first release and of joined servers. It then comes from the configuration, or from the members if
+ * they have never changed.
  */
 export function foundingOf({ identity }: Recovered, configuration: Configuration): string {
   const { founding, members } = configuration;
   return identity?.founding ?? (founding || foundingName(members.map(({ id }) => id)));
 }
 
-/** The latest configuration that a store held. Throws where it cannot be read. */
+/** Returns the latest configuration in a recovered store. Throws if it cannot be decoded. */
 export function recoveredConfiguration({ entries }: Recovered, snapshot: Snapshot): Configuration {
   const latest = entries.findLast(({ kind }) => kind === 'configuration');
   return latest === undefined
@@ -78,7 +78,7 @@ export function recoveredConfiguration({ entries }: Recovered, snapshot: Snapsho
     : decodeConfiguration(latest.index, latest.bytes);
 }
 
-/** 96 bits of chance, as 24 hexadecimal digits. */
+/** Returns 96 random bits as 24 hexadecimal digits. */
 export function randomName(random: Random): string {
   const parts = Array.from({ length: 4 }, () => random.integer(2 ** 24, 'storeId'));
   return parts.map((part) => part.toString(16).padStart(6, '0')).join('');

@@ -1,6 +1,6 @@
 /**
- * The mailbox of a server: events step its statechart one after another. What clients have asked
- * for goes in before anything else, so that its place in the log is as it was told.
+ * The server's event queue, which steps the statechart one event at a time. Pending proposals are
+ * appended before any other event, so that they get the indexes that `propose` returned.
  */
 import type { ServerEvent } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
@@ -13,7 +13,7 @@ import type { ServerTime } from './serverTime.js';
 export interface MailboxOptions {
   readonly time: ServerTime;
   readonly reads: ReadQueue;
-  /** A step was made; its effects are to be carried out. */
+  /** Called after each step, to perform its effects. */
   readonly stepped: (
     event: ServerEvent,
     before: ServerSnapshot,
@@ -36,12 +36,12 @@ export class Mailbox {
     this.#options = options;
   }
 
-  /** The statechart as it is now; undefined before it has begun. */
+  /** The statechart's current snapshot; undefined before `begin`. */
   get snapshot(): ServerSnapshot | undefined {
     return this.#stepper?.snapshot;
   }
 
-  /** From now on `drain` finds what to step. */
+  /** Sets the stepper. Until then, events are only queued. */
   begin(stepper: Stepper): void {
     this.#stepper = stepper;
   }
@@ -58,18 +58,18 @@ export class Mailbox {
     this.drain();
   }
 
-  /** Answers the index that `what` gets in the log of this leader, at the next flush. */
+  /** Queues a proposal, and returns the log index that it will get at the next flush. */
   propose(what: Proposal): number {
     return this.#stepper!.snapshot.context.log.lastIndex + this.#proposed.push(what);
   }
 
-  /** Takes in what clients ask for, at the end of this turn. */
+  /** Schedules a flush of proposals and reads at the end of this event-loop tick. */
   flushSoon(): void {
     if (this.#isFlushDeferred) return;
     this.#isFlushDeferred = true;
     const { clock, timers } = this.#options.time;
     const flush = (): void => {
-      // What leaves in a turn leaves at its end, and there may be megabytes to append.
+      // Let overdue heartbeats go out first: a large append would delay them further.
       if (timers.look(clock.monotonicMs())) return clock.defer(flush);
       this.#isFlushDeferred = false;
       if (!this.#isClosed) this.drain();
@@ -77,13 +77,13 @@ export class Mailbox {
     clock.defer(flush);
   }
 
-  /** Takes it in at once, unless heartbeats are overdue and have to leave before it. */
+  /** Flushes proposals immediately, unless overdue heartbeats must be sent first. */
   flushNow(): void {
     const { clock, timers } = this.#options.time;
     if (this.#proposed.length > 0 && !timers.look(clock.monotonicMs())) this.drain();
   }
 
-  /** Steps through what has come; what comes in meanwhile goes to the end. */
+  /** Processes all queued events, including those that are posted meanwhile. */
   drain(): void {
     if (this.#isDraining || this.#stepper === undefined) return;
     this.#isDraining = true;

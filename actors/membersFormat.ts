@@ -1,37 +1,37 @@
 /**
- * What is asked of members, and answered, as JSON: it is rare, small, and read by people when
- * things go wrong.
+ * Membership requests and reports. They are encoded as JSON, since they are rare, small and useful
+ * for debugging.
  */
 import type { ServerId } from '../machines/entry.js';
 import type { MemberStatus } from './observing/status.js';
 
-/** Who is to belong to a cluster, said by what differs. All of it is one change. */
+/** A membership change, as a difference from the current members. All parts form one change. */
 export interface MembersChange {
-  /** Newcomers by id, with the addresses where the other servers reach them. */
+  /** Servers to add, with the addresses that their peers connect to. */
   readonly add?: Readonly<Record<ServerId, string>> | undefined;
-  /** Members that leave, for good: no server ever has such an id again. */
+  /** Servers to remove permanently. Their ids cannot be reused. */
   readonly remove?: readonly ServerId[] | undefined;
-  /** Members that are reached at another address from now on. */
+  /** New addresses for existing members. */
   readonly move?: Readonly<Record<ServerId, string>> | undefined;
-  /** Only if the members are those of this configuration, by its index in the log. */
+  /** Rejects the change unless the latest configuration has this log index. */
   readonly ifIndex?: number | undefined;
 }
 
-/** Who belongs to a cluster, as the log of whoever answers says: it may be behind. */
+/** The cluster's membership according to one server's log, which may be stale. */
 export interface MembersReport {
   readonly cluster: string;
-  /** With whom it was founded; empty where a newcomer has not heard it yet. */
+  /** The bootstrap fingerprint (the initial members); empty if a joining server lacks it yet. */
   readonly founding: string;
-  /** Who leads, as far as the server knows. */
+  /** The leader, if the server knows it. */
   readonly leaderId?: ServerId | undefined;
-  /** Index of the entry that says all this; 0: the server has none yet, */
+  /** Log index of the reported configuration; 0 if the server has none yet. */
   readonly index: number;
-  /** and whether that is committed. */
+  /** Whether that configuration is committed. */
   readonly isCommitted: boolean;
   readonly members: readonly MemberStatus[];
-  /** Whom the change under way leads to; nobody: there is none. */
+  /** The target voters of the change in progress; empty if there is none. */
   readonly wanted: readonly ServerId[];
-  /** Who was removed, ever: such an id is not used again. */
+  /** Every id that was ever removed. These ids cannot be reused. */
   readonly retired: readonly ServerId[];
 }
 
@@ -39,26 +39,26 @@ export function encodeReport(report: MembersReport): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(report));
 }
 
-/** The reverse of {@link encodeReport}. Throws a RangeError for what is no report. */
+/** The inverse of {@link encodeReport}. Throws a RangeError for invalid input. */
 export function decodeReport(bytes: Uint8Array): MembersReport {
   const report = parsed(bytes) as MembersReport | undefined;
   const isReport = isObject(report) && Array.isArray(report.members);
   if (isReport && report.members.every(isObject)) return report;
-  throw new RangeError('what was answered says nothing of members');
+  throw new RangeError('the response is not a membership report');
 }
 
 export function encodeChange(change: MembersChange): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(change));
 }
 
-/** The change in `bytes`, whoever wrote them, or in one line what is wrong with it. */
+/** Decodes and validates an untrusted change. Returns a one-line message if it is invalid. */
 export function decodeChange(bytes: Uint8Array): MembersChange | string {
   const change = parsed(bytes);
   if (change === undefined) return `a change of members is JSON, such as ${example}`;
   return shapeFlaw(change) ?? (change as MembersChange);
 }
 
-/** Undefined: it is no JSON. */
+/** Parses JSON. Returns undefined if it is malformed. */
 function parsed(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
@@ -69,7 +69,7 @@ function parsed(bytes: Uint8Array): unknown {
 
 const example = '{"add":{"s4":"10.0.0.4:7101"},"remove":["s1"]}';
 
-/** What each part has to be, and how that is said. */
+/** The validator of each field, and a description of the expected value. */
 const parts: Readonly<Record<string, readonly [isOne: (part: unknown) => boolean, what: string]>> =
   {
     add: [isAddresses, 'an object of addresses by id'],

@@ -1,21 +1,19 @@
-/** How what a client asked for ended. *Done* and *not done* are definite; *unknown* is honest. */
+/** The outcome of a proposed entry. */
 
 import type { SessionAnswer } from './applying/sessions.js';
 
 export type EntryOutcome =
-  /** Applied, at `index`. */
+  /** Applied at `index`. */
   | { readonly type: 'done'; readonly index: number; readonly value: unknown }
-  /** Applied, and the state machine threw: the same on every server. */
+  /** Applied, and the state machine threw, as it does on every server. */
   | { readonly type: 'threw'; readonly index: number; readonly error: unknown }
-  /**
-   * It was applied before, for another entry of the same session and sequence: so it was answered.
-   */
+  /** The encoded result of a session's command, whether just applied or cached. */
   | { readonly type: 'answered'; readonly answer: SessionAnswer }
-  /** Its session is gone: whether it was applied before is not known. It was not applied now. */
+  /** Not applied, because the session expired. An earlier attempt may have been applied. */
   | { readonly type: 'expired'; readonly reason: string }
-  /** It has no effect and never will: safe to try again anywhere. */
+  /** Never takes effect, so it is safe to retry on any server. */
   | { readonly type: 'notDone'; readonly reason: string }
-  /** It may take effect yet, or may have. */
+  /** May have taken effect, or may still do so. */
   | { readonly type: 'unknown'; readonly reason: string };
 
 export type Settle = (outcome: EntryOutcome) => void;

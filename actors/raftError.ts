@@ -1,4 +1,4 @@
-/** What went wrong, for programs (`code`), for people (`message`), and for retries (`outcome`). */
+/** The library's error type. `code` identifies the error, and `outcome` whether to retry. */
 import type { ServerId } from '../machines/entry.js';
 
 export type RaftErrorCode = `RAFT_${
@@ -25,8 +25,8 @@ export type RaftErrorCode = `RAFT_${
 export class RaftError extends Error {
   readonly code: RaftErrorCode;
   /**
-   * *notDone*: it has no effect and never will. *unknown*: it may have one, now or later. *done*:
-   * it was applied, and this is what the state machine answered.
+   * `notDone`: the request never takes effect, so a retry is safe. `unknown`: it may have taken
+   * effect, or may still. `done`: it was applied, and the state machine threw this error.
    */
   readonly outcome: 'done' | 'notDone' | 'unknown';
   readonly leaderId: ServerId | undefined;

@@ -1,16 +1,16 @@
 /**
- * Chance, as a port: a simulator answers by what is asked for, and by whom, not by the order of
- * asking.
+ * Randomness as an injectable port. Each draw names its purpose, so that the simulator's values do
+ * not depend on the order of unrelated draws.
  */
 
 export interface Random {
   /**
-   * A whole number from 0 to `below` - 1. `purpose` names what it is for, such as `timer.election`.
+   * Returns an integer from 0 to `below` - 1. `purpose` names the use, such as `timer.election`.
    */
   integer(below: number, purpose: string): number;
 }
 
-/** The platform's own. */
+/** Returns a source backed by `Math.random`. */
 export function systemRandom(): Random {
   return { integer: (below) => Math.floor(Math.random() * below) };
 }

@@ -1,7 +1,6 @@
 /**
- * Receives what a transport tells: messages and signs of life become events of the statechart, with
- * the time at which they came, and what is said of time, stores and removals goes to whom it
- * concerns.
+ * Connects a transport's input to the server. Messages and liveness signals become timestamped
+ * statechart events; notices about clocks, store ids and removal go to their handlers.
  */
 import type { Subscription } from 'rxjs';
 import type { ServerContext, ServerEvent } from '../machines/context.js';
@@ -16,13 +15,13 @@ export interface ReceptionOptions {
   readonly time: ServerTime;
   readonly context: () => ServerContext | undefined;
   readonly post: (event: ServerEvent) => void;
-  /** The store of another server has this id. */
+  /** Called when a handshake reveals a peer's store id. */
   readonly met: (id: ServerId, storeId: string) => void;
-  /** Others say that this server was removed. */
+  /** Called when a peer reports that this server was removed. */
   readonly removed: () => void;
 }
 
-/** Begins to listen, until the subscriptions end. */
+/** Subscribes to the transport's streams, and returns the subscriptions. */
 export function receiveFrom(options: ReceptionOptions): readonly Subscription[] {
   const { transport, time, context, post } = options;
   const { clock, heard } = time;
@@ -55,7 +54,7 @@ export function receiveFrom(options: ReceptionOptions): readonly Subscription[] 
   ];
 }
 
-/** Whoever asks for votes is heard after the leader, which may be waiting on another socket. */
+/** Vote requests are deferred by a tick, so that a heartbeat on another socket is seen first. */
 function isOfCandidate({ type }: Message): boolean {
   return type === 'PreVoteRequest' || type === 'RequestVoteRequest';
 }

@@ -1,7 +1,6 @@
 /**
- * The server as users hold it: typed commands in, promises out. Behind it are the actor
- * (`serverActor.ts`) and the way to the leader (`router.ts`); a promise is made in one line at this
- * edge, and nowhere deeper.
+ * The public server API, with typed commands and promises. It wraps the callback-based actor
+ * (`serverActor.ts`) and the router (`routing/router.ts`).
  */
 import { proposal, type ServerId } from '../machines/entry.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
@@ -36,44 +35,45 @@ export { type FoundOptions, foundServer, type JoinOptions, joinServer } from './
 export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 
+/** The outcome of `Server.propose`. `notDone` never takes effect; `unknown` may. */
 export type Outcome<R> =
   | { readonly type: 'done'; readonly index: number; readonly value: R }
-  /** Applied, and the state machine threw: the same on every server. */
+  /** Applied, and the state machine threw, as it does on every server. */
   | { readonly type: 'threw'; readonly index: number; readonly error: RaftError }
   | { readonly type: 'notDone' | 'unknown'; readonly error: RaftError };
 
+/** The return value of `Server.propose`: the entry's position, or the leader to try instead. */
 export type Proposal<R> =
   | { readonly isLeader: false; readonly term: number; readonly leaderId: ServerId | undefined }
   | {
       readonly isLeader: true;
       readonly term: number;
       readonly index: number;
-      /** Settles, and never rejects. */
+      /** Resolves with the outcome; never rejects. */
       readonly outcome: Promise<Outcome<R>>;
     };
 
 export interface ReadOptions extends CallOptions {
   /**
-   * `linearizable`: after everything that was acknowledged before, to whomever. `local`: from the
-   * state of this very server as it is, which may be old.
+   * `linearizable` (the default): sees every write acknowledged to any client before the call.
+   * `local`: reads this server's state, which may be stale.
    */
   readonly consistency?: 'linearizable' | 'local' | undefined;
 }
 
-/** What commands and queries can be sent to: a server, or a cluster. */
+/** The interface shared by a server and a cluster, for sending commands and queries. */
 export interface Connection<C, R, Q = never, A = never> extends AsyncDisposable {
   /**
-   * Has a command applied exactly once, from anywhere, and answers with its result. Rejects with a
-   * {@link RaftError}.
+   * Applies a command exactly once, through any server, and resolves with its result. Rejects with
+   * a {@link RaftError}.
    */
   execute(command: C, options?: CallOptions): Promise<R>;
-  /** Answers at a linearizable point. Rejects with a {@link RaftError}. */
+  /** Runs a query, which is linearizable by default. Rejects with a {@link RaftError}. */
   query(query: Q, options?: ReadOptions): Promise<A>;
   /**
-   * Answers as `query` does, but late, and from the state of some server as it is: once that has
-   * news for whoever sends such a query, or has had none for long. For state machines that have
-   * watches. Rejects with what the state machine threw (RAFT_APPLY_THREW), with the signal's
-   * reason, or with RAFT_STOPPED.
+   * A long-polling query against one server's local state, for state machines that implement
+   * `watch`. Resolves when the result changes or the hold time elapses. Rejects with
+   * RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
   watch(query: Q, options?: WatchOptions): Promise<A>;
   /** Idempotent. */
@@ -83,28 +83,28 @@ export interface Connection<C, R, Q = never, A = never> extends AsyncDisposable 
 
 export interface Server<C, R, Q = never, A = never> extends Connection<C, R, Q, A> {
   readonly id: ServerId;
-  /** Recovers and listens; before it there is no file, socket or timer. Rejects if it cannot be. */
+  /** Recovers the store and starts listening. No file, socket or timer is opened before this. */
   start(): Promise<void>;
-  /** One entry, here, now (the lab's `Start`): says at once where it is, if this server leads. */
+  /**
+   * Appends one entry if this server leads, without forwarding or retries (MIT 6.824's `Start`).
+   */
   propose(command: C): Proposal<R>;
   /**
-   * Hands leadership over, to the server that is named or to the one whose log is furthest. Answers
-   * once this server leads no more. Rejects with a {@link RaftError} where that cannot be, or does
-   * not come about in the time of an election.
+   * Transfers leadership to `to`, or to the most up-to-date voter. Resolves once this server has
+   * stepped down. Rejects with a {@link RaftError} if the transfer cannot start, or does not finish
+   * within an election timeout.
    */
   transferLeadership(to?: ServerId): Promise<void>;
   /**
-   * Changes who belongs to the cluster, through any of its servers. Answers once the new members
-   * decide alone; the signal ends the waiting, not the change. Rejects with a {@link RaftError}:
-   * with RAFT_CHANGE_REFUSED and the reason where nothing has changed.
+   * Changes the membership, through any server. Resolves once the final configuration is committed.
+   * The signal aborts the wait, not the change. Rejects with a {@link RaftError};
+   * RAFT_CHANGE_REFUSED means that nothing changed.
    */
   changeMembers(change: MembersChange, options?: ChangeOptions): Promise<void>;
-  /**
-   * Takes a snapshot now, besides those that are taken by themselves. Answers once it is in place.
-   */
+  /** Takes a snapshot now, in addition to the automatic ones. Resolves once it is stored. */
   takeSnapshot(): Promise<void>;
   status(): Status;
-  /** Every entry, after it was applied here. */
+  /** Emits each entry after it has been applied locally. */
   readonly applied$: Stream<Applied>;
 }
 
@@ -112,50 +112,51 @@ export interface ServerOptions<C, R, Q = never, A = never> {
   readonly id: ServerId;
   /** Name of the cluster. */
   readonly cluster: string;
-  /** Addresses by server id, the own one among them. */
+  /** The addresses of all servers by id, including this one. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
   readonly transport: Transport;
   readonly store: LogStore;
-  /** JSON */
+  /** Defaults to JSON. */
   readonly codec?: Codec;
   readonly clock?: Clock;
   readonly random?: Random;
   readonly settings?: Partial<Settings>;
-  /** How long a request may take, ms (5,000). */
+  /** Request timeout, in ms (default 5,000). */
   readonly timeoutMs?: number;
-  /** Larger commands are refused, bytes (8 MiB). */
+  /** Maximum size of an encoded command, in bytes (default 8 MiB). */
   readonly commandBytesMax?: number;
-  /** Of watches at this server: how many, and for how long they wait. */
+  /** Limits on the number, size and duration of watches at this server. */
   readonly watches?: Partial<WatchLimits>;
   /**
-   * Told of every step, as XState tells inspectors: those of `@statelyai/inspect` fit. For
+   * An XState inspector, such as one from `@statelyai/inspect`, that receives every step. For
    * development.
    */
   readonly inspect?: Inspect | undefined;
 }
 
-/** Makes a server. Nothing happens before its `start`. */
+/** Creates a server. It does nothing until `start` is called. */
 export function createServer<C, R, Q = never, A = never>(
   options: ServerOptions<C, R, Q, A>,
 ): Server<C, R, Q, A> {
   return new PromisingServer(options);
 }
 
-/** A server from inside, for whoever has several of them in one process. */
+/** A server's internals, for code that hosts several servers in one process. */
 export interface Inside {
   readonly actor: ServerActor;
-  /** Where it takes requests, as a client sends them. */
+  /** Accepts byte-level client requests. */
   readonly port: RequestPort;
 }
 
 const insides = new WeakMap<object, Inside>();
 
-/** Of a server that `createServer` made. */
+/** Returns the internals of a server created by `createServer`. */
 export function insideOf(server: object): Inside {
   return insides.get(server)!;
 }
 
+/** True: succeeded. A string: rejected for that reason. Undefined: still in progress. */
 type End = true | string | Error | undefined;
 
 class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
@@ -170,7 +171,7 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly #stateMachine: StateMachine<C, R, Q, A>;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
-  /** It was stopped, or has stopped by itself: why. */
+  /** Why the server stopped; undefined until then. */
   #over: string | undefined;
   #stopping: Promise<void> | undefined;
 
@@ -291,7 +292,7 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
     return this.stop();
   }
 
-  /** Begins what an event ends: well (true), with an error, or refused with `code` and a reason. */
+  /** Starts an operation, and waits for the event that ends it. `code` is used for rejections. */
   #ended(code: RaftErrorCode, begin: () => End, endOf: (event: RaftEvent) => End): Promise<void> {
     const stopped = (outcome: 'notDone' | 'unknown') =>
       new RaftError('RAFT_STOPPED', outcome, this.#over ?? stoppedReason);
@@ -340,7 +341,7 @@ function typed<R>(outcome: EntryOutcome, isOver: boolean): Outcome<R> {
     case 'unknown':
       return { type: outcome.type, error: errorOf(outcome, isOver) };
     default:
-      throw new Error(`a command without a session was answered ${outcome.type}`);
+      throw new Error(`unexpected outcome for a command without a session: ${outcome.type}`);
   }
 }
 

@@ -1,10 +1,30 @@
 /**
- * A Raft server at work: the statechart of `machines/server.ts` with its hands. What happens passes
- * the mailbox and steps the statechart; what that wants done goes to the transport, the store, the
- * timers and the state machine.
+ * The Raft server runtime: an actor that runs the pure statechart of `machines/server.ts` and
+ * performs its effects. The statechart makes every protocol decision. This layer works with bytes
+ * and callbacks; `server.ts` adds types and promises.
  *
- * Nothing here decides anything about the protocol. Commands are bytes, answers are callbacks: the
- * typed and promising surface is `server.ts`.
+ * The path of a write:
+ * 1. `propose` passes admission control, and queues the proposal in the mailbox (`mailbox.ts`). The
+ *    proposals of one event-loop tick become one `ClientRequest`.
+ * 2. The statechart appends them, and returns `persist` and `send` effects.
+ * 3. `durability/` passes the write to the store, and holds each message until the write that it
+ *    depends on is durable.
+ * 4. Once a quorum holds the entries, an `apply` effect runs them through `applying/applier.ts`.
+ * 5. `pending/pendingProposals.ts` reports each outcome to its proposer.
+ *
+ * Other parts: `startup.ts` recovers the store and opens the transport; `serverTime.ts` provides
+ * the clock and timers; `pending/leaderReads.ts` serves linearizable reads; `snapshots/` takes,
+ * sends and restores snapshots; `membership/` tracks the members; `observing/` reports status.
+ *
+ * Invariants:
+ * - The statechart is never re-entered: an event posted during a step is queued.
+ * - Every accepted proposal is settled exactly once, as `unknown` if it times out.
+ * - Clock, randomness, transport and store are injected, so this code runs in the simulator.
+ * - A store failure or a violated invariant stops the server.
+ *
+ * Limits: an actor runs one Raft group, with its own transport and store. It does not forward
+ * requests to the leader (see `routing/router.ts`), and cannot be restarted once stopped. The state
+ * machine runs on the same thread, so long backlogs are applied in slices.
  */
 import type { Subscription } from 'rxjs';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
@@ -41,7 +61,7 @@ import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
 import { selfDescription } from './transport/handshake.js';
 
-/** One step of a server, for whoever watches: a recorder, a checker, a diagram. */
+/** One step of the statechart, for observers such as recorders, checkers and diagrams. */
 export interface Step {
   readonly event: ServerEvent | undefined;
   readonly before: ServerSnapshot | undefined;
@@ -49,12 +69,13 @@ export interface Step {
   readonly effects: readonly Effect[];
 }
 
+/** An applied entry and its outcome. */
 export interface Applied {
   readonly entry: Entry;
   readonly outcome: EntryOutcome;
 }
 
-/** Where a proposal stands in the log, or why it does not. */
+/** The log position of an accepted proposal, or why it was rejected. */
 export type Place = { readonly index: number; readonly term: number } | Refusal;
 
 export class ServerActor {
@@ -192,22 +213,22 @@ export class ServerActor {
     });
   }
 
-  /** Every step of the machine. Costs nothing while nobody watches. */
+  /** Emits every step of the statechart. Has no cost without subscribers. */
   get steps$(): Observable<Step> {
     return this.#steps;
   }
 
-  /** Every entry, after it was applied here. */
+  /** Emits each entry after it has been applied locally. */
   get applied$(): Observable<Applied> {
     return this.#applied;
   }
 
-  /** What befalls this server. */
+  /** Emits lifecycle and diagnostic events. */
   get events$(): Observable<RaftEvent> {
     return this.#events;
   }
 
-  /** The machine's present snapshot: what a simulator's checkers look at. */
+  /** The statechart's current snapshot, which the simulator's checkers inspect. */
   get snapshot(): ServerSnapshot | undefined {
     return this.#mailbox.snapshot;
   }
@@ -234,15 +255,15 @@ export class ServerActor {
     };
   }
 
-  /** Recovers, listens, and begins as a follower. Before it there is no file, socket or timer. */
+  /** Recovers the store, opens the transport and starts as a follower. */
   start(done: (error: Error | undefined) => void): void {
     this.#startup.start(done);
   }
 
   /**
-   * Appends to the log if this server leads and has room, and says at once where. Many proposals of
-   * one turn make one write and one message. The place is settled before anything else can happen
-   * to the server.
+   * Accepts a proposal if this server leads and admission control allows it, and returns its log
+   * position. The proposals of one event-loop tick share one write and one message. They are
+   * appended before the server handles any other event.
    */
   propose(what: Proposal, settle: Settle): Place {
     const refusal = this.#refusal();
@@ -255,12 +276,14 @@ export class ServerActor {
     return { index, term };
   }
 
-  /** For whoever has gathered the proposals of a turn already: they need not wait for another. */
+  /** Appends the queued proposals now, for callers that do their own batching. */
   flush(): void {
     this.#mailbox.flushNow();
   }
 
-  /** Asks for a point at which the state here is linearizable. Only a leader can give one. */
+  /**
+   * Calls `done` when a read of the local state is linearizable. Fails unless this is the leader.
+   */
   read(done: ReadDone): void {
     if (!this.isLeader) return done(`server ${this.id} does not lead`);
     this.#reads.queue.add(done);
@@ -268,8 +291,8 @@ export class ServerActor {
   }
 
   /**
-   * Calls `done` once the state here has applied `index`, or with why it never will. Answers what
-   * takes that back.
+   * Calls `done` once `index` is applied, or with an error if the server stops. Returns a cancel
+   * function.
    */
   whenApplied(index: number, done: ReadDone): () => void {
     if (!this.#isStopped) return this.#waits.add(index, done);
@@ -277,7 +300,7 @@ export class ServerActor {
     return () => {};
   }
 
-  /** Hands leadership over; `events$` tells how it goes. Answers why it cannot even be tried. */
+  /** Starts a leadership transfer, reported on `events$`. Returns a reason if it cannot start. */
   transferLeadership(to: ServerId | undefined): string | undefined {
     if (!this.isLeader) return `server ${this.id} does not lead`;
     const { transfer } = this.#context!.leadership!;
@@ -285,16 +308,16 @@ export class ServerActor {
     this.#mailbox.post({ type: 'TransferLeadership', to, atMs: this.#time.clock.monotonicMs() });
     if (!this.isLeader || this.#context!.leadership!.transfer !== undefined) return undefined;
     return to === undefined
-      ? `server ${this.id} has nobody to hand over to, or was elected only now`
-      : `server ${to} is no other voter of this cluster, or ${this.id} was elected only now`;
+      ? `server ${this.id} has no voter to hand over to, or was only just elected`
+      : `server ${to} is not another voter of this cluster, or ${this.id} was only just elected`;
   }
 
   /**
-   * Begins to change who belongs to the cluster. The change goes on by itself, whoever leads;
-   * `events$` and `status` tell how far it is.
+   * Starts a membership change, which then continues under any leader. `events$` and `status`
+   * report its progress.
    */
   changeMembers(change: MembersChange, done: ChangeBegun): void {
-    // Not within a step, where it would wait in the mailbox.
+    // Deferred, because an event posted during a step would not be processed synchronously.
     this.#time.clock.defer(() => {
       const refusal = this.#refusal();
       if (refusal === undefined) this.#members.change(change, done);
@@ -302,22 +325,22 @@ export class ServerActor {
     });
   }
 
-  /** Who belongs to the cluster, as the log here says; undefined before it was read. */
+  /** Returns the membership according to the local log; undefined before recovery. */
   members(): MembersReport | undefined {
     return this.#context === undefined ? undefined : this.#members.report(this.#context);
   }
 
-  /** As `whenApplied`, for a configuration in the log that comes behind `index`. */
+  /** Like `whenApplied`, but waits for a configuration after `index` to appear in the log. */
   whenMembersChange(index: number, done: ReadDone): () => void {
     if (!this.#isStopped) return this.#members.whenBehind(index, done);
     done('the server stopped');
     return () => {};
   }
 
-  /** Begins a snapshot of the state as it is now; `events$` tells when it is in place. */
+  /** Starts a snapshot, reported on `events$`. Returns a reason if it cannot start. */
   takeSnapshot(): string | undefined {
     if (this.snapshot === undefined || this.#isStopped) return `server ${this.id} does not run`;
-    if (this.#snapshots.isBusy) return `server ${this.id} is at one already`;
+    if (this.#snapshots.isBusy) return `server ${this.id} is already busy with a snapshot`;
     this.#guarded(() => this.#snapshots.take());
     return undefined;
   }
@@ -334,12 +357,12 @@ export class ServerActor {
     return this.#context?.commitIndex ?? 0;
   }
 
-  /** Of the last committed entry. */
+  /** The term of the last committed entry. */
   get committedTerm(): number {
     return this.#context?.log.termAt(this.commitIndex) ?? 0;
   }
 
-  /** The leader of this term, as far as it is known here. */
+  /** The leader of the current term, if known. */
   get leaderId(): ServerId | undefined {
     return this.#context?.leaderId;
   }
@@ -352,20 +375,17 @@ export class ServerActor {
     return !this.#isStopped && this.#context?.leadership !== undefined;
   }
 
-  /** The wall clock that entries are stamped by, ms since 1970: it does not jump. */
+  /** Returns the jump-free wall clock that timestamps entries, in ms since 1970. */
   wallMs(): number {
     return this.#time.clock.wallMs();
   }
 
-  /**
-   * To be called between the pieces of long work, if the event loop comes to nothing else: a leader
-   * shows that it lives.
-   */
+  /** Sends overdue heartbeats. Call it periodically during work that blocks the event loop. */
   breathe(): void {
     this.#time.timers.look(this.#time.clock.monotonicMs());
   }
 
-  /** It was stopped, or has stopped by itself. */
+  /** Whether the server was stopped, or stopped itself. */
   get isStopped(): boolean {
     return this.#isStopped;
   }
@@ -374,7 +394,7 @@ export class ServerActor {
     return this.#options.stateMachine;
   }
 
-  /** Idempotent. No timer, file or socket stays behind, and everything that waits is answered. */
+  /** Settles everything pending, and releases all timers, files and sockets. Idempotent. */
   stop(done: () => void): void {
     this.#halt('the server stopped');
     const { transport, store } = this.#options;
@@ -386,7 +406,7 @@ export class ServerActor {
     );
   }
 
-  // ---- the beginning
+  // ---- startup
 
   #listen(): void {
     const { transport, store } = this.#options;
@@ -446,7 +466,7 @@ export class ServerActor {
     if (this.#members.isRemoved(after.context)) this.#leaveCluster();
   };
 
-  /** Why nothing can be proposed here now. */
+  /** Returns why a proposal must be rejected now, if it must. */
   #refusal(): Refusal | undefined {
     const leadership = this.#isStopped ? undefined : this.#context?.leadership;
     return this.#admission.refusal(leadership, this.#disk.condition);
@@ -460,12 +480,12 @@ export class ServerActor {
   }
 
   #leaveOffice(): void {
-    this.#reads.leave(`server ${this.id} leads no more`, this.commitIndex);
+    this.#reads.leave(`server ${this.id} is no longer the leader`, this.commitIndex);
     this.#office.leave();
     this.#snapshots.leaveOffice();
   }
 
-  /** Of all servers; a transport that shakes no hands connects servers of one release. */
+  /** Returns the cluster's lowest feature level. Without handshakes, all run the same release. */
   #lowestLevel(): number {
     const { transport } = this.#options;
     const { featureLevel: own } = selfDescription;
@@ -513,8 +533,8 @@ export class ServerActor {
   }
 
   /**
-   * Applies what is committed, a slice a turn: while more is left, later commits wait for their
-   * turn as well, and all of them for a snapshot that is being restored.
+   * Applies committed entries, one slice per event-loop tick. Does nothing while a slice is
+   * scheduled or a snapshot is being restored.
    */
   #apply(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
@@ -547,7 +567,7 @@ export class ServerActor {
     if (this.#applied.observed) this.#applied.next({ entry, outcome });
   };
 
-  // ---- the end
+  // ---- shutdown
 
   #guarded(run: () => void): void {
     try {
@@ -557,7 +577,7 @@ export class ServerActor {
     }
   }
 
-  /** A store that failed, or a law that does not hold: going on could only make it worse. */
+  /** Stops the server after a store failure or a violated invariant. */
   #fail(error: Error): void {
     this.#end(error.message, { type: 'failed', error });
   }
@@ -567,12 +587,12 @@ export class ServerActor {
     if (context === undefined || !this.#members.isNeeded(context)) this.#leaveCluster();
   }
 
-  /** It was removed, and is told so by the log or by others: there is nothing left to do here. */
+  /** Stops the server because the log or a peer says that it was removed. */
   #leaveCluster(): void {
     this.#end(removedReason, { type: 'removed' });
   }
 
-  /** Stops by itself, and tells why once nothing is open. */
+  /** Stops the server, and emits `finalEvent` once the transport and store are closed. */
   #end(reason: string, why: RaftEvent): void {
     if (this.#isStopped) return;
     this.#halt(reason);
@@ -601,7 +621,7 @@ export class ServerActor {
     this.#tellStatus();
   }
 
-  /** Whoever watches is told that nothing more will come. */
+  /** Completes all streams. */
   #complete(): void {
     this.#steps.complete();
     this.#applied.complete();
@@ -610,8 +630,8 @@ export class ServerActor {
 }
 
 /**
- * A term that is followed by a vote in it: one write holds both, and a slow disk is waited for
- * once.
+ * Whether a term write is superseded by a later vote write in the same step. The later write holds
+ * both, so skipping the first saves an fsync.
  */
 function isOutdone(effect: Effect, effects: readonly Effect[]): boolean {
   if (effect.type !== 'persist' || !effect.isVote) return false;

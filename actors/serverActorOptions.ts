@@ -1,4 +1,4 @@
-/** What a server actor is made of: its ports, its state machine, and how it is to behave. */
+/** The options of a server actor: its ports, state machine and limits. */
 import type { ServerId } from '../machines/entry.js';
 import type { server } from '../machines/server.js';
 import type { Settings } from '../machines/settings.js';
@@ -13,24 +13,24 @@ import type { TurnLimits } from './turnLimits.js';
 export interface ServerActorOptions {
   readonly id: ServerId;
   readonly clusterId: string;
-  /** Addresses by server id, the own one among them. */
+  /** The addresses of all servers by id, including this one. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly stateMachine: BytesStateMachine;
-  /** What the state machine answers, as bytes (as it is: it answers bytes). */
+  /** Encodes a result of the state machine. By default, results must already be bytes. */
   readonly encodeValue?: ((value: unknown) => Uint8Array) | undefined;
   readonly transport: Transport;
   readonly store: LogStore;
   readonly clock: Clock;
   readonly random: Random;
   readonly settings?: Partial<Settings> | undefined;
-  /** A proposal that is not settled by then is *unknown*, ms (5,000). */
+  /** Time after which a pending proposal ends as `unknown`, in ms (default 5,000). */
   readonly proposalTimeoutMs?: number | undefined;
-  /** A wall clock that jumps further is not followed, ms (one hour). */
+  /** Wall-clock jumps larger than this are ignored, in ms (default one hour). */
   readonly clockJumpMaxMs?: number | undefined;
-  /** What is kept of sessions; the same on all servers, since it decides what is replicated. */
+  /** Limits of the session table. They affect replicated state, so all servers must agree. */
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
-  /** How much is done at a time; for the simulator. */
+  /** Work limits per event-loop tick, which the simulator lowers. */
   readonly turnLimits?: Partial<TurnLimits> | undefined;
-  /** Another machine in place of the server's: a mutant, in tests of the tests. */
+  /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;
 }

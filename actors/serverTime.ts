@@ -1,7 +1,6 @@
 /**
- * The time of one server: a clock that does not jump and that goes by what the cluster knows, the
- * timers of the protocol, and how slow disk and machine are. What happens to them reaches the
- * statechart as events, and people where it is worth telling.
+ * Assembles a server's time sources: a jump-free clock checked against the cluster's, the protocol
+ * timers, and latency measurements. They post events to the statechart and emit diagnostics.
  */
 import type { ServerEvent } from '../machines/context.js';
 import type { RaftEvent } from './observing/raftEvents.js';
@@ -15,9 +14,9 @@ import { Timers } from './time/timers.js';
 export interface ServerTimeOptions {
   readonly clock: Clock;
   readonly random: Random;
-  /** A wall clock that jumps further is not followed, ms. */
+  /** Wall-clock jumps larger than this are ignored, in ms. */
   readonly jumpMaxMs: number;
-  /** With what time the log ends. */
+  /** Returns the log time of the last entry. */
   readonly lastStampMs: () => number;
   readonly post: (event: ServerEvent) => void;
   readonly tell: (event: RaftEvent) => void;

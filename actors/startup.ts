@@ -1,6 +1,6 @@
 /**
- * Brings up a server: reads its log, restores the state of its newest snapshot and opens its
- * transport, in this order. If one of them fails, nothing stays open.
+ * Server startup: recovers the log, checks the store's identity, restores the newest snapshot and
+ * opens the transport, in that order. If a step fails, everything is closed again.
  */
 import { noSnapshot, type Snapshot } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
@@ -22,9 +22,9 @@ export interface StartupOptions {
   readonly members: Members;
   readonly snapshots: Snapshots;
   readonly isStopped: () => boolean;
-  /** Store and transport are about to tell what happens. */
+  /** Subscribes to the store and the transport. Called just before the transport opens. */
   readonly listen: () => void;
-  /** The server begins, as a follower. */
+  /** Starts the statechart, as a follower. */
   readonly begin: (recovered: Recovered, snapshot: Snapshot) => void;
   readonly stop: (done: () => void) => void;
 }
@@ -39,7 +39,7 @@ export class Startup {
     this.#options = options;
   }
 
-  /** With whom the cluster was founded, as it says in handshakes. */
+  /** The bootstrap fingerprint that the server sends in handshakes. */
   get founding(): string {
     return this.#founding;
   }
@@ -59,7 +59,7 @@ export class Startup {
     return new Error(`server ${this.#options.id} was stopped while it started`);
   }
 
-  /** The state of the newest snapshot, before anybody is heard. */
+  /** Restores the newest snapshot before any message is received. */
   #restore(recovered: Recovered, done: Started): void {
     const { store, snapshots, isStopped } = this.#options;
     if (recovered.snapshot === undefined) return this.#open(recovered, noSnapshot, done);
@@ -91,7 +91,7 @@ export class Startup {
     });
   }
 
-  /** How it introduces itself to the other servers, and whom it knows. */
+  /** Builds the transport's options: this server's identity and its peers. */
   #introduction(recovered: Recovered, snapshot: Snapshot): TransportOptions {
     const { clusterId, id: serverId, members, clock } = this.#options;
     const { knownStores, identity } = recovered;

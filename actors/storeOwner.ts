@@ -1,16 +1,16 @@
-/** Whether a store is the one that a server was started for. */
+/** Checks that a store belongs to the server that opens it. */
 import type { ServerId } from '../machines/entry.js';
 import { RaftError } from './raftError.js';
 import type { Recovered } from './store/logStore.js';
 
-/** Why server `id` of `clusterId` must not run on what was recovered; undefined if it may. */
+/** Returns an error unless the store was initialized for server `id` of `clusterId`. */
 export function wrongIdentity(
   { identity }: Recovered,
   clusterId: string,
   id: ServerId,
 ): RaftError | undefined {
   if (identity === undefined) {
-    const message = `server ${id} was never founded: found its cluster first`;
+    const message = `server ${id} was never bootstrapped: call bootstrapServer or joinServer first`;
     return new RaftError('RAFT_NOT_FOUNDED', 'notDone', message);
   }
   const wrong = (message: string) => new RaftError('RAFT_WRONG_CLUSTER', 'notDone', message);

@@ -1,6 +1,6 @@
-/** In which encoding a file is, as far as it says so: Windows puts a mark before a text. */
+/** Detects a text file's encoding from its byte order mark (BOM), which Windows tools write. */
 
-/** As `TextDecoder` names them. */
+/** An encoding that has a BOM, by its `TextDecoder` label. */
 export type MarkedEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
 const marks: readonly (readonly [MarkedEncoding, readonly number[]])[] = [
@@ -9,12 +9,12 @@ const marks: readonly (readonly [MarkedEncoding, readonly number[]])[] = [
   ['utf-16be', [0xfe, 0xff]],
 ];
 
-/** The encoding that the first bytes of a text mark; undefined if they mark none. */
+/** Returns the encoding indicated by a leading BOM, or undefined if there is none. */
 export function markedEncoding(bytes: Uint8Array): MarkedEncoding | undefined {
   return marks.find(([, mark]) => mark.every((byte, at) => bytes[at] === byte))?.[0];
 }
 
-/** The same, and UTF-16 without a mark: no text in another encoding has a null in its first two. */
+/** Like `bomEncoding`, but also detects UTF-16 by a null among the first two bytes. */
 export function likelyEncoding(bytes: Uint8Array): MarkedEncoding | undefined {
   const [first, second] = bytes;
   if (bytes.length >= 2 && first !== 0 && second === 0) return 'utf-16le';
@@ -22,7 +22,7 @@ export function likelyEncoding(bytes: Uint8Array): MarkedEncoding | undefined {
   return markedEncoding(bytes);
 }
 
-/** Whether there is an encoding of this name; without one it is UTF-8. */
+/** Whether `TextDecoder` supports this encoding label. Undefined means UTF-8. */
 export function isEncoding(name: string | undefined): boolean {
   try {
     return new TextDecoder(name) instanceof TextDecoder;

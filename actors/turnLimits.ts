@@ -1,14 +1,13 @@
 /**
- * How much a server does in one turn of the event loop, before messages and timers have theirs: one
- * that has long to catch up still hears its leader. No setting of users: every value is right, and
- * these cost nothing that could be measured. The simulator draws small ones, so that runs of a few
- * entries meet what befalls servers with many.
+ * Limits on the work done in one event-loop tick, so that a server that is catching up still
+ * handles messages and timers. They affect neither correctness nor measurable speed, so users
+ * cannot set them. The simulator uses small values, so that short runs exercise the slicing.
  */
 
 export interface TurnLimits {
-  /** So many committed entries are applied, */
+  /** Maximum number of committed entries applied per tick. */
   readonly entriesPerTurnMax: number;
-  /** and so many bytes of a snapshot restored. */
+  /** Maximum number of snapshot bytes restored per tick. */
   readonly restoredBytesPerTurnMax: number;
 }
 

@@ -1,18 +1,18 @@
 /**
- * Makes answers in order, and no longer in one turn of the event loop than heartbeats can wait for:
- * short ones at once, many long ones turn by turn. What is long and shared with the state takes no
- * time, so it is time that counts.
+ * Runs response-building tasks in order, spread over event-loop ticks so that heartbeats are not
+ * delayed. The budget is time rather than bytes, because a large response that shares memory with
+ * the state is cheap.
  */
 import type { Clock } from './time/clock.js';
 
-/** An answer from this length on may take time to make, bytes. */
+/** Only responses of at least this many bytes count against the time budget. */
 const longBytesMin = 64 * 1024;
-/** After so long the rest is left to later turns, ms. */
+/** Time budget per tick, in ms. */
 const sliceMsMax = 5;
 
 export class TurnSlices {
   readonly #clock: Pick<Clock, 'defer' | 'monotonicMs'>;
-  /** When the first long answer of this turn was made, monotonic ms. */
+  /** When this tick's first large response was built, in monotonic ms. */
   #sinceMs: number | undefined;
   #isOver = false;
   #waiting: (() => number)[] = [];
@@ -22,13 +22,13 @@ export class TurnSlices {
     this.#clock = clock;
   }
 
-  /** Calls `make` now or in a later turn. It answers how many bytes it has made. */
+  /** Runs `task` now or in a later tick. The task returns the size of its response. */
   run(make: () => number): void {
     if (this.#isOver || this.#next < this.#waiting.length) this.#waiting.push(make);
     else this.#spend(make());
   }
 
-  /** Calls all that wait, now. */
+  /** Runs all queued tasks immediately. */
   end(): void {
     const waiting = this.#waiting.slice(this.#next);
     this.#waiting = [];
@@ -45,7 +45,7 @@ export class TurnSlices {
     } else if (nowMs - this.#sinceMs >= sliceMsMax) this.#isOver = true;
   }
 
-  /** Another turn: those that wait come first, and what is asked meanwhile behind them. */
+  /** Starts a new slice, and runs queued tasks until its budget is spent. */
   #goOn(): void {
     this.#sinceMs = undefined;
     this.#isOver = false;

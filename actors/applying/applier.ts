@@ -1,10 +1,10 @@
 /**
- * Feeds the state machine: committed entries, in order, each exactly once (State Machine Safety,
- * Figure 3), and each command of a session once however often it is in the log (§8). Long stretches
- * are applied in slices, so that a server that catches up still hears its leader.
+ * Applies committed entries to the state machine, in order and exactly once (State Machine Safety,
+ * Figure 3). A session's command is applied once even if retries put it in the log several times
+ * (§8). A long backlog is applied in slices, so that the server keeps processing messages.
  *
- * What it holds is all that a snapshot has to hold: the state, the sessions, the configuration and
- * the time of the log at the last applied entry.
+ * The applier owns everything that goes into a snapshot: the state, the sessions, the configuration
+ * and the log time, as of the last applied entry.
  */
 import {
   type Configuration,
@@ -22,14 +22,14 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 import { type SessionLimits, Sessions } from './sessions.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
-/** A turn takes about so long, ms, by a look at the clock every so many entries. */
+/** Time budget of one slice, in ms. The clock is read every `entriesPerClockCheck` entries. */
 const turnMsMax = 4;
 const entriesPerLook = 64;
 
-/** About what an entry takes in memory besides its bytes. */
+/** Approximate memory use of an entry, excluding its payload. */
 const entryOverheadBytes = entryHeaderBytes + 75;
 
-/** How much was applied: entries, and about the bytes that they take in memory. */
+/** An amount of applied log: the number of entries and their approximate size in memory. */
 export interface AppliedSize {
   readonly entries: number;
   readonly bytes: number;
@@ -37,11 +37,11 @@ export interface AppliedSize {
 
 export interface ApplierOptions {
   readonly stateMachine: BytesStateMachine;
-  /** What the state machine answers, as bytes: remembered for sessions. */
+  /** Encodes a result of the state machine, to cache it in the session table. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly applied: (entry: Entry, outcome: EntryOutcome) => void;
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
-  /** At most so many entries are applied before the event loop gets its turn. */
+  /** Maximum number of entries applied in one event-loop tick. */
   readonly entriesPerTurnMax?: number | undefined;
   readonly monotonicMs: () => number;
 }
@@ -53,10 +53,10 @@ export class Applier {
   #last: LogBase = logStart;
   #configuration: Configuration = noConfiguration;
   #sessions: Sessions;
-  /** Since the last snapshot that is in place. */
+  /** Entries and bytes applied since the last stored snapshot. */
   #entriesSince = 0;
   #bytesSince = 0;
-  /** While that is applied which the log had at the start, up to its last entry. */
+  /** Set while replaying the log recovered at startup, which ends with `last`. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
 
   constructor(options: ApplierOptions) {
@@ -69,39 +69,39 @@ export class Applier {
     return this.#last.index;
   }
 
-  /** Of the last applied entry. */
+  /** The term of the last applied entry. */
   get lastAppliedTerm(): number {
     return this.#last.term;
   }
 
-  /** Log time: the stamp of the last applied entry, ms since 1970. */
+  /** Log time: the timestamp of the last applied entry, in ms since 1970. */
   get logTimeMs(): number {
     return this.#last.stampMs;
   }
 
-  /** Sessions that are open. */
+  /** The number of open sessions. */
   get sessions(): number {
     return this.#sessions.size;
   }
 
-  /** What was applied since the last snapshot that is in place. */
+  /** The amount of log applied since the last stored snapshot. */
   get since(): AppliedSize {
     return { entries: this.#entriesSince, bytes: this.#bytesSince };
   }
 
-  /** A snapshot is in place that was frozen when so much was applied. */
+  /** Subtracts the amount of log that a newly stored snapshot covers. */
   covered({ entries, bytes }: AppliedSize): void {
     this.#entriesSince = Math.max(0, this.#entriesSince - entries);
     this.#bytesSince = Math.max(0, this.#bytesSince - bytes);
   }
 
-  /** The log had entries when the server started, up to this one. */
+  /** Starts replay mode for the log recovered at startup, which ends with `last`. */
   recovered(last: LogBase): void {
     const end = this.#options.stateMachine.replay?.();
     if (end !== undefined) this.#replay = { last, end };
   }
 
-  /** Applies up to `commitIndex`, or a slice of it. Answers whether more is left. */
+  /** Applies one slice of the entries up to `commitIndex`. Returns whether more remain. */
   apply(log: Log, commitIndex: number): boolean {
     const first = this.#last.index + 1;
     const { entriesPerTurnMax = turnLimits.entriesPerTurnMax, monotonicMs } = this.#options;
@@ -121,7 +121,7 @@ export class Applier {
     return end < commitIndex;
   }
 
-  /** The state as it is now, in constant time. */
+  /** Returns a point-in-time view of everything that a snapshot holds. */
   freeze(): SnapshotContent {
     const { index, term, stampMs } = this.#last;
     return {
@@ -132,12 +132,12 @@ export class Applier {
     };
   }
 
-  /** The state machine's state was replaced by that of a snapshot. */
+  /** Adopts a snapshot's metadata and sessions after the state machine was restored from it. */
   become({ base, configuration, sessions }: SnapshotHead): void {
     invariant(
       base.index >= this.#last.index,
       'State Machine Safety',
-      'a snapshot takes state back',
+      'a snapshot is older than the applied state',
     );
     this.#last = base;
     this.#configuration = configuration;
@@ -146,7 +146,7 @@ export class Applier {
     this.#bytesSince = 0;
   }
 
-  /** One of a later term has come in the place of an entry that the log had. */
+  /** Ends replay at the first entry that is past the recovered log or has a newer term. */
   #endReplayAt({ index, term }: Entry): void {
     const { last, end } = this.#replay!;
     if (index <= last.index && term <= last.term) return;
@@ -174,7 +174,7 @@ export class Applier {
     return { type: 'done', index: entry.index, value: undefined };
   }
 
-  /** What a state machine throws is an answer, not a failure of the server. */
+  /** An error thrown by the state machine is the command's outcome, not a server failure. */
   #applyCommand(entry: Entry): EntryOutcome {
     const { index } = entry;
     try {
@@ -186,7 +186,7 @@ export class Applier {
     }
   }
 
-  /** A command of a session: applied the first time, and answered alike ever after. */
+  /** Applies a session's command the first time; duplicates get the cached result. */
   #applyOnce(entry: Entry): EntryOutcome {
     const admission = this.#sessions.admit(entry);
     if (admission.type !== 'fresh') this.#options.stateMachine.tick?.(entry.stampMs, entry.index);
@@ -196,9 +196,9 @@ export class Applier {
       case 'answered':
         return admission;
       case 'expired':
-        return { type: 'expired', reason: `there is no session ${entry.sessionId} any more` };
+        return { type: 'expired', reason: `session ${entry.sessionId} has expired or was closed` };
       case 'forgotten':
-        return { type: 'unknown', reason: 'its client has said that it waits for it no longer' };
+        return { type: 'unknown', reason: 'the client has already acknowledged this request' };
       default:
         return { type: 'notDone', reason: 'its session has too many requests in flight' };
     }
@@ -211,7 +211,7 @@ export class Applier {
     return outcome;
   }
 
-  /** The outcome as it is remembered. One that cannot be encoded is an error to its client. */
+  /** Encodes an outcome for the session table. An encoding failure becomes the client's error. */
   #encoded(outcome: EntryOutcome): Extract<EntryOutcome, { type: 'answered' }> {
     const { index, value } = outcome as Extract<EntryOutcome, { type: 'done' }>;
     let error = outcome.type === 'threw' ? outcome.error : undefined;
@@ -230,14 +230,14 @@ export class Applier {
   }
 }
 
-/** What a person reads of something that was thrown. */
+/** Returns the message of a thrown value. */
 export function textOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
 
 /**
- * What a state machine may know of its entry; the numbers of chance follow from index and term
- * alone.
+ * The view of an entry that the state machine receives. Its random numbers depend only on index and
+ * term, so they are the same on every server.
  */
 class EntryView implements AppliedEntry {
   readonly index: number;

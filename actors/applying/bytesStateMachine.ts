@@ -1,10 +1,10 @@
-/** State machines at the level of bytes: what a server applies entries to. */
+/** Adapts a typed state machine to the byte-level interface that the server uses. */
 import type { Office } from './office.js';
 import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
 export type BytesStateMachine = StateMachine<Uint8Array, unknown, Uint8Array, unknown>;
 
-/** A user's state machine, fed with bytes. */
+/** Wraps a typed state machine so that it accepts encoded commands and queries. */
 export function onBytes<C, R, Q, A>(
   machine: ReturnType<MakeStateMachine<C, R, Q, A>>,
   codec: Codec,

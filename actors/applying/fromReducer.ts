@@ -1,22 +1,21 @@
-/** A state machine out of a state and a function: what most programs need. */
+/** Builds a state machine from an initial state and a reducer function. */
 import { ownCopy } from './ownCopy.js';
 import { type AppliedEntry, jsonCodec, type MakeStateMachine } from './stateMachine.js';
 
 export interface Reducer<S, C, R> {
-  /** Data, as JSON can hold it: every server begins with a copy of its own. */
+  /** The initial state, which must be JSON-serializable. Each server gets a deep copy. */
   readonly initial: S;
   /**
-   * Answers the next state and the command's result. It depends on its arguments alone, and better
-   * changes none of them: a state that is changed in place works, and then what `query` answered
-   * with `consistency: 'local'` changes, too.
+   * Returns the next state and the command's result. Must be deterministic, and should not mutate
+   * its arguments. Mutating the state works, but also changes the values that earlier queries with
+   * `consistency: 'local'` returned.
    */
   apply(state: S, command: C, entry: AppliedEntry): { state: S; result: R };
 }
 
 /**
- * A state machine for `createServer` and `createCluster`, with a state for each server; a query
- * answers the whole of it. A snapshot encodes the state at once, since the next command may change
- * it in place.
+ * Creates a state machine factory for `createServer` and `createCluster`. A query returns the whole
+ * state. A snapshot encodes the state eagerly, because the next command may mutate it.
  */
 export function fromReducer<S, C, R>(reducer: Reducer<S, C, R>): MakeStateMachine<C, R, void, S> {
   return () => {

@@ -1,7 +1,5 @@
 /**
- * The office of a leader, as the state machine beside it knows it: some work falls to one server of
- * a cluster, and a state machine that has such work is told when its server takes office, and when
- * it leaves.
+ * Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup that `lead` returns.
  */
 import { type Proposal, proposal } from '../../machines/entry.js';
 import type { Settle } from '../outcome.js';
@@ -12,9 +10,9 @@ import type { LeaveOffice } from './office.js';
 export interface LeaderOfficeOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
-  /** As in {@link Office}. */
+  /** Returns the cluster's lowest feature level. See `Office.level`. */
   readonly level: () => number;
-  /** Answers whether it was appended. */
+  /** Returns whether the proposal was appended. */
   readonly propose: (what: Proposal, settle: Settle) => boolean;
 }
 
@@ -27,7 +25,7 @@ export class LeaderOffice {
     this.#options = options;
   }
 
-  /** This server was elected just now, and nothing is in its log after the entry that says so. */
+  /** Proposes the state machine's `elected` command directly after the new leader's no-op. */
   win(): void {
     const { stateMachine, level, propose } = this.#options;
     const command = stateMachine.elected?.(level());
@@ -35,8 +33,8 @@ export class LeaderOffice {
   }
 
   /**
-   * An entry of its own term was applied by a leader, and so everything that was committed before:
-   * from now on its state machine is in office, if it is not already.
+   * Calls `lead`, once per term. The leader must have applied an entry of its own term, and with it
+   * all earlier committed entries.
    */
   take(term: number): void {
     const { stateMachine, clock, level } = this.#options;
@@ -50,7 +48,7 @@ export class LeaderOffice {
     });
   }
 
-  /** This server leads no more, or stops. Idempotent. */
+  /** Runs the cleanup when the server loses leadership or stops. Idempotent. */
   leave(): void {
     this.#isHeld = false;
     const leave = this.#leave;

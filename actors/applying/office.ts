@@ -1,23 +1,23 @@
-/** The office of a leader, as a state machine with work of its own meets it. */
+/** The leader context, through which a state machine does leader-only work. */
 import type { Clock } from '../time/clock.js';
 
-/** What a state machine is given for as long as its server leads. */
+/** Leader context: passed to `StateMachine.lead`, and valid while the server is the leader. */
 export interface Office<C> {
   readonly term: number;
-  /** The server's own. */
+  /** The server's clock. */
   readonly clock: Clock;
   /**
-   * The lowest feature level of all servers of the cluster, as they have said when they last met
-   * this one (`handshake.ts`); 0 while it has not met them all.
+   * Returns the lowest feature level in the cluster, as reported in the latest handshakes. Returns
+   * 0 until every server has completed a handshake with this one.
    */
   level?(): number;
   /**
-   * Has a command appended to the log, after those that are in it. `ended` is called once, later:
-   * with true when it has been applied here, with false when that is not known or will not be. It
-   * may be called while an entry is applied.
+   * Appends a command to the log. `onSettled` is called once, asynchronously: with true when the
+   * command has been applied locally, or with false if it failed or its outcome is unknown. The
+   * call may happen while an entry is being applied.
    */
   propose(command: C, ended?: (isApplied: boolean) => void): void;
 }
 
-/** Leaves the office: there is nothing to propose any more. */
+/** Cleanup function, called when the server loses leadership or stops. */
 export type LeaveOffice = () => void;

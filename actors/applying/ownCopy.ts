@@ -1,14 +1,14 @@
-/** A copy of data, for whoever may change it in place: the original stays as it was. */
+/** Deep copy of plain data. */
 
 /**
- * Copies objects, arrays, maps and sets, however deep, and shares whatever is no data: functions,
- * and instances of classes.
+ * Recursively copies plain objects, arrays, maps and sets. Functions and class instances are shared
+ * with the original.
  */
 export function ownCopy<T>(value: T): T {
   return copied(value, new Map()) as T;
 }
 
-/** `copies` are those made so far: what occurs twice, or in itself, does so in the copy. */
+/** `copies` maps each original to its copy, which preserves shared references and cycles. */
 function copied(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const known = copies.get(value);
@@ -32,7 +32,7 @@ function copied(value: unknown, copies: Map<object, object>): unknown {
   const isArray = Array.isArray(value);
   if (!isArray && prototype !== Object.prototype && prototype !== null) return value;
   const copy = noted(isArray ? [] : (Object.create(prototype as object | null) as object));
-  // Defined, not set: a key may be __proto__.
+  // Use defineProperty, because a key may be __proto__.
   for (const [key, of] of Object.entries(value)) {
     const property = { value: copied(of, copies), writable: true, enumerable: true };
     Object.defineProperty(copy, key, { ...property, configurable: true });

@@ -1,39 +1,34 @@
 /**
- * The replicated table of client sessions: what makes a command that is sent twice apply once (§8,
- * thesis §6.3).
+ * The replicated session table, which deduplicates retried commands (§8, thesis §6.3).
  *
- * Every server keeps the same table, since it is a function of the log alone: it sees, in log
- * order, each applied entry that opens or closes a session, and each command of one. A command is
- * known by session and sequence. The first entry that carries it is applied; each later one gets
- * the answer that the first one had.
+ * The table is a function of the log, so it is identical on every server. A command is identified
+ * by session and sequence number. The first entry that carries it is applied, and later ones get
+ * the cached result.
  *
- * The client says with every command which answers it has: all below `firstUnacknowledged`. The
- * others are kept, *whole, however large*. A client whose answer was lost may have no other way to
- * it (the value that a command took out of the state is nowhere else), so that a shortened answer
- * would break the promise exactly where it is needed. What is bounded instead is the table, and
- * where it is full, whole sessions go, the least recently applied first:
+ * Each command acknowledges all results below its `firstUnacknowledged`. The other results are
+ * cached in full, however large, because a client may have no other way to get one (a popped value,
+ * for example). Instead, whole sessions are evicted, least recently used first:
  *
- * - when a session has not been heard of for `sessionExpiryMs` of log time;
- * - when there are more than `sessionsMax`;
- * - when all answers together hold more than `answerBytesMax` (and so a session that holds so much
- *   alone goes as well, at the answer that was too much).
+ * - when a session has been idle for `sessionExpiryMs` of log time;
+ * - when there are more than `sessionsMax` sessions;
+ * - when all cached results exceed `answerBytesMax`, even if they belong to one session.
  *
- * A session that went is *expired*: whether its unanswered commands were applied cannot be said any
- * more, and none of them is applied from then on. The limits are part of what is replicated, the
- * same on every server, and so no options of a cluster.
+ * An evicted session is *expired*: its pending commands have an unknown outcome, and no more of
+ * them are applied. The limits affect replicated state and must be the same on every server, so
+ * users cannot configure them.
  */
 import type { Entry } from '../../machines/entry.js';
 import { invariant } from '../../machines/invariant.js';
 import { PassingMap } from '../pending/passingMap.js';
 
 export interface SessionLimits {
-  /** Sessions at a time. Default 4,096. */
+  /** Maximum number of open sessions. Default 4,096. */
   readonly sessionsMax: number;
-  /** Log time after which a session that is not used has expired, ms. Default one hour. */
+  /** Idle log time after which a session expires, in ms. Default one hour. */
   readonly sessionExpiryMs: number;
-  /** All answers together, each with `answerOverheadBytes`. Default 64 MiB. */
+  /** Maximum total size of cached results, including per-result overhead. Default 64 MiB. */
   readonly answerBytesMax: number;
-  /** How far beyond `firstUnacknowledged` a session's sequences may go. Default 256. */
+  /** Window of accepted sequence numbers, starting at `firstUnacknowledged`. Default 256. */
   readonly requestsInFlightMax: number;
 }
 
@@ -44,50 +39,50 @@ export const sessionLimits: SessionLimits = {
   requestsInFlightMax: 256,
 };
 
-/** What an answer counts for besides its bytes: about what it takes in memory. */
+/** Approximate memory use of a cached result, excluding its payload. */
 export const answerOverheadBytes = 128;
 
-/** A remembered answer. */
+/** The cached result of a command. */
 export interface SessionAnswer {
   /** Index of the entry that was applied. */
   readonly index: number;
-  /** Whether the state machine threw; `bytes` are its message then, in UTF-8. */
+  /** Whether the state machine threw. If so, `bytes` holds the error message in UTF-8. */
   readonly threw: boolean;
-  /** In storage of its own. */
+  /** The encoded result, in a buffer that nothing else shares. */
   readonly bytes: Uint8Array;
 }
 
-/** One session, as a value: what a snapshot holds of it. */
+/** An immutable session, as stored in a snapshot. */
 export interface Session {
   /** Index of its openSession entry. */
   readonly id: number;
-  /** Log time of the last entry that named it, ms. */
+  /** Log time of the session's latest entry, in ms. */
   readonly touchedMs: number;
   readonly firstUnacknowledged: number;
-  /** By sequence, in the order in which they were applied. */
+  /** Cached results by sequence number, in the order of application. */
   readonly answers: ReadonlyMap<number, SessionAnswer>;
 }
 
-/** What is to be done with a command of a session. Only a fresh one is applied. */
+/** How to handle a session's command. Only a `fresh` command is applied. */
 export type Admission =
-  /** Apply it, and `remember` its answer. */
+  /** A new command: apply it, then cache its result. */
   | { readonly type: 'fresh' }
-  /** It was applied before: answer it as then. */
+  /** A duplicate: return the cached result. */
   | { readonly type: 'answered'; readonly answer: SessionAnswer }
-  /** There is no such session (any more): whether it was applied before is not known. */
+  /** The session does not exist, so it is unknown whether the command was applied earlier. */
   | { readonly type: 'expired' }
-  /** Its client has said that it waits for this answer no longer. */
+  /** The client has already acknowledged this sequence number. */
   | { readonly type: 'forgotten' }
-  /** Too far beyond the first that is not acknowledged. This entry has no effect. */
+  /** The sequence number is beyond the window. The entry has no effect. */
   | { readonly type: 'tooFar' };
 
 interface OpenSession extends Omit<Session, 'answers'> {
   touchedMs: number;
   firstUnacknowledged: number;
   readonly answers: PassingMap<number, SessionAnswer>;
-  /** What its answers count for. */
+  /** Total size of the session's cached results, including overhead. */
   bytes: number;
-  /** It may be changed as long as no view was frozen since this generation. */
+  /** Copy-on-write marker: the session is mutable only in the table's current generation. */
   readonly generation: number;
 }
 
@@ -98,12 +93,12 @@ const tooFar: Admission = { type: 'tooFar' };
 
 export class Sessions {
   readonly #limits: SessionLimits;
-  /** The least recently applied first. */
+  /** Sessions by id, least recently used first. */
   readonly #sessions = new PassingMap<number, OpenSession>();
   #answerBytes = 0;
   #generation = 0;
 
-  /** A table as it was frozen elsewhere, or an empty one. */
+  /** Creates an empty table, or restores one from a snapshot's sessions. */
   constructor(frozen: Iterable<Session> = [], limits: Partial<SessionLimits> = {}) {
     this.#limits = { ...sessionLimits, ...limits };
     for (const session of frozen) {
@@ -114,12 +109,12 @@ export class Sessions {
     }
   }
 
-  /** How many sessions there are. */
+  /** The number of open sessions. */
   get size(): number {
     return this.#sessions.size;
   }
 
-  /** What all remembered answers count for, bytes. */
+  /** Total size of all cached results, in bytes. */
   get answerBytes(): number {
     return this.#answerBytes;
   }
@@ -138,14 +133,14 @@ export class Sessions {
     if (this.#sessions.size > this.#limits.sessionsMax) this.#evictOldest();
   }
 
-  /** Applies a closeSession entry. One that names no session changes nothing. */
+  /** Applies a closeSession entry. An unknown session is ignored. */
   close({ sessionId, stampMs }: Pick<Entry, 'sessionId' | 'stampMs'>): void {
     this.#expire(stampMs);
     const session = this.#sessions.get(sessionId);
     if (session !== undefined) this.#drop(session);
   }
 
-  /** Says what to do with a command of a session. */
+  /** Updates the session for a command's entry, and returns how to handle the command. */
   admit(
     entry: Pick<Entry, 'sessionId' | 'sequence' | 'firstUnacknowledged' | 'stampMs'>,
   ): Admission {
@@ -160,7 +155,7 @@ export class Sessions {
     return answer === undefined ? fresh : { type: 'answered', answer };
   }
 
-  /** Keeps the answer of a command that was admitted as fresh, and has just been applied. */
+  /** Caches the result of a `fresh` command that has just been applied. */
   remember(
     entry: Pick<Entry, 'index' | 'sessionId' | 'sequence'>,
     answer: Pick<SessionAnswer, 'threw' | 'bytes'>,
@@ -169,7 +164,7 @@ export class Sessions {
     const session = this.#sessions.get(sessionId);
     const isFresh = session !== undefined && !session.answers.has(sequence);
     invariant(isFresh, 'Exactly Once', `session ${sessionId}, sequence ${sequence}`);
-    // Not `slice`: that of a Node Buffer is a view.
+    // Copy with the constructor, because `slice` on a Node Buffer returns a view.
     const remembered = { index, threw: answer.threw, bytes: new Uint8Array(answer.bytes) };
     session.answers.set(sequence, remembered);
     session.bytes += weight(remembered);
@@ -178,8 +173,8 @@ export class Sessions {
   }
 
   /**
-   * The table as it is now, whatever becomes of it. Takes a few pointers for each session; what
-   * changes later is copied then, session by session.
+   * Returns a point-in-time view of the table, at the cost of one shallow copy per session. A
+   * session's results are copied when it is next modified.
    */
   freeze(): readonly Session[] {
     this.#generation++;
@@ -187,7 +182,7 @@ export class Sessions {
     return sessions.map((session) => ({ ...session, answers: session.answers.all }));
   }
 
-  /** The order of the table is that of the stamps as well, since log time never goes back. */
+  /** Drops idle sessions. They are at the front of the table, since log time never decreases. */
   #expire(nowMs: number): void {
     for (const session of this.#sessions.all.values()) {
       if (nowMs - session.touchedMs <= this.#limits.sessionExpiryMs) return;
@@ -195,7 +190,7 @@ export class Sessions {
     }
   }
 
-  /** The session as the most recently applied one, to be changed. */
+  /** Marks a session as most recently used, and returns a mutable version of it. */
   #touch(id: number, nowMs: number): OpenSession | undefined {
     const found = this.#sessions.get(id);
     if (found === undefined) return undefined;
@@ -209,7 +204,7 @@ export class Sessions {
     return session;
   }
 
-  /** Late entries say less than is known already. */
+  /** Discards acknowledged results. A delayed entry with an older value is ignored. */
   #acknowledge(session: OpenSession, firstUnacknowledged: number): void {
     const before = session.firstUnacknowledged;
     if (firstUnacknowledged <= before) return;

@@ -1,17 +1,17 @@
 /**
- * The table of sessions as bytes: the same on every server that has applied the same entries.
+ * Binary format of the session table. Servers that applied the same entries write the same bytes.
  *
  * | field                                                       | length        |
  * | ----------------------------------------------------------- | ------------- |
  * | number of sessions                                          | u32           |
- * | _for each, the least recently applied first:_               |               |
+ * | _per session, least recently used first:_                   |               |
  * | id, touchedMs, firstUnacknowledged                          | u53 each      |
- * | number of answers                                           | u32           |
- * | _for each, in the order in which they were applied:_        |               |
+ * | number of results                                           | u32           |
+ * | _per result, in the order of application:_                  |               |
  * | sequence, index of its entry                                | u53, u53      |
  * | threw: 1 or 0                                               | u8            |
  * | length of bytes                                             | u32           |
- * | bytes                                                       | as many       |
+ * | bytes                                                       | variable      |
  */
 
 import type { WantingBytes } from '../wire/byteFeed.js';
@@ -24,12 +24,12 @@ import {
   sessionLimits,
 } from './sessions.js';
 
-/** Slices are about this long; a larger answer is one of its own. */
+/** Target size of an output slice. A larger result becomes a separate slice. */
 const sliceBytes = 64 * 1024;
 const sessionHeadBytes = 3 * 8 + 4;
 const answerHeadBytes = 2 * 8 + 1 + 4;
 
-/** A frozen table in slices, made as they are taken. They are not to be changed. */
+/** Lazily encodes a frozen table as slices. Callers must not modify the slices. */
 export function encodeSessions(sessions: readonly Session[]): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => slicesOf(sessions) };
 }
@@ -64,9 +64,8 @@ function taken(writer: ByteWriter): Uint8Array {
 }
 
 /**
- * Reads a table from slices, however they are cut; a `ByteFeed` gives them. Answers are in storage
- * of their own. Throws a RangeError for more than a table within `limits` can hold, before it
- * allocates anything, and for what no table looks like.
+ * Decodes a table from a `ByteFeed`, copying each result into its own buffer. Throws a RangeError
+ * if the input is malformed or exceeds `limits`; sizes are checked before allocating.
  */
 export function* decodeSessions(limits: SessionLimits = sessionLimits): WantingBytes<Session[]> {
   const count = new ByteReader(yield 4).u32();
@@ -77,18 +76,18 @@ export function* decodeSessions(limits: SessionLimits = sessionLimits): WantingB
   while (sessions.length < count) {
     const head = new ByteReader(yield sessionHeadBytes);
     const id = head.u53();
-    if (ids.has(id)) throw new RangeError(`session ${id} is there twice`);
+    if (ids.has(id)) throw new RangeError(`duplicate session ${id}`);
     ids.add(id);
     const touchedMs = head.u53();
     const firstUnacknowledged = head.u53();
     const answerCount = head.u32();
-    refuseAbove('answers of a session', answerCount, limits.requestsInFlightMax);
+    refuseAbove('results in a session', answerCount, limits.requestsInFlightMax);
     const answers = new Map<number, SessionAnswer>();
     for (let left = answerCount; left > 0; left--) {
       const [sequence, answer] = yield* decodeAnswer(bytesLeft);
       const offset = sequence - firstUnacknowledged;
       if (!(offset >= 0 && offset < limits.requestsInFlightMax) || answers.has(sequence))
-        throw new RangeError(`session ${id} cannot have an answer to ${sequence}`);
+        throw new RangeError(`session ${id} has a duplicate or out-of-range sequence ${sequence}`);
       bytesLeft -= answer.bytes.length + answerOverheadBytes;
       answers.set(sequence, answer);
     }
@@ -102,13 +101,13 @@ function* decodeAnswer(bytesLeft: number): WantingBytes<[number, SessionAnswer]>
   const sequence = head.u53();
   const index = head.u53();
   const threw = head.u8();
-  if (threw > 1) throw new RangeError(`an answer is marked ${threw}, where only 0 and 1 exist`);
+  if (threw > 1) throw new RangeError(`invalid threw flag ${threw}; expected 0 or 1`);
   const length = head.u32();
-  refuseAbove('bytes of answers', length + answerOverheadBytes, bytesLeft);
+  refuseAbove('bytes of results', length + answerOverheadBytes, bytesLeft);
   const bytes = new Uint8Array(yield length);
   return [sequence, { index, threw: threw === 1, bytes }];
 }
 
 function refuseAbove(what: string, count: number, max: number): void {
-  if (count > max) throw new RangeError(`${count} ${what}, where ${max} are allowed`);
+  if (count > max) throw new RangeError(`${count} ${what} exceed the limit of ${max}`);
 }

@@ -1,84 +1,81 @@
 /**
- * What is replicated: a deterministic state machine that is fed committed commands in log order
- * (§2), and the codec by which its commands become the bytes of an entry.
+ * The interface of the replicated state machine, which applies committed commands in log order
+ * (§2), and the codec that serializes its commands.
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failures.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import type { LeaveOffice, Office } from './office.js';
 
-/**
- * What a state machine may know of the entry that it applies: all of it is the same on every
- * server.
- */
+/** The entry being applied, as the state machine sees it. It is identical on every server. */
 export interface AppliedEntry {
   readonly index: number;
   readonly term: number;
   /** Log time, ms since 1970. */
   readonly at: number;
-  /** The next of a sequence of numbers in [0, 1) that depends on the entry alone. */
+  /** Returns a deterministic pseudo-random number in [0, 1), seeded by the entry. */
   random(): number;
 }
 
-/** Synchronous and deterministic; one instance a server. */
+/** A synchronous, deterministic state machine. Each server has its own instance. */
 export interface StateMachine<C, R, Q = never, A = never> {
   /**
-   * Applies a committed command. What it throws is the proposer's answer, alike on every server;
-   * but a {@link CannotApply} stops this server.
+   * Applies a committed command and returns its result. A thrown error is passed to the proposer
+   * and must be the same on every server. Throwing {@link CannotApply} stops this server.
    */
   apply(command: C, entry: AppliedEntry): R;
-  /** Answers from the state as it is, and changes nothing. */
+  /** Evaluates a query against the current state, without changing it. */
   query?(query: Q): A;
   /**
-   * Answers as `query` does, but late: as soon as that is news to whoever asks, as the query says
-   * what is known already. Calls `answer` at most once, inside the call or while a later entry is
-   * applied or a state restored, and changes nothing. Answers what takes the watch back, which is
-   * idempotent. The same query may be asked of `query` at any time, for what there is by then.
+   * A long-polling query: calls `answer` once the result differs from what the query says the
+   * client already knows. Calls it at most once: synchronously, or during a later apply or restore.
+   * Must not change the state. Returns an idempotent cancel function. The server may also pass the
+   * same query to `query` at any time, to get the current result.
    */
   watch?(query: Q, answer: (answer: A) => void): () => void;
   /**
-   * Whether earlier releases of this machine would apply a command otherwise: it goes into the log
-   * as an entry of a kind that releases of feature level 1 refuse to read.
+   * Whether earlier releases of this state machine would apply the command differently. Such a
+   * command is logged as a `newerCommand` entry, which releases at feature level 1 refuse to read.
    */
   isNewer?(command: C): boolean;
-  /** Log time has come to `at` (ms) with an entry that is no command: the one at `index`. */
+  /** Advances log time to `at` (ms), for an entry at `index` that applies no command. */
   tick?(at: number, index?: number): void;
-  /** The earliest log time (ms) at which something is due, if anything is. */
+  /** Returns the log time (ms) of the earliest pending timer, if any. */
   dueMs?(): number | undefined;
-  /** A frozen view of the state, taken in constant time, and pulled as chunks between entries. */
+  /** Returns a point-in-time view of the state in constant time. It is iterated between entries. */
   snapshot(): Iterable<Uint8Array>;
-  /** Replaces the state by what `snapshot` once gave, however it is cut. */
+  /** Replaces the state with the output of `snapshot`. Chunk boundaries may differ. */
   restore(chunks: Iterable<Uint8Array>): void;
-  /** The same in steps, for states that would stop the event loop too long. */
+  /** Incremental `restore`, for states so large that restoring would block the event loop. */
   beginRestore?(): Restoring;
   /**
-   * What the log had when this server started is about to be applied, most of it not for the first
-   * time. What this answers is called when that is over, before the first other entry. The state
-   * may not depend on it; what is done besides may.
+   * Called at startup before the recovered log is replayed. Returns a function that is called when
+   * the replay ends, before the first new entry. Use it to suppress side effects; the state must
+   * not depend on it.
    */
   replay?(): () => void;
   /**
-   * This server has just been elected. Answers what it puts into the log before anything that
-   * clients ask for, if there is something; `level` is as in {@link Office}.
+   * Called when this server is elected. May return a command to append before any client's command.
+   * For `level`, see {@link Office}.
    */
   elected?(level: number): C | undefined;
-  /** Which instances have failed, and wait for somebody to act: `status()` has it. */
+  /** Returns the failed instances that need an operator's attention, for `status()`. */
   failures?(): Failures;
   /**
-   * Called once, before anything is applied: `tell` is to be called for each instance that fails,
-   * so that `events$` has it. It may be called while an entry is applied.
+   * Called once, before the first apply. Call `listener` for each instance that fails, to emit it
+   * on `events$`. It is safe to call it during an apply.
    */
   whenFailed?(tell: (failed: FailedInstance) => void): void;
   /**
-   * This server leads, and all that was committed before has been applied. Answers how to leave,
-   * which is called once: when it leads no more, or stops.
+   * Called when this server is the leader and has applied all earlier committed entries. Returns a
+   * cleanup function, which is called once when the server loses leadership or stops.
    */
   lead?(office: Office<C>): LeaveOffice;
 }
 
 /**
- * Thrown by a state machine that must not go on, as what it would answer is not what other servers
- * do. The entry stays unapplied here, and the server stops.
+ * Thrown by a state machine that would diverge from the other servers if it continued. The entry is
+ * not applied, and the server stops.
  */
 export class CannotApply extends RaftError {
   constructor(code: RaftErrorCode, message: string) {
@@ -87,7 +84,7 @@ export class CannotApply extends RaftError {
   }
 }
 
-/** A restore under way. The old state stays until `finish`, also where one of these throws. */
+/** An incremental restore. The old state stays in effect until `finish` succeeds. */
 export interface Restoring {
   push(chunk: Uint8Array): void;
   finish(): void;
@@ -98,19 +95,19 @@ export type MakeStateMachine<C, R, Q = never, A = never> = (
   surroundings?: Surroundings,
 ) => StateMachine<C, R, Q, A>;
 
-/** Where a state machine is at work. */
+/** The environment in which a state machine runs. */
 export interface Surroundings {
-  /** In the simulator, where it may be stricter than it can afford to be elsewhere. */
+  /** True in the simulator, where the state machine can afford more expensive checks. */
   readonly isSimulated: boolean;
 }
 
-/** How commands, queries and answers cross between servers. */
+/** Serializes commands, queries and results. */
 export interface Codec {
   encode(value: unknown): Uint8Array;
   decode(bytes: Uint8Array): unknown;
 }
 
-/** Values as JSON in UTF-8. `undefined` comes back as undefined. */
+/** Encodes values as JSON in UTF-8, and `undefined` as zero bytes. */
 export const jsonCodec: Codec = {
   encode: (value) =>
     value === undefined ? new Uint8Array(0) : encoder.encode(JSON.stringify(value)),

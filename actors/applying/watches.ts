@@ -1,9 +1,9 @@
 /**
- * Watches: queries that a server answers late, once what it would answer is news. They are answered
- * from its own state, whether it leads or not; they stand in no log and belong to no session.
+ * Server side of watches: long-polling queries that complete when their result changes. Any server
+ * serves them from its local state, without the log or a session.
  *
- * One that has waited long is answered with what there is, news or not, so that whoever asked knows
- * that somebody is there, and how far this server has come.
+ * After `holdMs` a watch completes with the current result, which shows the client that the server
+ * is alive and how far it has applied.
  */
 
 import type { Cancel, Clock } from '../time/clock.js';
@@ -11,13 +11,13 @@ import type { ForwardAnswer } from '../transport/transport.js';
 import { textOf } from './applier.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 
-/** What is bounded of watches. */
+/** Limits on the watches of one server. */
 export interface WatchLimits {
-  /** One that has waited so long is answered without news, ms (25,000). */
+  /** Time after which a watch returns the unchanged result, in ms (default 25,000). */
   readonly holdMs: number;
-  /** So many may wait at one server; more are *not done* (65,536). */
+  /** Maximum number of pending watches (default 65,536). More are rejected as `notDone`. */
   readonly watchesMax: number;
-  /** And so many bytes of them all (64 MiB). */
+  /** Maximum total size of the pending watches' queries, in bytes (default 64 MiB). */
   readonly bytesMax: number;
 }
 
@@ -31,7 +31,7 @@ export interface WatchesOptions {
   readonly stateMachine: Pick<BytesStateMachine, 'query' | 'watch'>;
   readonly clock: Clock;
   readonly lastApplied: () => number;
-  /** What the state machine answers, as bytes. */
+  /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly limits?: Partial<WatchLimits> | undefined;
 }
@@ -46,7 +46,7 @@ interface Held {
 export class Watches {
   readonly #options: WatchesOptions;
   readonly #limits: WatchLimits;
-  /** In the order in which they were asked, which is that of their deadlines. */
+  /** Pending watches by id, in arrival order, which is also deadline order. */
   readonly #held = new Map<number, Held>();
   #number = 0;
   #bytes = 0;
@@ -58,14 +58,14 @@ export class Watches {
     this.#limits = { ...watchLimits, ...options.limits };
   }
 
-  /** How many wait. */
+  /** The number of pending watches. */
   get size(): number {
     return this.#held.size;
   }
 
   /**
-   * Calls `take` at most once: inside the call, or later, maybe while an entry is applied. Answers
-   * what takes the watch back, whether it was answered or not.
+   * Registers a watch and returns an idempotent cancel function. Calls `respond` at most once:
+   * synchronously or later, possibly while an entry is being applied.
    */
   ask(query: Uint8Array, take: (answer: ForwardAnswer) => void): Cancel {
     const reason = this.#refusal(query);
@@ -84,7 +84,7 @@ export class Watches {
     return () => this.#end(number);
   }
 
-  /** All that wait are *not done*, and so is what comes later. */
+  /** Rejects all pending and future watches as `notDone`. */
   stop(): void {
     this.#isStopped = true;
     for (const number of this.#held.keys()) this.#end(number, stopped);
@@ -139,7 +139,7 @@ export class Watches {
     if (answer !== undefined) held.take(answer);
   }
 
-  /** Answers those that have waited long, and comes back for the next. */
+  /** Completes the watches that have timed out, and schedules the next sweep. */
   #sweep(): void {
     this.#cancelSweep = undefined;
     const { clock } = this.#options;

@@ -1,17 +1,17 @@
-/** A client of a cluster, from the way to it: the one line between them, and one end for both. */
+/** `createClient`: the public client of a remote cluster. */
 import type { MakeStateMachine } from '../applying/stateMachine.js';
 import { type Clock, systemClock } from '../time/clock.js';
 import { PromisingClient, type PromisingClientOptions } from './promisingClient.js';
 import type { RequestPort } from './sessionClient.js';
 
 export interface ClientOptions extends Omit<PromisingClientOptions, 'clock' | 'port'> {
-  /** The way to the cluster, as `tcpClientPort` makes one. It is the client's own. */
+  /** The connection to the cluster, for example from `tcpClientPort`. The client closes it. */
   readonly port: RequestPort & { close(done: () => void): void };
-  /** The machine's. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock | undefined;
 }
 
-/** Typed commands and queries in, promises out; each command is applied exactly once. */
+/** A typed, promise-based client. Each command is applied exactly once. */
 export interface Client<C, R, Q = void, A = unknown>
   extends Pick<
     PromisingClient<C, R, Q, A>,
@@ -19,13 +19,13 @@ export interface Client<C, R, Q = void, A = unknown>
   > {}
 
 /**
- * The client that fits a state machine, with the types of its commands and queries: `const client:
- * ClientOf<typeof counter> = createClient({ port })`.
+ * The client type for a state machine, as in `const client: ClientOf<typeof counter> =
+ * createClient({ port })`.
  */
 export type ClientOf<M> =
   M extends MakeStateMachine<infer C, infer R, infer Q, infer A> ? Client<C, R, Q, A> : never;
 
-/** Makes a client. It opens a session with its first command; `stop` also closes the port. */
+/** Creates a client. Its first command opens a session; `stop` also closes the port. */
 export function createClient<C, R, Q = void, A = unknown>(
   options: ClientOptions,
 ): Client<C, R, Q, A> {

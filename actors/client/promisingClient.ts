@@ -1,6 +1,6 @@
 /**
- * A client as programs hold it: typed commands in, promises out, and an AbortSignal to change one's
- * mind. A promise is made at this edge, and nowhere deeper.
+ * The typed, promise-based client. It adds encoding and AbortSignal support to `SessionClient`; all
+ * layers below it use callbacks.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { CallCause, CallOutcome } from '../../machines/client/clientContext.js';
@@ -11,24 +11,24 @@ import { WatchRequests } from './watchRequests.js';
 
 export interface CallOptions {
   /**
-   * Ends the call. What certainly has no effect rejects with the signal's reason; the rest is
-   * *unknown*, with the reason as its cause.
+   * Aborts the call. If the call definitely has no effect, it rejects with the signal's reason.
+   * Otherwise it rejects with outcome `unknown`, and the signal's reason as the cause.
    */
   readonly signal?: AbortSignal | undefined;
-  /** How long to try, ms (5,000). */
+  /** Timeout for the call including retries, in ms (default 5,000). */
   readonly timeoutMs?: number | undefined;
 }
 
 export type WatchOptions = Pick<CallOptions, 'signal'>;
 
 export interface PromisingClientOptions extends SessionClientOptions {
-  /** JSON */
+  /** Defaults to JSON. */
   readonly codec?: Codec | undefined;
-  /** Larger commands and queries are refused, bytes (8 MiB). */
+  /** Maximum size of an encoded command or query, in bytes (default 8 MiB). */
   readonly commandBytesMax?: number | undefined;
 }
 
-/** Who waits for the answer to a call. */
+/** The promise and abort signal of a pending call. */
 interface Asker {
   readonly signal: AbortSignal | undefined;
   readonly resolve: (answer: never) => void;
@@ -61,24 +61,22 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
   }
 
   /**
-   * Has a command applied exactly once, and answers with its result. Commands are sent in the order
-   * of these calls. Rejects with a {@link RaftError}; what the state machine threw is
-   * RAFT_APPLY_THREW.
+   * Applies a command exactly once and resolves with its result. Commands are sent in call order.
+   * Rejects with a {@link RaftError}: RAFT_APPLY_THREW if the state machine threw.
    */
   async execute(command: C, options: CallOptions = {}): Promise<R> {
     return this.#call<R>('command', command, options);
   }
 
-  /** Answers at a linearizable point. Rejects with a {@link RaftError}. */
+  /** Runs a linearizable query. Rejects with a {@link RaftError}. */
   async query(query: Q, options: CallOptions = {}): Promise<A> {
     return this.#call<A>('query', query, options);
   }
 
   /**
-   * Answers as `query` does, but late, and from the state of the server at hand: once that has news
-   * for whoever sends such a query, or has had none for long. Asks on, also of other servers, until
-   * there is an answer: ask again from there, and nothing is missed. Rejects with what the state
-   * machine threw (RAFT_APPLY_THREW), with the signal's reason, or with RAFT_STOPPED.
+   * A long-polling query against one server's local state. Resolves when the result changes or the
+   * server's hold time elapses, retrying on other servers as needed. To miss no change, watch again
+   * from the returned state. Rejects with RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
   async watch(query: Q, { signal }: WatchOptions = {}): Promise<A> {
     signal?.throwIfAborted();
@@ -97,7 +95,7 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
     });
   }
 
-  /** Ends all calls, which are told why, and closes the session. Idempotent. */
+  /** Rejects all pending calls with `reason`, and closes the session. Idempotent. */
   stop(reason = this.#whyStopped): Promise<void> {
     this.#whyStopped = reason;
     this.#watches.stop();
@@ -131,7 +129,7 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
     }
   }
 
-  /** The answer, or what there is to throw instead of it. */
+  /** Returns the encoded result, or throws the error that corresponds to the outcome. */
   #bytesOf(outcome: CallOutcome, signal: AbortSignal | undefined): Uint8Array {
     if (outcome.type === 'done') return outcome.bytes;
     if (outcome.type === 'threw') throw new RaftError('RAFT_APPLY_THREW', 'done', outcome.message);

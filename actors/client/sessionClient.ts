@@ -1,6 +1,6 @@
 /**
- * A client of a cluster, at the level of bytes and callbacks: joins the statechart of a client
- * (`machines/client/client.ts`) to a clock and to whatever takes its requests to a leader.
+ * The byte-level, callback-based client. It runs the client statechart
+ * (`machines/client/client.ts`) with a clock and a `RequestPort`.
  */
 
 import type { clientMachine } from '../../machines/client/client.js';
@@ -16,10 +16,9 @@ import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 
 /**
- * The way to the leader, whoever that is. It takes calls in the order in which they are to be sent,
- * answers each at most once, inside the call or later, and throws nothing. *Not done* must be
- * certain: no copy of that very call has an effect, now or later. Everything else that is no answer
- * is *unknown*, or silence.
+ * Delivers requests to the current leader, in call order. It calls `done` at most once per request,
+ * synchronously or later, and never throws. It may report `notDone` only if that attempt can never
+ * take effect. In any other failure it reports `unknown` or nothing.
  */
 export interface RequestPort {
   request(what: ForwardRequest, done: (answer: ForwardAnswer) => void): void;
@@ -29,11 +28,11 @@ export interface SessionClientOptions {
   readonly port: RequestPort;
   readonly clock: Clock;
   readonly settings?: Partial<ClientSettings> | undefined;
-  /** Another machine in place of the client's: one that tells of its steps, or a mutant. */
+  /** Replaces the client statechart with an instrumented or mutated one, for tests. */
   readonly machine?: typeof clientMachine | undefined;
 }
 
-/** Whoever asked; called once, and throws nothing. */
+/** Receives a request's outcome. Called once; must not throw. */
 export type TakeOutcome = (outcome: CallOutcome) => void;
 
 export class SessionClient {
@@ -56,9 +55,8 @@ export class SessionClient {
   }
 
   /**
-   * Has a command applied exactly once, or a query answered at a linearizable point. Commands are
-   * sent in the order in which they were asked for. `done` is called once, within `timeoutMs` or
-   * about then. Answers a number, to `abort` by.
+   * Submits a command (applied exactly once, sent in call order) or a linearizable query. Calls
+   * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`.
    */
   ask(kind: 'command' | 'query', bytes: Uint8Array, timeoutMs: number, done: TakeOutcome): number {
     const number = ++this.#number;
@@ -67,14 +65,14 @@ export class SessionClient {
     return number;
   }
 
-  /** Ends a request: *not done* if it certainly has no effect, else *unknown*. */
+  /** Cancels a request: as `notDone` if it definitely has no effect, otherwise as `unknown`. */
   abort(number: number): void {
     this.#tell({ type: 'abort', number, atMs: this.#nowMs() });
   }
 
   /**
-   * Ends all requests, closes the session if one is open, and answers when nothing is left: after
-   * `patienceMs` at the latest. Idempotent.
+   * Fails all requests and closes the session, if any. Calls `done` within `patienceMs`.
+   * Idempotent.
    */
   stop(done: () => void): void {
     if (this.#isStopped) return done();
@@ -88,7 +86,7 @@ export class SessionClient {
     return this.#clock.monotonicMs();
   }
 
-  /** One event after another: a port may answer inside its call, and an answer may ask again. */
+  /** Queues events to avoid re-entrancy: ports may respond synchronously, and callbacks submit. */
   #tell(event: ClientEvent): void {
     this.#events.push(event);
     if (this.#isStepping) return;
@@ -119,7 +117,7 @@ export class SessionClient {
     }
   }
 
-  /** One timer, for the earliest time that was asked for. */
+  /** Keeps a single timer, set to the earliest requested time. */
   #wakeBy(atMs: number): void {
     if (atMs >= this.#wakeMs) return;
     this.#cancelWake?.();

@@ -1,15 +1,15 @@
 /**
- * The watches of a client: each is asked of one server after another until one answers. They need
- * neither a leader nor a session, and to ask twice does no harm.
+ * Client side of watches. Each watch is retried until some server responds. Watches are idempotent,
+ * and need neither a leader nor a session.
  */
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import type { RequestPort, TakeOutcome } from './sessionClient.js';
 
-/** Whoever is refused, or loses its connection, asks again after so long, ms, */
+/** Initial backoff after a rejection or a lost connection, in ms. It doubles with each retry. */
 const retryMinMs = 20;
-/** and after twice as long each time, up to this. */
+/** Maximum backoff, in ms. */
 const retryMaxMs = 1_000;
 
 interface Watch {
@@ -31,8 +31,8 @@ export class WatchRequests {
   }
 
   /**
-   * Calls `done` once: with the answer of a state machine, whenever that comes, or when this is
-   * stopped. The answer to what is taken back is dropped.
+   * Starts a watch and returns a cancel function. Unless cancelled, calls `done` once: with the
+   * state machine's result, or when the client stops.
    */
   ask(bytes: Uint8Array, done: TakeOutcome): Cancel {
     const watch: Watch = { bytes, done, pauseMs: retryMinMs, cancelRetry: undefined };
@@ -45,7 +45,7 @@ export class WatchRequests {
     return () => this.#end(watch);
   }
 
-  /** All that wait are *not done*, and so is what comes later. */
+  /** Fails all pending and future watches as `notDone`. */
   stop(): void {
     this.#isStopped = true;
     for (const watch of this.#watches) this.#end(watch, stopped);

@@ -1,15 +1,14 @@
 /**
- * What was committed stays: the last line of defence of a server whose cluster has forgotten. Where
- * the folder of another server was put back from an older copy, or its disk lost what it had
- * acknowledged, a majority may elect a leader without committed entries, who would have them
- * replaced here. The machine knows what was committed only since it started; the store remembers.
+ * A last safeguard against overwriting committed entries. If another server was restored from an
+ * old backup or lost synced writes, a majority can elect a leader that lacks committed entries. The
+ * statechart only knows of commits since startup, so this check uses the store's commit index.
  */
 import type { Persist } from '../../machines/effects.js';
 import type { ServerId } from '../../machines/entry.js';
 import { RaftError } from '../raftError.js';
 import { replacement } from '../store/remedy.js';
 
-/** Throws if `write` would replace an entry up to `commitIndex`, which `leaderId` asks for. */
+/** Throws RAFT_COMMITTED_LOST if a write would replace an entry at or below `commitIndex`. */
 export function keepCommitted(
   { base, entries, currentTerm }: Persist,
   commitIndex: number,

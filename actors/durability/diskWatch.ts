@@ -1,42 +1,41 @@
 /**
- * Watches over the disk of a server: whether it has room, and whether it answers in time. A disk
- * that is full is asked again every so often; one whose write hangs is *stalled* until it answers.
- * A disk that is always slow, or has much to write, does not hang.
+ * Monitors the health of a server's disk. A full disk is polled for free space. A disk is *stalled*
+ * while a write takes much longer than expected from its size and the disk's recent latency.
  */
 import type { DiskCondition } from '../../machines/context.js';
 import type { Cancel, Clock } from '../time/clock.js';
 
 export interface DiskWatchOptions {
   readonly clock: Clock;
-  /** A small write that takes longer means that a quick disk is stalled, ms. */
+  /** Minimum duration of a write before the disk counts as stalled, in ms. */
   readonly stallMs: number;
-  /** What writes take lately, ms. */
+  /** Returns the recent write latency, in ms. */
   readonly usualMs: () => number;
-  /** A write became durable after so many ms. */
+  /** Reports the latency of a sampled write. */
   readonly synced: (ms: number) => void;
-  /** Asks the store to look for room again. */
+  /** Makes the store check for free space again. */
   readonly findRoom: () => void;
   readonly changed: (disk: DiskCondition) => void;
 }
 
-/** How often a full disk is asked again, ms. */
+/** Poll interval for free space on a full disk, in ms. */
 const roomRetryMs = 1_000;
-/** A disk that takes so many times what it usually takes hangs, whatever it usually takes; */
+/** A write is stalled once it takes this many times the recent latency. */
 const slownessMax = 4;
-/** but one that takes so many times `stallMs` hangs in any case. */
+/** Caps that allowance at this many times `stallMs`. */
 const patienceMax = 5;
-/** The least that a disk writes in a ms, bytes. */
+/** Assumed worst-case disk throughput, which extends the timeout for large writes. */
 const bytesPerMs = 10_000;
 
 export class DiskWatch {
   readonly #options: DiskWatchOptions;
-  /** Writes that are not durable. */
+  /** Number of the latest write that is not yet durable; 0 if there is none. */
   #outstanding = 0;
-  /** When the oldest of them began to be the next, monotonic ms. */
+  /** When the oldest pending write reached the head of the queue, in monotonic ms. */
   #sinceMs = 0;
-  /** The largest of them. */
+  /** The largest pending write. */
   #largest = { number: 0, bytes: 0 };
-  /** One that is timed, and when it was asked for; number 0: none is. */
+  /** The write whose latency is being sampled, and its start time. Number 0 means none. */
   #timed = { number: 0, atMs: 0 };
   #isStalled = false;
   #hasRoom = true;
@@ -56,7 +55,7 @@ export class DiskWatch {
   wrote(number: number, bytes = 0): void {
     if (this.#timed.number === 0) {
       const atMs = this.#options.clock.monotonicMs();
-      // How long one waits for room says nothing of how slow the disk is.
+      // Time spent waiting for free space is not disk latency.
       if (this.#hasRoom) this.#timed = { number, atMs };
       if (this.#outstanding === 0) this.#sinceMs = atMs;
     }
@@ -65,7 +64,7 @@ export class DiskWatch {
     if (this.#cancelCheck === undefined) this.#checkIn(this.#options.stallMs);
   }
 
-  /** Every write up to `number` is durable. */
+  /** Records that all writes up to `number` are durable. */
   persisted(number: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (number >= this.#timed.number && this.#timed.number > 0) {
@@ -97,7 +96,7 @@ export class DiskWatch {
     this.#cancelRetry?.();
   }
 
-  /** Comes back for as long as anything is under way. */
+  /** Checks for a stall, and reschedules itself while writes are pending. */
   #check(): void {
     this.#cancelCheck = undefined;
     if (this.#outstanding === 0) return;
@@ -116,7 +115,7 @@ export class DiskWatch {
     return Math.max(stallMs, patienceMs) + this.#largest.bytes / bytesPerMs;
   }
 
-  /** What the disk has answered while the process itself stood still is heard first. */
+  /** Defers the check by a tick, so that writes completed during a process pause are seen first. */
   #checkIn(ms: number): void {
     const { clock } = this.#options;
     this.#cancelCheck = clock.schedule(ms, () =>

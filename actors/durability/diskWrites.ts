@@ -1,6 +1,6 @@
 /**
- * The writes of a server on their way to the disk: each goes to the store, unless it would replace
- * what was committed, and what has to wait for it is sent once it is durable.
+ * A server's write path: checks that a write keeps committed entries, passes it to the store, and
+ * releases the messages that wait for it once it is durable.
  */
 import type { DiskCondition, ServerEvent } from '../../machines/context.js';
 import type { Persist, Send } from '../../machines/effects.js';
@@ -15,7 +15,7 @@ export interface DiskWritesOptions {
   readonly id: ServerId;
   readonly store: LogStore;
   readonly time: ServerTime;
-  /** A small write that takes longer means that a quick disk is stalled, ms. */
+  /** Minimum duration of a write before the disk counts as stalled, in ms. */
   readonly stallMs: number;
   readonly send: (send: Send) => void;
   readonly post: (event: ServerEvent) => void;
@@ -26,7 +26,7 @@ export class DiskWrites {
   readonly #options: DiskWritesOptions;
   readonly #gate: DurabilityGate;
   readonly #watch: DiskWatch;
-  /** Entries up to here were committed before this server started, as its store knows. */
+  /** The commit index that the store had recorded at startup. */
   #committedBefore = 0;
 
   constructor(options: DiskWritesOptions) {
@@ -60,7 +60,7 @@ export class DiskWrites {
     this.#committedBefore = committedBefore;
   }
 
-  /** Sends now, or once the write is durable that the message waits for. */
+  /** Sends a message as soon as the write that it waits for is durable. */
   send(send: Send): void {
     this.#gate.send(send);
   }
@@ -73,7 +73,7 @@ export class DiskWrites {
     store.append(write);
   }
 
-  /** Every write up to `number` is durable. */
+  /** Handles the store's report that all writes up to `number` are durable. */
   persisted(number: number): void {
     const { time, post } = this.#options;
     const lastIndex = this.#gate.persisted(number);

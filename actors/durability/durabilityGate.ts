@@ -1,6 +1,6 @@
 /**
- * Holds back what must not be said yet: a message that names a write leaves once that write is
- * durable (Figure 2: persistent state is "updated on stable storage before responding to RPCs").
+ * Holds each outgoing message until the write that it depends on is durable (Figure 2: persistent
+ * state is "updated on stable storage before responding to RPCs").
  */
 import type { Persist, Send } from '../../machines/effects.js';
 
@@ -19,20 +19,20 @@ export class DurabilityGate {
     return this.#durable;
   }
 
-  /** A write went to the store. */
+  /** Records a write that was passed to the store. */
   wrote(write: Persist): void {
     this.#writes.push({ number: write.number, lastIndex: write.lastIndex });
   }
 
   /**
-   * Sends now, or when the write that it waits for is durable. Those that wait keep their order.
+   * Sends a message now, or holds it until its write is durable. Held messages keep their order.
    */
   send(send: Send): void {
     if (send.awaits <= this.#durable) this.#release(send);
     else this.#waiting.push(send);
   }
 
-  /** Every write up to `number` is durable. Answers where the log ended with that write. */
+  /** Marks all writes up to `number` durable. Returns the last log index as of that write. */
   persisted(number: number): number {
     this.#durable = Math.max(this.#durable, number);
     const later = this.#writes.findIndex((write) => write.number > number);
@@ -40,7 +40,7 @@ export class DurabilityGate {
     return done[done.length - 1]?.lastIndex ?? 0;
   }
 
-  /** Lets go what waited for nothing but what is durable now. */
+  /** Sends the held messages whose writes are durable. */
   open(): void {
     if (this.#waiting.length === 0) return;
     const waiting = this.#waiting;

@@ -1,12 +1,12 @@
-/** What a change of members asks for, and what is wrong with that whatever state a leader is in. */
+/** Interprets and validates a membership change against the current configuration. */
 import { votersOf } from '../../machines/change.js';
 import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { MembersChange } from '../membersFormat.js';
 
 /**
- * Whom the change leads to. To remove just those who are being added takes that back, whatever else
- * was to change with it.
+ * Returns the target voters of a change. Removing exactly the servers that are being added cancels
+ * the whole change in progress.
  */
 export function wantedBy(
   { add = {}, remove = [] }: MembersChange,
@@ -22,7 +22,7 @@ export function wantedBy(
   return [...before.filter((id) => !remove.includes(id)), ...Object.keys(add)];
 }
 
-/** Why nobody can make this change; `known` has the members as they are reached. */
+/** Returns why a change is invalid, or undefined. `knownMembers` has the current addresses. */
 export function changeFlaw(
   { add = {}, remove = [], move = {} }: MembersChange,
   c: Configuration,

@@ -1,6 +1,6 @@
 /**
- * One change of members for whoever waits for it: from the request, which the leader begins or
- * refuses, to the settled configuration in the log.
+ * The caller's side of a membership change: sends the request to the leader, retries it if it is
+ * lost, and waits until the final configuration is committed.
  */
 import type { RequestPort } from '../client/sessionClient.js';
 import { encodeChange, type MembersChange, type MembersReport } from '../membersFormat.js';
@@ -12,15 +12,15 @@ import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import { removedReason } from './members.js';
 
-/** What a log says of members. */
+/** The latest configuration in a log. */
 type Found = Pick<MembersReport, 'members' | 'index' | 'wanted' | 'isCommitted'>;
 
-/** The log that tells how far a change is: of one server, or of whoever knows best. */
+/** A view of the log that shows a change's progress: one server's, or the most advanced one. */
 export interface ChangeLog {
   members(): Found | undefined;
-  /** The newest term that is known, */
+  /** The highest known term. */
   readonly term: number;
-  /** and that of the last committed entry. */
+  /** The term of the last committed entry. */
   readonly committedTerm: number;
 }
 
@@ -29,24 +29,24 @@ export interface PendingChangeOptions {
   readonly events$: Observable<RaftEvent>;
   readonly port: RequestPort;
   readonly clock: Clock;
-  /** By then the change has begun, or it is given up, ms. */
+  /** Timeout for the change to start, in ms. */
   readonly timeoutMs: number;
-  /** The server that waits, if it is one: its end is the end of the waiting. */
+  /** The id of the waiting server, if any. The wait ends when that server stops. */
   readonly id?: string | undefined;
 }
 
 export interface ChangeOptions {
-  /** Ends the waiting, with its reason: the change goes on. */
+  /** Stops waiting. The change itself continues. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Called once: the change is done, or why not. */
+/** Called once: without an error if the change has completed. */
 type ChangeEnded = (error?: Error) => void;
 
-/** How often the log is looked at besides when an event tells of it, ms. */
+/** Interval for polling the log and for retrying the request, in ms. */
 const lookMs = 20;
 
-/** Has members changed, and answers once that is done. Rejects with a {@link RaftError}. */
+/** Requests a change and resolves when it is complete. Rejects with a {@link RaftError}. */
 export async function changeMembers(
   options: PendingChangeOptions,
   change: MembersChange,
@@ -74,11 +74,11 @@ class PendingChange {
   readonly #events: { unsubscribe(): void };
   readonly #untilMs: number;
   #cancelLook: Cancel = () => {};
-  /** When it was asked for last: the newest term by then, */
+  /** The highest known term when the latest response arrived. */
   #term = 0;
-  /** where it begins, as the leader has said, */
+  /** Index of the change's first configuration entry, once known. */
   #index: number | undefined;
-  /** and why that is not known. */
+  /** Why the request's outcome is unknown, if it is. */
   #doubt: string | undefined;
   #isOver = false;
 
@@ -94,7 +94,7 @@ class PendingChange {
     this.#ask();
   }
 
-  /** Nobody waits any more; the change goes on. */
+  /** Stops waiting. The change itself continues. */
   cancel(): void {
     this.#isOver = true;
     this.#events.unsubscribe();
@@ -145,16 +145,16 @@ class PendingChange {
     if (this.#look(log.members())) return this.#ask();
     if (this.#isOver) return;
     if (this.#doubt !== undefined && this.#isLate) {
-      const message = `${this.#doubt}; whether the members change is in status()`;
+      const message = `${this.#doubt}; check status() to see whether the change has started`;
       return this.#end(new RaftError('RAFT_TIMEOUT', 'unknown', message));
     }
     this.#cancelLook = clock.schedule(lookMs, () => this.#lookAgain());
   }
 
   /**
-   * Ends with the change, which may have come to another end than was wanted. Answers whether it
-   * was lost with its leader: once an entry of a later term is committed, what the log does not
-   * have by then has never been, and can be asked for again.
+   * Finishes the wait if the change has completed or was cancelled. Returns whether to resend the
+   * request: if an entry of a later term is committed and the log still lacks the change, the
+   * change was lost with its leader.
    */
   #look(now: Found | undefined): boolean {
     const isAsked = this.#index !== undefined || this.#doubt !== undefined;
@@ -165,7 +165,7 @@ class PendingChange {
     this.#index ??= now.index;
     this.#doubt = undefined;
     if (now.wanted.length > 0) return false;
-    this.#end(isWanted ? undefined : refused('the change was taken back'));
+    this.#end(isWanted ? undefined : refused('the change was cancelled'));
     return false;
   }
 
@@ -176,7 +176,7 @@ class PendingChange {
   }
 }
 
-/** What the furthest of these servers knows. */
+/** Returns a view of the log of whichever server has the highest commit index. */
 export function furthestLog(servers: () => readonly ServerActor[]): ChangeLog {
   const highest = (of: (server: ServerActor) => number) => Math.max(0, ...servers().map(of));
   return {
@@ -195,7 +195,7 @@ export function furthestLog(servers: () => readonly ServerActor[]): ChangeLog {
   };
 }
 
-/** Whether these are the members that the change wants, or will be. */
+/** Whether a configuration, or its change in progress, satisfies the requested change. */
 function leadsTo({ members, wanted }: Found, change: MembersChange): boolean {
   const { add = {}, remove = [], move = {} } = change;
   const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id);
@@ -208,7 +208,7 @@ function leadsTo({ members, wanted }: Found, change: MembersChange): boolean {
 }
 
 function notWaitedFor(cause: unknown): RaftError {
-  const message = 'nobody waits for the change of members any more; it goes on';
+  const message = 'stopped waiting for the membership change, which continues';
   return new RaftError('RAFT_ABORTED', 'unknown', message, { cause });
 }
 

@@ -1,6 +1,6 @@
 /**
- * Shakes hands with whoever is to be added, so that the log names their stores from the first: a
- * server that is not there, or is another one, is no member even for a moment.
+ * Performs a handshake with each server before it is added. The log then records its store id from
+ * the start, and an unreachable or wrong server never becomes a member.
  */
 import { membersLevel } from '../../machines/change.js';
 import type { Member } from '../../machines/configuration.js';
@@ -8,17 +8,17 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 
-/** Whoever has not answered by then cannot be added, ms: whoever asks waits longer. */
+/** Timeout for the handshakes, in ms. Shorter than the default request timeout. */
 const meetingMs = 3_000;
 
 export interface Meeting {
   readonly transport: Transport;
   readonly clock: Clock;
-  /** As the server was started: all that a transport reaches that meets nobody. */
+  /** The addresses given at startup. A transport without handshakes reaches only these. */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
-/** Answers once: with all newcomers, or with why one of them cannot be added. */
+/** Calls `done` once: with all joining servers as learners, or with why one cannot be added. */
 export function meetNewcomers(
   { transport, clock, servers }: Meeting,
   newcomers: Readonly<Record<ServerId, string>>,

@@ -1,7 +1,30 @@
 /**
- * The members of a cluster, between the log that names them and the transport that reaches them
- * (§6). The statechart decides when a change may go on; here is what it cannot know: where servers
- * are, whether a newcomer answers, and what stores they have.
+ * Cluster membership: joint consensus (§6) with a learner phase (thesis §4.2.1).
+ *
+ * One change can add, remove and re-address several servers. The leader validates it and performs a
+ * handshake with each joining server. It then appends up to three configurations, each after the
+ * previous one has committed:
+ *
+ * 1. Learning: the joining servers replicate the log without voting, until they have caught up.
+ * 2. Joint: elections and commits need a majority of both the old and the new voters.
+ * 3. Settled: the new voters decide alone. A removed leader transfers leadership, then stops.
+ *
+ * Parts:
+ * - `machines/change.ts` computes the configurations, and `machines/rules/membership.ts` decides
+ *   when a change starts and advances.
+ * - This file adds what the statechart cannot know: addresses, store ids and feature levels.
+ * - `learnerHandshake.ts` checks joining servers; `peers.ts` computes the transport's peer set.
+ * - `changeMembers.ts` is the caller's side, and `../membersFormat.ts` the request format.
+ * - `survey.ts` and `recovery.ts` work offline, to recover from the loss of a majority.
+ *
+ * Invariants:
+ * - At most one change is in progress. Its target is in the log, so any leader can finish it.
+ * - A removed id is never reused.
+ * - A peer is accepted as soon as an entry names it, and dropped only after its removal commits.
+ *
+ * Limits: a change can be cancelled only in the learning phase. The first change requires feature
+ * level 3 on every server that stays. Offline recovery bypasses consensus and can lose committed
+ * entries.
  */
 import { membersLevel } from '../../machines/change.js';
 import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
@@ -19,8 +42,8 @@ import { meetNewcomers } from './meetNewcomers.js';
 import { pairsOf, reachOf } from './reach.js';
 
 /**
- * Called once: with the index at which the change begins, or with why it does not. `isForLater`:
- * this leader cannot begin it now, and it or the next one may soon.
+ * Called once, with the index of the change's first entry or with why the change did not start.
+ * `isRetryable` means that this leader or the next one may accept it soon.
  */
 export type ChangeBegun = (
   refusal: string | undefined,
@@ -28,39 +51,39 @@ export type ChangeBegun = (
   isForLater?: boolean,
 ) => void;
 
-/** Why a server stops that was removed. */
+/** The stop reason of a server that was removed. */
 export const removedReason = 'the server was removed from its cluster';
 
 export interface MembersOptions {
   readonly id: ServerId;
   /** Name of the cluster. */
   readonly cluster: string;
-  /** As the server was started: they count until the first change. */
+  /** The addresses given at startup. They take precedence over the log until the first change. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly transport: Transport;
   readonly clock: Clock;
-  /** With whom the cluster was founded; known once the server runs. */
+  /** Returns the bootstrap fingerprint, which is known once the server has started. */
   readonly founding: () => string;
-  /** What the machine knows; undefined before it runs. */
+  /** Returns the statechart's context; undefined before the server has started. */
   readonly context: () => ServerContext | undefined;
   readonly post: (event: EventOf<'ChangeMembers'>) => void;
-  /** Members have changed, and the latest configuration is committed; also when it was before. */
+  /** Called when a changed configuration is found to be committed, including at startup. */
   readonly changed: () => void;
-  /** One more configuration was committed: each once, in order. */
+  /** Called once for each newly committed configuration, in order. */
   readonly committed: (configuration: Configuration) => void;
 }
 
 export class Members {
   readonly #options: MembersOptions;
-  /** The stores that servers were met with. */
+  /** Store ids by server id, as learned in handshakes. */
   readonly #stores = new Map<ServerId, string>();
   readonly #waits = new StateWaits();
   #seen: Configuration | undefined;
   #isCommitted = true;
   #leaderId: ServerId | undefined;
-  /** Whom it talks to, by address. */
+  /** The addresses of the transport's current peers, by server id. */
   #reached: Readonly<Record<ServerId, string>>;
-  /** Configurations up to here are no news. */
+  /** Index of the last configuration that was reported, or the commit index at startup. */
   #toldIndex = 0;
 
   constructor(options: MembersOptions) {
@@ -73,10 +96,9 @@ export class Members {
   }
 
   /**
-   * Whom to talk to before the machine runs. Servers are where this one was told that they are, and
-   * those that it was not told of where the log says. Once members have changed, the log counts for
-   * all, as `stepped` tells the transport at once; what this server was told is then the place to
-   * try when nobody is there.
+   * Returns the peers with which to open the transport: the startup addresses, completed from the
+   * log. After a membership change, `onStep` supplies the log's addresses instead, and the startup
+   * addresses serve as fallbacks.
    */
   firstReach(c: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
     const { id, servers, transport } = this.#options;
@@ -87,7 +109,7 @@ export class Members {
     return { servers: { ...pairsOf(lacking, 'address'), ...servers }, isNewcomer };
   }
 
-  /** To be told of every step: what the log says of members may have changed, or be committed. */
+  /** Called after every step. Updates the transport if the configuration or the leader changed. */
   stepped(context: ServerContext): void {
     const { configuration: c, commitIndex, leaderId } = context;
     const isNews = c !== this.#seen || (!this.#isCommitted && commitIndex >= c.index);
@@ -104,46 +126,46 @@ export class Members {
   }
 
   /**
-   * Calls `done` once the log has a configuration behind `index`, or with why it never will.
-   * Answers what takes that back.
+   * Calls `done` once the log has a configuration after `index`, or with an error if the server
+   * stops. Returns a cancel function.
    */
   whenBehind(index: number, done: ReadDone): Cancel {
     return this.#waits.add(index + 1, done);
   }
 
-  /** Nothing changes here any more. */
+  /** Fails all pending waits. */
   stop(reason: string): void {
     this.#waits.refuse(reason);
   }
 
-  /** What was committed before this server started is no news. */
+  /** Suppresses reports of configurations that were committed before startup. */
   recovered(commitIndex: number): void {
     this.#toldIndex = commitIndex;
   }
 
-  /** To be told of each committed configuration: as an entry that is applied, or in a snapshot. */
+  /** Called for each committed configuration, from an applied entry or a restored snapshot. */
   applied(c: Configuration): void {
     if (c.index <= this.#toldIndex || c.level < membersLevel) return;
     this.#toldIndex = c.index;
     this.#options.committed(c);
   }
 
-  /** Whether the log says that this server was removed, and it has no office to hand over. */
+  /** Whether this server's removal is committed and it has no leadership to transfer. */
   isRemoved({ id, configuration: c, commitIndex, leadership }: ServerContext): boolean {
     return c.index <= commitIndex && leadership === undefined && c.retired.includes(id);
   }
 
-  /** Whether it knows of its removal, and hands over: it stops by itself once it has. */
+  /** Whether this server is a removed leader, which stops after transferring leadership. */
   isHandingOver({ id, configuration: c, leadership }: ServerContext): boolean {
     return leadership !== undefined && c.retired.includes(id);
   }
 
-  /** Until it has told its successor: whoever shuts it out after that follows the next leader. */
+  /** Whether this removed leader must keep running, because it has not yet sent TimeoutNow. */
   isNeeded(context: ServerContext): boolean {
     return this.isHandingOver(context) && !context.leadership!.hasToldTimeoutNow;
   }
 
-  /** Begins a change, if this server leads and it can be. */
+  /** Validates a change and starts it, if this server is the leader. */
   change(change: MembersChange, done: ChangeBegun): void {
     const context = this.#leading(done);
     if (context === undefined) return;
@@ -197,7 +219,7 @@ export class Members {
     );
   }
 
-  /** What the leader knows; or `done` is told why this server cannot change anything now. */
+  /** Returns the context if this leader can start a change; otherwise passes `done` the reason. */
   #leading(done: ChangeBegun): ServerContext | undefined {
     const { id, context } = this.#options;
     const known = context();
@@ -205,13 +227,13 @@ export class Members {
     if (known?.leadership !== undefined) {
       const isNew = known.commitIndex < known.leadership.noOpIndex;
       if (!isNew && !this.isHandingOver(known)) return known;
-      why = isNew ? 'was elected only now; try again' : 'was removed, and hands over; try again';
+      why = isNew ? 'was elected only now; try again' : 'was only just elected; try again';
     }
     done(`server ${id} ${why}`, undefined, true);
     return undefined;
   }
 
-  /** Who belongs to the cluster, and where they are reached. */
+  /** Returns the current members and their addresses. */
   report({ configuration: c, commitIndex, leaderId }: ServerContext): MembersReport {
     const { cluster } = this.#options;
     const reached = new Map(this.#known(c).map(({ id, address }) => [id, address]));
@@ -228,12 +250,12 @@ export class Members {
     };
   }
 
-  /** A newcomer has it from the log alone. */
+  /** Returns the bootstrap fingerprint. A joined server has it only in the configuration. */
   #foundingOf(c: Configuration): string {
     return c.founding || this.#options.founding();
   }
 
-  /** Before the first change somebody may run a release that could not read it. */
+  /** Returns an error if a remaining server may run a release without membership changes. */
   #olderAmong(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;
@@ -242,12 +264,13 @@ export class Members {
     const older = stay.find(isOld);
     if (older === undefined) return undefined;
     const why = featureLevels.has(older)
-      ? `${older} runs an older release, which knows no changes of members; upgrade it`
-      : `${older} was not met yet, and may run an older release; start it, or remove it, too`;
+      ? `${older} runs an older release without membership changes; upgrade it`
+      : `${older} has not connected yet, and may run an older release; start it, or remove ` +
+        'it, too';
     return `${why} first`;
   }
 
-  /** The members as they are reached: the first change writes down how servers were started. */
+  /** Returns the members with current addresses. The first change records the startup addresses. */
   #known(c: Configuration, move: MembersChange['move'] = {}): readonly Member[] {
     const { servers } = this.#options;
     return [...c.members, ...c.outgoing].map((member) => {

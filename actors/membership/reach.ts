@@ -1,4 +1,4 @@
-/** Whom a server talks to, as its log names them. */
+/** Derives the transport's peer set from the configurations in the log. */
 import {
   type Configuration,
   decodeConfiguration,
@@ -9,9 +9,9 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Reach } from '../transport/transport.js';
 
 /**
- * Whom to talk to: everybody whom the log names from its latest committed configuration on. So a
- * server is let in as soon as an entry names it, and shut out only when its removal is committed; a
- * leader that was removed when another one leads, since it hands over first. `reached` has it.
+ * Returns the peers: every server in the latest committed configuration or a later one. A server is
+ * thus accepted as soon as an entry names it, and dropped once its removal commits. A removed
+ * leader keeps its address from `currentPeers` until another server leads.
  */
 export function reachOf(
   context: ServerContext,
@@ -28,7 +28,7 @@ export function reachOf(
   return { servers, stores, retired, level, founding, index };
 }
 
-/** By server id, as far as it is known. */
+/** Maps server ids to a field of the member, skipping empty values. */
 export function pairsOf(
   members: readonly Member[],
   of: 'address' | 'storeId',
@@ -37,8 +37,8 @@ export function pairsOf(
 }
 
 /**
- * The latest configuration, and the one that it may go back to. That one is committed: no change
- * begins or goes on before the last entry of this kind is.
+ * Returns the latest configuration and, if it is uncommitted, the previous one. The previous one is
+ * always committed, because configurations are appended one at a time.
  */
 export function configurationsInForce(context: ServerContext): readonly Configuration[] {
   const { log, snapshot, commitIndex, configuration } = context;

@@ -1,9 +1,8 @@
 /**
- * A cluster whose majority is lost goes on with one server that is left. Its folder gets one more
- * entry while no server runs on it: a configuration in which it is the only member. So it elects
- * itself with all that it has, and the others come back as newcomers, under new ids.
+ * Offline recovery from the loss of a majority. A configuration with a single member is appended to
+ * one surviving server's log. That server then elects itself, and the others rejoin under new ids.
  *
- * Nothing in Raft allows this; a person does, who knows that the others are gone.
+ * This bypasses Raft's safety guarantees. The operator must know that the other servers are gone.
  */
 import { alone } from '../../machines/change.js';
 import { encodeConfiguration, serversOf } from '../../machines/configuration.js';
@@ -11,7 +10,7 @@ import { proposal } from '../../machines/entry.js';
 import type { LogStore } from '../store/logStore.js';
 import type { Survey } from './survey.js';
 
-/** Why the server of a folder cannot go on alone; undefined if it can. */
+/** Returns why this folder's server cannot be recovered, or undefined if it can. */
 export function objectionToRecovery({ identity, configuration }: Survey): string | undefined {
   const { serverId, clusterId } = identity;
   const members = serversOf(configuration);
@@ -21,14 +20,14 @@ export function objectionToRecovery({ identity, configuration }: Survey): string
   return `server ${serverId} is no member of cluster ${clusterId}, as far as it knows: ${who}`;
 }
 
-/** Whether there is nobody else. */
+/** Whether the server is the only member of its configuration. */
 export function isAlone({ identity, configuration }: Survey): boolean {
   return serversOf(configuration).join() === identity.serverId;
 }
 
 /**
- * Makes the server of a store the only member of its cluster. `survey` is what its folder was found
- * to hold; where that has changed, nothing is written. Answers once it is durable.
+ * Makes a store's server the only member of its cluster, and calls `done` once that is durable.
+ * Writes nothing if the store has changed since `survey` was taken.
  */
 export function recoverAlone(
   store: LogStore,
@@ -40,10 +39,10 @@ export function recoverAlone(
     if (unopened !== undefined) return done(unopened);
     const { index } = recovered.entries.at(-1) ?? recovered.base;
     if (index !== last.index || recovered.currentTerm !== currentTerm) {
-      const changed = new Error('a server has written to the folder meanwhile; look at it again');
+      const changed = new Error('a server has written to the folder meanwhile; inspect it again');
       return store.close(() => done(changed));
     }
-    let failure: Error | undefined = new Error('the disk has no room; make some, and try again');
+    let failure: Error | undefined = new Error('the disk is full; free some space and try again');
     store.listen({
       persisted: () => {
         failure = undefined;

@@ -1,6 +1,6 @@
 /**
- * What a data folder knows of its server and its cluster, while no server runs on it: who belongs
- * to the cluster, how far the log goes, and what of it is committed. Looking changes nothing.
+ * Read-only inspection of a stopped server's data folder: its identity, the membership, the end of
+ * the log and the commit index.
  */
 import type { Configuration } from '../../machines/configuration.js';
 import { noSnapshot, type Snapshot } from '../../machines/context.js';
@@ -19,27 +19,27 @@ import { WalSnapshots } from '../store/wal/walSnapshots.js';
 export interface Survey {
   readonly identity: Identity;
   readonly currentTerm: number;
-  /** The last entry of the log; index 0 where there is none. */
+  /** The last log entry; index 0 if there is none. */
   readonly last: LogBase;
-  /** Entries up to here were committed for certain; later ones may have been. */
+  /** A lower bound on the commit index. */
   readonly commitIndex: number;
-  /** The latest that the log holds, committed or not. */
+  /** The latest configuration in the log, committed or not. */
   readonly configuration: Configuration;
-  /** With whom the cluster was founded. */
+  /** The cluster's bootstrap fingerprint. */
   readonly founding: string;
 }
 
 const group = 0;
 
-/** Reads a snapshot to its end, and keeps nothing of the state. */
+/** A state machine that discards a snapshot's state, to verify the file without loading it. */
 const reader: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
   beginRestore: () => ({ push() {}, finish() {} }),
   restore() {},
 };
 
 /**
- * Surveys a folder that exists. Answers undefined where nothing was founded, and an error where the
- * folder is damaged, or a server runs on it.
+ * Inspects an existing folder. Yields undefined if it was never initialized, and an error if it is
+ * damaged or in use.
  */
 export function surveyFolder(disk: Disk, done: Done<Survey | undefined>): void {
   disk.prepare((unclaimed, release) => {
@@ -55,7 +55,7 @@ export function surveyFolder(disk: Disk, done: Done<Survey | undefined>): void {
   });
 }
 
-/** The newest snapshot, if there is one, and whether it is whole. */
+/** Reads and verifies the newest snapshot, if there is one. */
 function readNewest(disk: Disk, { newest, snapshots }: WalFolder, done: Done<Snapshot>): void {
   if (newest === undefined) return done(undefined, noSnapshot);
   const inPlace = new WalSnapshots(disk, group, snapshots);

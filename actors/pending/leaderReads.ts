@@ -1,7 +1,6 @@
 /**
- * Linearizable reads at a leader, and the time of the log that they need: what is due by the
- * leader's clock is brought about by a tick before a read is answered, and without one when nobody
- * writes.
+ * Serves linearizable reads at the leader, and advances log time. When a state machine timer is due
+ * by the leader's clock, a `tick` entry is proposed: before a read is served, and on an idle log.
  */
 import { type Proposal, proposal } from '../../machines/entry.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
@@ -13,26 +12,26 @@ export interface LeaderReadsOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
   readonly isLeader: () => boolean;
-  /** Answers whether it was appended. */
+  /** Returns whether the proposal was appended. */
   readonly propose: (what: Proposal, settle: Settle) => boolean;
-  /** Runs what a timer has to do, where errors are caught. */
+  /** Runs a timer's callback, and stops the server if it throws. */
   readonly guarded: (run: () => void) => void;
 }
 
-/** A timer of the platform holds no more than 2^31 ms; a longer wait looks at the clock again. */
+/** Platform timers are limited to 2^31 ms, so a longer wait is split. */
 const tickWaitMaxMs = 2 ** 30;
 
 export class LeaderReads {
   readonly queue = new ReadQueue();
   readonly #options: LeaderReadsOptions;
-  /** When a tick is looked into next, by the monotonic clock. */
+  /** The timer for the next tick, and its time on the monotonic clock. */
   #tick: { readonly atMs: number; readonly cancel: Cancel } | undefined;
 
   constructor(options: LeaderReadsOptions) {
     this.#options = options;
   }
 
-  /** Answers what may be answered from a state at `lastApplied`. */
+  /** Serves the confirmed reads whose read index is at most `lastApplied`. */
   answer(lastApplied: number): void {
     const ready = this.queue.takeReady(lastApplied);
     if (ready.length === 0) return;
@@ -40,14 +39,14 @@ export class LeaderReads {
     else for (const read of ready) read(undefined);
   }
 
-  /** A leader that nobody writes to still lets log time pass when something is due by it. */
+  /** Schedules a tick for the state machine's next timer, so that it fires on an idle log too. */
   tickWhenDue(): void {
     const { stateMachine, clock, isLeader, guarded, propose } = this.#options;
     const dueMs = stateMachine.dueMs?.();
     if (dueMs === undefined) return this.#cancelTick();
     const waitMs = Math.min(Math.max(dueMs - clock.wallMs(), 1), tickWaitMaxMs);
     const atMs = clock.monotonicMs() + waitMs;
-    // Each entry asks anew: what is due must not be put off for as long as there are entries.
+    // Keep an earlier timer, or a steady stream of entries would postpone the tick forever.
     if (this.#tick !== undefined && this.#tick.atMs <= atMs) return;
     this.#cancelTick();
     const cancel = clock.schedule(waitMs, () => {
@@ -66,13 +65,13 @@ export class LeaderReads {
     this.#tick = undefined;
   }
 
-  /** This server leads no more. */
+  /** Handles the loss of leadership: fails the reads that can no longer be served. */
   leave(reason: string, commitIndex: number): void {
     this.queue.refuse(reason, commitIndex);
     this.#cancelTick();
   }
 
-  /** This server stops. */
+  /** Fails all reads because the server is stopping. */
   stop(reason: string): void {
     this.#cancelTick();
     this.queue.refuse(reason);
@@ -81,7 +80,7 @@ export class LeaderReads {
   #tickFirst(ready: readonly ReadDone[]): void {
     const answerAll: Settle = ({ type }) => {
       for (const read of ready)
-        read(type === 'done' ? undefined : 'the read met a change of leader');
+        read(type === 'done' ? undefined : 'the leader changed during the read');
     };
     if (!this.#options.propose(proposal('tick'), answerAll)) answerAll(notDone('no leader'));
   }

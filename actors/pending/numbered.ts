@@ -1,25 +1,29 @@
 /**
- * What waits, by numbers that mostly ascend: whoever came first mostly leaves first.
+ * A map for mostly ascending integer keys that are mostly removed in order, backed by a ring
+ * buffer.
  *
- * A Map would do, but for V8's collector. A Map that things pass through moves on from table to
- * table, and each table points to the next. Once one of them counts as old, all that passes after
- * it is kept, and copied, until the next full collection: that took a quarter of a server's time.
+ * A plain Map is slow here because of V8's garbage collector. Under churn a Map is repeatedly
+ * rehashed, and each old table points to the next. Once one table is promoted to the old
+ * generation, all later ones survive until a full collection. That can cost a quarter of a server's
+ * CPU time.
  */
 import { PassingMap } from './passingMap.js';
 
 const placesMin = 64;
-/** More places than this are given up when nothing is left in them. */
+/** A ring larger than this is released when it becomes empty. */
 const placesKeptMax = 4_096;
 
 export class Numbered<T extends object> {
-  /** A power of two of them, for as many numbers from `#first` on: each at its lowest bits. */
+  /** The ring. Its length is a power of two, and a key's low bits select its slot. */
   #places = emptyPlaces<T>(placesMin);
-  /** The lowest number in a place, and behind the highest. */
+  /** The ring holds keys from `#first` up to, but excluding, `#end`. */
   #first = 0;
   #end = 0;
-  /** How many places are taken. */
+  /** The number of occupied slots. */
   #count = 0;
-  /** Those before `#first`: who waits for hours must not hold a place for all that come later. */
+  /**
+   * Entries with keys below `#first`, moved out so that a long-lived one does not grow the ring.
+   */
   #late = new PassingMap<number, T>();
 
   get size(): number {
@@ -31,7 +35,7 @@ export class Numbered<T extends object> {
     return number < this.#end ? this.#places[number & (this.#places.length - 1)] : undefined;
   }
 
-  /** Puts it in the place of what has this number, if anything has. */
+  /** Inserts or replaces the value for a key. */
   set(number: number, what: T): void {
     const isFree = this.#count === 0 && (number >= this.#first || this.#late.size === 0);
     if (isFree) this.#first = this.#end = number;
@@ -42,7 +46,7 @@ export class Numbered<T extends object> {
     this.#places[place] = what;
   }
 
-  /** Takes out what has this number, if anything has. */
+  /** Removes and returns the value for a key, if there is one. */
   take(number: number): T | undefined {
     const what = this.get(number);
     if (what === undefined) return undefined;
@@ -51,7 +55,7 @@ export class Numbered<T extends object> {
     return what;
   }
 
-  /** All, in the order of their numbers. */
+  /** Returns all values in key order. */
   all(): T[] {
     const late = [...this.#late.all].sort(([one], [other]) => one - other);
     const all = late.map(([, what]) => what);
@@ -62,7 +66,7 @@ export class Numbered<T extends object> {
     return all;
   }
 
-  /** Takes out all, in the order of their numbers. */
+  /** Removes and returns all values in key order. */
   takeAll(): T[] {
     const all = this.all();
     this.#places = emptyPlaces(placesMin);
@@ -72,7 +76,7 @@ export class Numbered<T extends object> {
     return all;
   }
 
-  /** Has a place for a number behind all others: one more, or that of whoever waits longest. */
+  /** Extends the ring to a new highest key, by growing it or moving its oldest entries out. */
   #reach(number: number): void {
     while (this.#count > 0 && number - this.#first >= this.#places.length) {
       if (2 * this.#count >= this.#places.length) this.#grow();

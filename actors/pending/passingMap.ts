@@ -1,20 +1,20 @@
 /**
- * A Map for what only passes through. The tables of one Map keep each other in memory, as
- * `numbered.ts` tells; so now and then what is left moves on to another Map.
+ * A Map for short-lived entries. It periodically copies itself into a new Map, to break the chain
+ * of retained hash tables that `sequenceMap.ts` describes.
  */
 
 const passedMin = 1_024;
 
 export class PassingMap<K, V> {
   #map: Map<K, V>;
-  /** So many more come before it moves on. */
+  /** Insertions left until the next copy. */
   #left = passedMin;
 
   constructor(all: ReadonlyMap<K, V> = new Map()) {
     this.#map = new Map(all);
   }
 
-  /** All, in the order in which they came: a view until the next change. */
+  /** The entries in insertion order. The view is valid until the next change. */
   get all(): ReadonlyMap<K, V> {
     return this.#map;
   }

@@ -1,7 +1,7 @@
 /**
- * What has been proposed here and not been answered. A proposal is settled by what gets applied at
- * its index: its own entry (done) or another (not done). When neither happens in time nobody knows
- * (§8).
+ * Tracks local proposals until their outcome is known. The entry applied at a proposal's index
+ * settles it: `done` if it is the proposed entry, otherwise `notDone`. After a timeout the outcome
+ * is `unknown` (§8).
  */
 import type { Entry } from '../../machines/entry.js';
 import { type EntryOutcome, notDone, type Settle, unknown } from '../outcome.js';
@@ -14,8 +14,8 @@ interface Pending {
   readonly settle: Settle;
   readonly deadlineMs: number;
   /**
-   * One of an earlier term at the same index: gone from our log, but another server may yet commit
-   * it.
+   * A proposal from an earlier term at the same index. It was truncated locally, but another server
+   * may still commit it.
    */
   readonly earlier: Pending | undefined;
 }
@@ -23,7 +23,7 @@ interface Pending {
 export class PendingProposals {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  /** By index, the latest. All of them are behind what is applied. */
+  /** The latest proposal at each index. All indexes are above `lastApplied`. */
   readonly #waiting = new Numbered<Pending>();
   #cancel: Cancel | undefined;
 
@@ -39,12 +39,12 @@ export class PendingProposals {
     this.#cancel ??= this.#clock.schedule(this.#timeoutMs, () => this.#expire());
   }
 
-  /** How many wait. */
+  /** The number of pending proposals. */
   get size(): number {
     return this.#waiting.all().flatMap(inOrder).length;
   }
 
-  /** `entry` was applied, with this outcome if it is what was proposed. */
+  /** Settles the proposals at an applied entry's index. Only a matching term gets `outcome`. */
   applied({ index, term }: Entry, outcome: EntryOutcome): void {
     let pending = this.#waiting.take(index);
     for (; pending !== undefined; pending = pending.earlier) {
@@ -54,21 +54,21 @@ export class PendingProposals {
   }
 
   /**
-   * A snapshot has taken the place of everything up to `index`: what it did with it is not told.
+   * Settles the proposals up to `index` as `unknown`, because a snapshot replaced their entries.
    */
   covered(index: number): void {
     const covered = this.#takeOut((pending) => pending.index <= index);
     for (const { settle } of covered) settle(unknown('a snapshot took its place in the log'));
   }
 
-  /** Nothing more will be applied here. */
+  /** Settles all proposals as `unknown`, because the server is stopping. */
   abandon(reason: string): void {
     this.#cancel?.();
     this.#cancel = undefined;
     for (const { settle } of this.#takeOut(() => true)) settle(unknown(reason));
   }
 
-  /** Ends those that waited too long, and comes back for the next. */
+  /** Settles the proposals that have timed out, and schedules the next check. */
   #expire(): void {
     const nowMs = this.#clock.monotonicMs();
     const late = this.#takeOut(({ deadlineMs }) => deadlineMs <= nowMs);
@@ -79,7 +79,7 @@ export class PendingProposals {
     for (const { settle } of late) settle(unknown(`no answer within ${this.#timeoutMs} ms`));
   }
 
-  /** Takes out those of which `isOut` says so. */
+  /** Removes and returns the proposals that match a predicate. */
   #takeOut(isOut: (pending: Pending) => boolean): Pending[] {
     const out: Pending[] = [];
     for (const latest of this.#waiting.all()) {
@@ -96,7 +96,7 @@ export class PendingProposals {
   }
 }
 
-/** Those at one index, the oldest first. */
+/** Returns the proposals at one index, oldest first. */
 function inOrder(latest: Pending): Pending[] {
   const all: Pending[] = [];
   for (let pending: Pending | undefined = latest; pending !== undefined; pending = pending.earlier)

@@ -1,13 +1,9 @@
 /**
- * Linearizable reads at a leader. Those that come while a round of confirmation is under way share
- * the next one; a confirmed read waits until the state machine has applied what it must see (§8,
- * thesis §6.4).
+ * Batches linearizable reads at the leader. Reads that arrive during a confirmation round share the
+ * next round. A confirmed read then waits until its read index is applied (§8, thesis §6.4).
  */
 
-/**
- * Called with undefined when the read may be answered from the state as it is now, else with why
- * not.
- */
+/** Called with undefined when the local state may be read, or otherwise with the reason why not. */
 export type ReadDone = (refusal: string | undefined) => void;
 
 interface Confirmed {
@@ -25,7 +21,7 @@ export class ReadQueue {
     this.#gathering.push(read);
   }
 
-  /** The next batch to ask for, if there is one and none is under way. */
+  /** Starts the next batch and returns its id, unless one is in flight or no reads are queued. */
   nextBatch(): number | undefined {
     if (this.#asking !== undefined || this.#gathering.length === 0) return undefined;
     this.#asking = this.#gathering;
@@ -39,7 +35,7 @@ export class ReadQueue {
     this.#asking = undefined;
   }
 
-  /** Takes out the reads that a state at `lastApplied` may answer. */
+  /** Removes and returns the confirmed reads whose read index is at most `lastApplied`. */
   takeReady(lastApplied: number): readonly ReadDone[] {
     if (this.#confirmed.length === 0 || this.#confirmed[0]!.readIndex > lastApplied) return [];
     const ready = this.#confirmed.filter((c) => c.readIndex <= lastApplied);
@@ -48,9 +44,8 @@ export class ReadQueue {
   }
 
   /**
-   * This server leads no more, or stops: what was not confirmed never will be, and a read is safe
-   * to repeat. Confirmed reads still get their answer where they wait for nothing beyond
-   * `commitIndex`; what lies beyond it may never come.
+   * Fails the pending reads when the server loses leadership or stops; they are safe to retry.
+   * Confirmed reads with a read index up to `commitIndex` are kept, since it will be applied.
    */
   refuse(reason: string, commitIndex = 0): void {
     const hopeless = this.#confirmed.filter((c) => c.readIndex > commitIndex);

@@ -1,17 +1,17 @@
-/** Waits for the state of this server to have come to an index, but not for ever. */
+/** Waits, with a deadline, for this server to apply a log index. */
 
 import type { ReadDone } from '../pending/readQueue.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 
-/** Who waits, and until when, monotonic ms. */
+/** The server to wait for, and the deadline on its monotonic clock. */
 export interface Patience {
   readonly actor: ServerActor;
   readonly clock: Clock;
   readonly deadlineMs: number;
 }
 
-/** Calls `done` once: when `index` is applied here, or with why it is not. */
+/** Calls `done` once: when `index` is applied locally, or with the reason why it was not. */
 export function whenAppliedHere(index: number, patience: Patience, done: ReadDone): void {
   const { actor, clock, deadlineMs } = patience;
   if (actor.lastApplied >= index) return done(undefined);
@@ -22,6 +22,6 @@ export function whenAppliedHere(index: number, patience: Patience, done: ReadDon
   });
   cancel = clock.schedule(Math.max(0, deadlineMs - clock.monotonicMs()), () => {
     forget();
-    done(`this server has not come to index ${index} in time`);
+    done(`this server did not apply index ${index} in time`);
   });
 }

@@ -1,11 +1,11 @@
 /**
- * Results of the commands that this server has forwarded: taken from their entries, which it
- * applies as the leader does. So nothing long crosses between servers, and what waits for a client
- * that does not read is the very value that the state holds, however often it is waited for.
+ * Captures the results of forwarded commands from the local state machine. For a large result the
+ * leader returns only the entry's index, so large values do not cross the network or pile up as
+ * copies for a slow client.
  *
- * The leader answers such a command with the index of its entry alone, if its result is long. The
- * entry is known again by a number of this server's choice, which it has as its `sequence`: a
- * command without a session needs none. Another server may choose the same; the index decides.
+ * To recognize the entry, this server tags the command with a number in its `sequence` field, which
+ * a command without a session does not use. Another server may pick the same tag, so the index from
+ * the leader selects the result.
  */
 import type { Subscription } from 'rxjs';
 import type { Entry } from '../../machines/entry.js';
@@ -16,23 +16,23 @@ import { leftOutAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { type Patience, whenAppliedHere } from './appliedHere.js';
 
-/** What is encoded of each entry that may be the one, by its index. */
+/** The encoded results of the entries that carry one tag, by log index. */
 type Results = Map<number, Uint8Array>;
 
 export class ForwardedResults {
   readonly #awaited = new Numbered<Results>();
   readonly #actor: ServerActor;
   readonly #encodeValue: (value: unknown) => Uint8Array;
-  /** While it looks at what is applied: a server that forwards nothing is spared that. */
+  /** The subscription to applied entries, held only while results are awaited. */
   #looking: Subscription | undefined;
 
-  /** `encodeValue`: what the state machine answers, as bytes. */
+  /** `encodeValue` encodes a result of the state machine. */
   constructor(actor: ServerActor, encodeValue: (value: unknown) => Uint8Array) {
     this.#actor = actor;
     this.#encodeValue = encodeValue;
   }
 
-  /** The command as it is forwarded; `number` is unique here. */
+  /** Tags a sessionless command with a locally unique number. Other requests are unchanged. */
   marked(number: number, what: ForwardRequest): ForwardRequest {
     const { kind, sessionId, firstUnacknowledged, bytes } = what;
     if (sessionId !== 0 || !isCommand(what)) return what;
@@ -41,12 +41,12 @@ export class ForwardedResults {
     return { kind, sessionId, sequence: number, firstUnacknowledged, bytes };
   }
 
-  /** Its answer needs nothing of this. */
+  /** Stops capturing results for a tag. */
   forget(number: number): void {
     this.#awaited.take(number);
   }
 
-  /** Answers a command whose entry is committed at `index`, as soon as that is applied here. */
+  /** Responds with the result of the entry at `index`, once that entry is applied locally. */
   take(
     index: number,
     number: number,
@@ -76,12 +76,12 @@ export class ForwardedResults {
     try {
       results.set(index, this.#encodeValue(outcome.value));
     } catch {
-      // The leader could not encode it either, and has said so.
+      // The leader could not encode the result either, and reports the error.
     }
   }
 }
 
-/** The answer of the leader, without its result if that is long and the other server has it. */
+/** Omits a large result from the leader's response if the forwarding server captures it itself. */
 export function withoutLong(
   asked: ForwardRequest,
   answer: ForwardAnswer,

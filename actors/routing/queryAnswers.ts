@@ -1,6 +1,6 @@
 /**
- * Answers queries from the state of this server, once that may answer them, and once whoever asked
- * has room for an answer: none is made that would wait in memory for somebody who does not read.
+ * Evaluates confirmed queries against the local state, with backpressure: a result is computed only
+ * when the client can accept it, so results do not pile up for a slow reader.
  */
 
 import { textOf } from '../applying/applier.js';
@@ -14,24 +14,24 @@ import { whenAppliedHere } from './appliedHere.js';
 export interface QueryAnswersOptions {
   readonly actor: ServerActor;
   readonly clock: Clock;
-  /** What the state machine answers, as bytes. */
+  /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** A longer answer is no matter of the network, bytes. */
+/** Results larger than this are computed by the forwarding server instead of being sent to it. */
 export const answerBytesMax = 64 * 1024;
 
-/** Calls what it is given once whoever asked has room for an answer. */
+/** Backpressure: calls `run` when the client can accept a response. */
 export type WhenRoom = (run: () => void) => void;
 
 type TakeAnswer = (answer: ForwardAnswer) => void;
 
-/** A query that a leader has confirmed. */
+/** A query for which the leader has confirmed a read index. */
 export interface ConfirmedQuery {
   readonly what: { readonly bytes: Uint8Array };
   readonly done: TakeAnswer;
   readonly whenRoom: WhenRoom;
-  /** By then the state here has to have come to the index, monotonic ms. */
+  /** Deadline for applying the read index locally, in monotonic ms. */
   readonly deadlineMs: number;
 }
 
@@ -45,13 +45,13 @@ export class QueryAnswers {
     this.#slices = new TurnSlices(options.clock);
   }
 
-  /** What was not answered is *not done*. */
+  /** Fails the remaining queries as `notDone`. */
   stop(): void {
     this.#isStopped = true;
     this.#slices.end();
   }
 
-  /** Any state that has applied `index` may answer it: this one, as soon as it has. */
+  /** Evaluates a query once `index` has been applied locally. */
   from(index: number, { what, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
     const { actor, clock } = this.#options;
     whenAppliedHere(index, { actor, clock, deadlineMs }, (refusal) => {
@@ -60,7 +60,7 @@ export class QueryAnswers {
     });
   }
 
-  /** Another server can read a long answer from its own state, if it has said so. */
+  /** Evaluates a forwarded query. A result above the sender's limit is replaced by the index. */
   answer(forwarded: Forwarded): void {
     const { bytes, answerBytesMax = Number.POSITIVE_INFINITY } = forwarded;
     this.#evaluate(bytes, whenRoomOf(forwarded), (answer) => {
@@ -69,7 +69,7 @@ export class QueryAnswers {
     });
   }
 
-  /** From the state as it is when there is time and room for the answer: mostly in this call. */
+  /** Evaluates a query when the time slice and backpressure allow, usually synchronously. */
   #evaluate(query: Uint8Array, whenRoom: WhenRoom, answer: TakeAnswer): void {
     this.#slices.run(() => {
       let bytes = 0;
@@ -94,12 +94,12 @@ export class QueryAnswers {
   }
 }
 
-/** Where nothing is said of room, there always is. */
+/** Returns a request's backpressure hook, or one that runs immediately if it has none. */
 export function whenRoomOf(asked: Forwarded): WhenRoom {
   return asked.whenRoom === undefined ? (run) => run() : (run) => asked.whenRoom!(run);
 }
 
-/** The same query, whose answer is not to be long. */
+/** Returns the query with a size limit for its forwarded result. */
 export function briefly({ kind, bytes }: ForwardRequest): ForwardRequest {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes, answerBytesMax };
 }

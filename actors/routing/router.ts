@@ -1,11 +1,12 @@
 /**
- * Takes a request to the leader, wherever that is: to this very server, or over a stream to
- * another. A query that has a long answer comes back with the index from which on this server may
- * answer it, and a command with that of its entry: so nothing long crosses between servers, and
- * nothing piles up for somebody who does not take it.
- * Requests are sent once, in order. What is answered *not done* is tried again with the
- * next leader, in its old order; what a lost leader left without an answer is *unknown*, unless it
- * only read. Watches, and who the members are, need no leader: they stay here.
+ * Routes requests to the leader: directly if this server leads, otherwise over a forwarding stream.
+ *
+ * Requests are sent in order. One that is rejected as `notDone` is retried in its original order.
+ * If the leader is lost, an unanswered command ends as `unknown`, and a query is retried. Watches
+ * and membership reports need no leader, and are served locally.
+ *
+ * Large results do not cross the network: the leader returns only a log index, and this server
+ * produces the result from its own state.
  */
 import type { ServerId } from '../../machines/entry.js';
 import { Numbered } from '../pending/numbered.js';
@@ -18,8 +19,8 @@ import { needsNoLeader, ServerAnswers, type ServerAnswersOptions } from './serve
 
 export interface RouterOptions extends Omit<ServerAnswersOptions, 'queries'> {
   /**
-   * A request that has no answer by then is *not done* if it was never sent, else *unknown*; ms
-   * (5,000).
+   * Request timeout, in ms (default 5,000). A command that was sent ends as `unknown`, and any
+   * other request as `notDone`.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -30,33 +31,33 @@ interface Request {
   readonly done: (answer: ForwardAnswer) => void;
   readonly whenRoom: WhenRoom;
   readonly deadlineMs: number;
-  /** Why it was refused last. */
+  /** The reason for the latest rejection. */
   refusal?: string;
 }
 
 const atOnce: WhenRoom = (run) => run();
 
-/** The way to one leader in one term. */
+/** The route to one leader in one term. */
 interface Route {
   readonly leaderId: ServerId;
   readonly term: number;
   readonly stream: ForwardStream | undefined;
   readonly inFlight: Numbered<Request>;
-  /** What it would not have: it waits until nothing is in flight, so that the order stays. */
+  /** Rejected requests. To preserve order, they are retried only once none are in flight. */
   readonly refused: Request[];
-  /** Nothing more is sent on it. */
+  /** Whether the route accepts no more requests. */
   isOver: boolean;
-  /** Another leads now: takes back that what is not answered soon is given up. */
+  /** Cancels the timer that closes the stream after a leader change. */
   cancelClose: Cancel | undefined;
 }
 
 /**
- * A leader that was deposed learns of what became of its last entries from the next one, and can
- * answer them then: so long, ms.
+ * How long to keep the stream to a deposed leader open, in ms. It can still respond once the new
+ * leader commits or overwrites its last entries.
  */
 const graceMs = 100;
 
-/** How soon a refused request is tried again while no other leader is known, ms. */
+/** Delay before retrying a rejected request, in ms. */
 const retryMs = 20;
 
 export class Router {
@@ -89,10 +90,8 @@ export class Router {
   }
 
   /**
-   * Has a command applied, a session opened or closed, a change of members begun, a query answered
-   * at a linearizable point, or what needs no leader answered from the state of this server. `done`
-   * is called once; what a query answers is made only when `whenRoom` says so, and then has no
-   * deadline.
+   * Routes a request of any kind, and calls `done` once. A query's result is computed only when
+   * `whenRoom` allows it; that wait has no deadline.
    */
   request(what: ForwardRequest, done: (answer: ForwardAnswer) => void, whenRoom = atOnce): void {
     if (needsNoLeader(what)) return this.#here.answer(what, done);
@@ -103,7 +102,7 @@ export class Router {
     this.#pump();
   }
 
-  /** What was never sent is *not done*; the rest ends as the server's own requests do. */
+  /** Fails unsent requests as `notDone`. Requests in flight end with their stream or the server. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelSweep?.();
@@ -130,7 +129,7 @@ export class Router {
     this.#pump();
   }
 
-  /** Sends what waits, as far as it can be; what is asked from within an answer comes behind it. */
+  /** Sends the queued requests. Requests made from a callback are queued behind them. */
   #pump(): void {
     if (this.#isPumping) return;
     this.#isPumping = true;
@@ -143,7 +142,7 @@ export class Router {
   }
 
   /**
-   * Sends, if there is a leader and nothing is left of the one before. Answers whether to look
+   * Sends the queue if a leader is known and the previous route has drained. Returns whether to run
    * again.
    */
   #sendWaiting(): boolean {
@@ -169,7 +168,7 @@ export class Router {
     this.#route = undefined;
   }
 
-  /** What the leader would not have waits again, in its old place. */
+  /** Returns a route's rejected requests to the queue, in their original order. */
   #takeBack({ refused }: Route): void {
     if (refused.length === 0) return;
     this.#waiting = [...refused.splice(0), ...this.#waiting].sort((a, b) => a.number - b.number);
@@ -220,7 +219,7 @@ export class Router {
     if (route.isOver && route.inFlight.size === 0) this.#pump();
   }
 
-  /** The leader has left the answer to this server. */
+  /** Produces a result locally, after the leader returned only its index. */
   #fromHere(index: number, request: Request): void {
     const { actor, clock } = this.#options;
     const { number, what, done, deadlineMs } = request;
@@ -228,7 +227,7 @@ export class Router {
     else this.#results.take(index, number, { actor, clock, deadlineMs }, done);
   }
 
-  /** The leader would not have it: whoever comes next gets it, before all that was asked later. */
+  /** Closes the route after a rejection, and schedules a retry ahead of all later requests. */
   #refused(route: Route, request: Request, reason: string): void {
     request.refusal = reason;
     route.refused.push(request);
@@ -244,7 +243,7 @@ export class Router {
     return request.deadlineMs <= this.#options.clock.monotonicMs();
   }
 
-  /** Ends what waited too long, and comes back for the next. */
+  /** Fails the requests that have timed out, and schedules the next sweep. */
   #sweep(): void {
     const route = this.#route;
     if (route !== undefined) this.#takeBack(route);
@@ -266,7 +265,7 @@ export class Router {
     this.#pump();
   }
 
-  /** Those at the head that waited too long: deadlines grow with numbers. */
+  /** Returns the expired requests. They are a prefix, since deadlines only increase. */
   #late(requests: Iterable<Request>): Request[] {
     const late: Request[] = [];
     for (const request of requests) {

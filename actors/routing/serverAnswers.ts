@@ -1,6 +1,6 @@
 /**
- * What a server does with requests by itself. Commands, queries and changes of members are for the
- * leader; watches, and who the members are, any server answers from what it has applied.
+ * Handles requests on this server. Commands, queries and membership changes succeed only on the
+ * leader. Any server serves watches and membership reports from its local state.
  */
 import type { EntryKind, Proposal } from '../../machines/entry.js';
 import { textOf } from '../applying/applier.js';
@@ -24,10 +24,10 @@ export interface ServerAnswersOptions {
   readonly actor: ServerActor;
   readonly transport: Transport;
   readonly clock: Clock;
-  /** What the state machine answers, as bytes. */
+  /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly watches?: Partial<WatchLimits> | undefined;
-  /** What answers queries once they are confirmed. */
+  /** Evaluates queries once they are confirmed. */
   readonly queries: QueryAnswers;
 }
 
@@ -49,7 +49,7 @@ export class ServerAnswers {
     this.#watches.stop();
   }
 
-  /** A query is answered with the index from which on it may be: nobody has made the answer yet. */
+  /** Handles a request. For a query, it responds with only the read index, not the result. */
   answer(what: ForwardRequest, answer: TakeAnswer): void {
     const { kind } = what;
     if (kind === 'watch') this.#watches.ask(what.bytes, answer);
@@ -60,8 +60,8 @@ export class ServerAnswers {
   }
 
   /**
-   * Answers what another server or a client has sent here. The leader of another term than the
-   * sender believes in may have another order of things.
+   * Serves a request from a peer or client. A request addressed to another term is rejected,
+   * because accepting it could reorder the sender's requests.
    */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
@@ -70,7 +70,7 @@ export class ServerAnswers {
       return this.answer(forwarded, (answer) => {
         if (answer.type === 'done' && answer.isLeftOut) return queries.answer(forwarded);
         const brief = withoutLong(forwarded, answer, answerBytesMax);
-        // That server learns with the next message that the entry is committed: have one sent.
+        // The sender waits to apply the entry. A read round sends it the commit index at once.
         if (brief !== answer) actor.read(() => {});
         forwarded.answer(brief);
       });
@@ -79,7 +79,7 @@ export class ServerAnswers {
     forwarded.answer({ type: 'notDone', reason });
   }
 
-  /** Such an answer may take as long as whoever waits for it. */
+  /** Serves a long-polling request, and cancels it if the client disconnects. */
   #untilGone(asked: Forwarded): void {
     const answer = (a: ForwardAnswer) => asked.answer(a);
     const cancel =
@@ -89,7 +89,7 @@ export class ServerAnswers {
     asked.whenGone(cancel);
   }
 
-  /** Answers once there is another configuration than the one that is known. */
+  /** Responds with the membership as soon as its index differs from `knownIndex`. */
   #members(knownIndex: number, answer: TakeAnswer): Cancel {
     const { actor } = this.#options;
     const tell = (refusal?: string) => {
@@ -104,7 +104,7 @@ export class ServerAnswers {
     return () => {};
   }
 
-  /** Done when it begins: it goes on by itself, and the log tells how far it is. */
+  /** Responds as soon as the change has started. Callers follow its progress in the log. */
   #changeMembers(bytes: Uint8Array, answer: TakeAnswer): void {
     const change = decodeChange(bytes);
     if (typeof change === 'string') return answer({ type: 'threw', message: change });
@@ -117,7 +117,7 @@ export class ServerAnswers {
 
   #propose(asked: EntryKind, what: Omit<Proposal, 'kind'>, answer: TakeAnswer): void {
     const { sessionId, sequence, firstUnacknowledged, bytes } = what;
-    // Clients do not say it: only whoever applies a command knows since when it means what it does.
+    // The server picks the entry kind, since only the state machine knows if a command is newer.
     const isNewer =
       asked === 'command' && this.#options.actor.stateMachine.isNewer?.(bytes) === true;
     const kind = isNewer ? 'newerCommand' : asked;
@@ -148,7 +148,7 @@ export class ServerAnswers {
     }
   }
 
-  /** The command has its effect even where its result cannot be written down. */
+  /** Encodes a command's result. The command has taken effect even if encoding fails. */
   #answerOf(index: number, value: unknown): ForwardAnswer {
     try {
       return { type: 'done', index, bytes: this.#options.encodeValue(value) };
@@ -158,7 +158,7 @@ export class ServerAnswers {
     }
   }
 
-  /** Answers from which index on a query may be answered. */
+  /** Confirms leadership, and responds with the index from which the query may be served. */
   #confirm(answer: TakeAnswer): void {
     const { actor } = this.#options;
     actor.read((refusal) => {
@@ -168,7 +168,7 @@ export class ServerAnswers {
   }
 }
 
-/** Whether any server can answer it from what it has applied. */
+/** Whether any server can serve the request from its local state. */
 export function needsNoLeader({ kind }: ForwardRequest): boolean {
   return kind === 'watch' || kind === 'members';
 }
