@@ -7,12 +7,12 @@ import type { ServerId } from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
 import type { RaftErrorCode } from './raftError.js';
 
-export interface Refusal {
+export interface ProposalRejection {
   readonly refusal: RaftErrorCode;
   readonly reason: string;
 }
 
-export class Admission {
+export class AdmissionControl {
   readonly #id: ServerId;
   readonly #uncommittedBytesMax: number;
   /** Total payload size of the unapplied log entries. Meaningful only on a leader. */
@@ -24,7 +24,7 @@ export class Admission {
   }
 
   /** Returns why a proposal must be rejected, if it must. A follower has no `leadership`. */
-  refusal(leadership: Leadership | undefined, disk: DiskCondition): Refusal | undefined {
+  check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
     if (leadership === undefined) {
       return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };
     }
@@ -36,21 +36,21 @@ export class Admission {
       return { refusal: 'RAFT_OVERLOADED', reason: `the disk of server ${this.#id} is full` };
     }
     if (this.#uncommittedBytes < this.#uncommittedBytesMax) return undefined;
-    const waiting = `${this.#uncommittedBytes} bytes wait to be committed`;
-    const reason = `${waiting}, and no more than ${this.#uncommittedBytesMax} may`;
+    const backlog = `${this.#uncommittedBytes} bytes wait to be committed`;
+    const reason = `${backlog}, and no more than ${this.#uncommittedBytesMax} may`;
     return { refusal: 'RAFT_OVERLOADED', reason };
   }
 
   /** Resets the count on becoming leader to the size of the unapplied entries. */
-  tookOffice(uncommittedBytes: number): void {
+  reset(uncommittedBytes: number): void {
     this.#uncommittedBytes = uncommittedBytes;
   }
 
-  proposed(bytes: number): void {
+  onProposed(bytes: number): void {
     this.#uncommittedBytes += bytes;
   }
 
-  applied(bytes: number): void {
+  onApplied(bytes: number): void {
     this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);
   }
 }

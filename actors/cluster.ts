@@ -66,47 +66,60 @@ export async function createCluster<C, R, Q = never, A = never>(
   if (!(Number.isInteger(options.servers) && options.servers >= 1 && options.servers <= 7)) {
     throw new RangeError(`servers: ${options.servers} is not a whole number from 1 to 7`);
   }
-  const ids = Array.from({ length: options.servers }, (_, number) => `s${number + 1}`);
+  const ids = Array.from({ length: options.servers }, (_, index) => `s${index + 1}`);
   const clock = systemClock();
-  const cluster = new MemoryCluster(serversIn(clock, codec, options), clock, codec);
-  for (const id of ids) await cluster.make(id, ids);
-  const elected = untilLeader(cluster);
+  const cluster = new MemoryCluster(memoryServerFactory(clock, codec, options), clock, codec);
+  for (const id of ids) await cluster.addServer(id, ids);
+  const elected = waitForLeader(cluster);
   await Promise.all([...cluster.servers.values()].map((server) => server.start()));
   await elected;
   return cluster;
 }
 
 /** Creates a server: an initial member if `initialMembers` is given, else a joining server. */
-type MakeServer<C, R, Q, A> = (
+type ServerFactory<C, R, Q, A> = (
   id: ServerId,
-  founders?: readonly ServerId[],
+  initialMembers?: readonly ServerId[],
 ) => Promise<Server<C, R, Q, A>>;
 
 /** Returns a factory for servers that share a new in-memory network. */
-function serversIn<C, R, Q, A>(
+function memoryServerFactory<C, R, Q, A>(
   clock: Clock,
   codec: Codec,
   { stateMachine, settings = {}, inspect }: ClusterOptions<C, R, Q, A>,
-): MakeServer<C, R, Q, A> {
+): ServerFactory<C, R, Q, A> {
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer });
-  const makeOwn = oneEach(stateMachine);
-  return async (id, founders) => {
-    const self = { id, cluster: 'memory', store: memoryStore({ defer }) };
-    const servers = Object.fromEntries((founders ?? [id]).map((one) => [one, one]));
-    await (founders === undefined ? joinServer(self) : foundServer({ ...self, servers }));
+  const makeStateMachine = requireDistinctInstances(stateMachine);
+  return async (id, initialMembers) => {
+    const identity = { id, cluster: 'memory', store: memoryStore({ defer }) };
+    const servers = Object.fromEntries(
+      (initialMembers ?? [id]).map((serverId) => [serverId, serverId]),
+    );
+    await (initialMembers === undefined
+      ? joinServer(identity)
+      : foundServer({ ...identity, servers }));
     const transport = network.transport(id);
-    const parts = { stateMachine: makeOwn, codec, transport, clock, settings, inspect };
-    return createServer({ ...self, servers, ...parts });
+    const dependencies = {
+      stateMachine: makeStateMachine,
+      codec,
+      transport,
+      clock,
+      settings,
+      inspect,
+    };
+    return createServer({ ...identity, servers, ...dependencies });
   };
 }
 
 /** Rejects a factory that reuses an instance, which would apply each command once per server. */
-function oneEach<C, R, Q, A>(make: MakeStateMachine<C, R, Q, A>): MakeStateMachine<C, R, Q, A> {
-  const made = new Set<unknown>();
+function requireDistinctInstances<C, R, Q, A>(
+  make: MakeStateMachine<C, R, Q, A>,
+): MakeStateMachine<C, R, Q, A> {
+  const instances = new Set<unknown>();
   return (id, surroundings) => {
     const machine = make(id, surroundings);
-    if (!made.has(machine)) made.add(machine);
+    if (!instances.has(machine)) instances.add(machine);
     else throw new RangeError('stateMachine: two servers got one object; make a new one each time');
     return machine;
   };
@@ -115,25 +128,25 @@ function oneEach<C, R, Q, A>(make: MakeStateMachine<C, R, Q, A>): MakeStateMachi
 class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   readonly servers = new Map<ServerId, Server<C, R, Q, A>>();
   readonly events$: Stream<RaftEvent>;
-  readonly #make: MakeServer<C, R, Q, A>;
+  readonly #createServer: ServerFactory<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
   readonly #clock: Clock;
   readonly #port: RequestPort = {
-    request: (what, done) => insideOf(this.#entrance()).port.request(what, done),
+    request: (request, done) => insideOf(this.#pickServer()).port.request(request, done),
   };
   /** The cluster's own client, so that a request can be retried through another server. */
   readonly #client: PromisingClient<C, R, Q, A>;
 
-  constructor(make: MakeServer<C, R, Q, A>, clock: Clock, codec: Codec) {
-    this.#make = make;
+  constructor(make: ServerFactory<C, R, Q, A>, clock: Clock, codec: Codec) {
+    this.#createServer = make;
     this.events$ = toStream(this.#events);
     this.#clock = clock;
     this.#client = new PromisingClient({ port: this.#port, clock, codec });
   }
 
   /** Creates a server, and keeps it in `servers` until it is removed. */
-  async make(id: ServerId, founders?: readonly ServerId[]): Promise<Server<C, R, Q, A>> {
-    const server = await this.#make(id, founders);
+  async addServer(id: ServerId, initialMembers?: readonly ServerId[]): Promise<Server<C, R, Q, A>> {
+    const server = await this.#createServer(id, initialMembers);
     this.servers.set(id, server);
     server.events$.subscribe((event) => {
       if (event.type === 'removed') this.servers.delete(id);
@@ -146,33 +159,34 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     options.signal?.throwIfAborted();
     this.#assertRunning();
     const { add = [], remove = [] } = change;
-    const newcomers = add.filter((id) => !this.servers.has(id));
-    const places = Object.fromEntries(add.map((id) => [id, id]));
-    for (const id of newcomers) await (await this.make(id)).start();
+    const newIds = add.filter((id) => !this.servers.has(id));
+    const addresses = Object.fromEntries(add.map((id) => [id, id]));
+    for (const id of newIds) await (await this.addServer(id)).start();
     try {
-      const actors = () => this.#running().map((server) => insideOf(server).actor);
+      const actors = () => this.#runningServers().map((server) => insideOf(server).actor);
       const [log, port, clock] = [furthestLog(actors), this.#port, this.#clock];
-      const parts = { log, events$: this.#events, port, clock, timeoutMs: 5_000 };
-      await changeMembers(parts, { add: places, remove }, options);
+      const dependencies = { log, events$: this.#events, port, clock, timeoutMs: 5_000 };
+      await changeMembers(dependencies, { add: addresses, remove }, options);
     } catch (error) {
-      if (error instanceof RaftError && error.outcome === 'notDone') await this.#end(newcomers);
+      if (error instanceof RaftError && error.outcome === 'notDone')
+        await this.#stopServers(newIds);
       throw error;
     }
-    await this.#end(remove);
+    await this.#stopServers(remove);
   }
 
   /** Stops these servers and deletes them from `servers`. */
-  async #end(ids: readonly ServerId[]): Promise<void> {
-    const ends = ids.map(async (id) => this.servers.get(id)?.stop());
+  async #stopServers(ids: readonly ServerId[]): Promise<void> {
+    const stops = ids.map(async (id) => this.servers.get(id)?.stop());
     for (const id of ids) this.servers.delete(id);
-    await Promise.all(ends);
+    await Promise.all(stops);
   }
 
   leader(): Server<C, R, Q, A> | undefined {
     const termOf = (server: Server<C, R, Q, A>) => insideOf(server).actor.term;
     return [...this.servers.values()]
       .filter((server) => insideOf(server).actor.isLeader)
-      .toSorted((one, other) => termOf(other) - termOf(one))[0];
+      .toSorted((a, b) => termOf(b) - termOf(a))[0];
   }
 
   async execute(command: C, options?: CallOptions): Promise<R> {
@@ -181,7 +195,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   }
 
   async query(query: Q, options?: ReadOptions): Promise<A> {
-    if (options?.consistency === 'local') return this.#entrance().query(query, options);
+    if (options?.consistency === 'local') return this.#pickServer().query(query, options);
     this.#assertRunning();
     return this.#client.query(query, options);
   }
@@ -190,10 +204,10 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   async watch(query: Q, options?: WatchOptions): Promise<A> {
     for (;;) {
       try {
-        return await this.#entrance().watch(query, options);
+        return await this.#pickServer().watch(query, options);
       } catch (error) {
         const isStopped = error instanceof RaftError && error.code === 'RAFT_STOPPED';
-        if (!isStopped || this.#running().length === 0) throw error;
+        if (!isStopped || this.#runningServers().length === 0) throw error;
       }
     }
   }
@@ -208,7 +222,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     return this.stop();
   }
 
-  #running(): readonly Server<C, R, Q, A>[] {
+  #runningServers(): readonly Server<C, R, Q, A>[] {
     return [...this.servers.values()].filter((server) => {
       const { actor } = insideOf(server);
       return actor.snapshot !== undefined && !actor.isStopped;
@@ -216,17 +230,17 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   }
 
   /** Picks the server to send requests to. Any running server forwards them to the leader. */
-  #entrance(): Server<C, R, Q, A> {
-    return this.leader() ?? this.#running()[0] ?? [...this.servers.values()][0]!;
+  #pickServer(): Server<C, R, Q, A> {
+    return this.leader() ?? this.#runningServers()[0] ?? [...this.servers.values()][0]!;
   }
 
   #assertRunning(): void {
-    if (this.#running().length > 0) return;
+    if (this.#runningServers().length > 0) return;
     throw new RaftError('RAFT_STOPPED', 'notDone', 'all servers of the cluster have stopped');
   }
 }
 
-function untilLeader<C, R, Q, A>(cluster: Cluster<C, R, Q, A>): Promise<void> {
+function waitForLeader<C, R, Q, A>(cluster: Cluster<C, R, Q, A>): Promise<void> {
   return new Promise((resolve) => {
     const subscription = cluster.events$.subscribe(() => {
       if (cluster.leader() === undefined) return;

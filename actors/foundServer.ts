@@ -1,6 +1,6 @@
 /** Initializes an empty store before a server's first start. */
 import type { ServerId } from '../machines/entry.js';
-import { found, foundingName, randomName } from './founding.js';
+import { bootstrapFingerprint, found, randomName } from './founding.js';
 import { RaftError } from './raftError.js';
 import { type Random, systemRandom } from './random.js';
 import type { LogStore, Recovered } from './store/logStore.js';
@@ -27,10 +27,10 @@ export interface FoundOptions extends JoinOptions {
  */
 export function foundServer(options: FoundOptions): Promise<void> {
   const { id, cluster, servers, store, random = systemRandom() } = options;
-  const names = foundingName(Object.keys(servers));
-  return prepare(options, {
-    isSame: ({ identity, currentTerm }) =>
-      currentTerm > 0 && (identity!.founding ?? names) === names,
+  const fingerprint = bootstrapFingerprint(Object.keys(servers));
+  return initializeStore(options, {
+    matchesExisting: ({ identity, currentTerm }) =>
+      currentTerm > 0 && (identity!.founding ?? fingerprint) === fingerprint,
     write: (done) => found(store, { clusterId: cluster, serverId: id, servers }, random, done),
   });
 }
@@ -42,8 +42,8 @@ export function foundServer(options: FoundOptions): Promise<void> {
  */
 export function joinServer(options: JoinOptions): Promise<void> {
   const { id, cluster, store, random = systemRandom() } = options;
-  return prepare(options, {
-    isSame: ({ identity }) => identity!.founding === undefined,
+  return initializeStore(options, {
+    matchesExisting: ({ identity }) => identity!.founding === undefined,
     write: (done) => {
       const identity = { clusterId: cluster, serverId: id, storeId: randomName(random) };
       store.found(identity, 0, [], done);
@@ -51,15 +51,15 @@ export function joinServer(options: JoinOptions): Promise<void> {
   });
 }
 
-interface Preparation {
+interface StoreInitializer {
   /** Whether a store that already belongs to this server was initialized the same way. */
-  readonly isSame: (recovered: Recovered) => boolean;
+  readonly matchesExisting: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
 }
 
-function prepare(
+function initializeStore(
   { id, cluster, store }: JoinOptions,
-  { isSame, write }: Preparation,
+  { matchesExisting: isSame, write }: StoreInitializer,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     store.open((error, recovered) => {
@@ -68,15 +68,15 @@ function prepare(
       const close = (failure: Error | undefined) =>
         store.close(() => (failure === undefined ? resolve() : reject(failure)));
       if (identity === undefined) return write(close);
-      const isOwn = identity.clusterId === cluster && identity.serverId === id;
-      if (isOwn && isSame(recovered)) return close(undefined);
-      const message = `the store holds ${holderOf(recovered)}; choose another one`;
+      const isSameServer = identity.clusterId === cluster && identity.serverId === id;
+      if (isSameServer && isSame(recovered)) return close(undefined);
+      const message = `the store holds ${describeOwner(recovered)}; choose another one`;
       close(new RaftError('RAFT_WRONG_CLUSTER', 'notDone', `${message} for ${id} of ${cluster}`));
     });
   });
 }
 
-function holderOf({ identity, currentTerm }: Recovered): string {
+function describeOwner({ identity, currentTerm }: Recovered): string {
   const { clusterId, serverId, founding } = identity!;
   const server = `server ${serverId} of cluster ${clusterId}`;
   if (founding !== undefined) return `${server}, with ${founding}`;

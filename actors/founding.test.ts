@@ -4,12 +4,12 @@ import { configuration, decodeConfiguration } from '../machines/configuration.js
 import { noSnapshot } from '../machines/context.js';
 import { ManualClock } from '../properties/support/manualClock.js';
 import {
+  bootstrapFingerprint,
   firstEntry,
   found,
-  foundingName,
-  foundingOf,
   randomName,
   recoveredConfiguration,
+  recoveredFingerprint,
 } from './founding.js';
 import { systemRandom } from './random.js';
 import type { LogStore, Recovered } from './store/logStore.js';
@@ -88,7 +88,7 @@ describe('founding', () => {
 
 describe('the founding of a store', () => {
   const founding = (recovered: Recovered) =>
-    foundingOf(recovered, recoveredConfiguration(recovered, noSnapshot));
+    recoveredFingerprint(recovered, recoveredConfiguration(recovered, noSnapshot));
 
   it('is who was founded together, the same on each server, wherever they are', () => {
     const moved = { c: 'c:1', b: 'b:1', a: 'a:1' };
@@ -115,15 +115,15 @@ describe('the founding of a store', () => {
       identity: { ...identity!, founding: undefined },
     };
     const later = configuration(9, [], [], { founding: 'a,b,c', level: 3 });
-    expect(foundingOf(old, later)).toBe('a,b,c');
+    expect(recoveredFingerprint(old, later)).toBe('a,b,c');
   });
 
   it('is one for each set of names, and short', () => {
     const sets = [['a,b'], ['a', 'b'], ['a%2Cb'], ['a'], []];
-    expect(new Set(sets.map(foundingName)).size).toBe(sets.length);
+    expect(new Set(sets.map(bootstrapFingerprint)).size).toBe(sets.length);
     const many = Array.from({ length: 100 }, (_, i) => `server-${'x'.repeat(40)}-${i}`);
-    expect(foundingName(many).length).toBeLessThan(600);
-    expect(foundingName(many)).not.toBe(foundingName(many.slice(0, 99)));
+    expect(bootstrapFingerprint(many).length).toBeLessThan(600);
+    expect(bootstrapFingerprint(many)).not.toBe(bootstrapFingerprint(many.slice(0, 99)));
   });
 });
 

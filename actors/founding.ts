@@ -14,7 +14,7 @@ import type { Random } from './random.js';
 import type { LogStore, Recovered } from './store/logStore.js';
 import { crc32 } from './wire/crc32.js';
 
-export interface Founding {
+export interface BootstrapSpec {
   readonly clusterId: string;
   readonly serverId: ServerId;
   /** The addresses of the initial voters, by server id. */
@@ -22,21 +22,21 @@ export interface Founding {
 }
 
 /** The term of the first entry. The first leader is elected in a later term. */
-const foundingTerm = 1;
+const bootstrapTerm = 1;
 /** A longer fingerprint is truncated and gets a checksum, to fit in a handshake. */
-const foundingLengthMax = 500;
+const fingerprintLengthMax = 500;
 
 /** Writes a server's identity and the first entry to an open, empty store. */
 export function found(
   store: LogStore,
-  founders: Founding,
+  spec: BootstrapSpec,
   random: Random,
   done: (error: Error | undefined) => void,
 ): void {
-  const { clusterId, serverId, servers } = founders;
-  const founding = foundingName(Object.keys(servers));
+  const { clusterId, serverId, servers } = spec;
+  const founding = bootstrapFingerprint(Object.keys(servers));
   const identity = { clusterId, serverId, storeId: randomName(random), founding };
-  store.found(identity, foundingTerm, [firstEntry(servers)], done);
+  store.found(identity, bootstrapTerm, [firstEntry(servers)], done);
 }
 
 /** Returns the first log entry, which is identical on all servers given the same addresses. */
@@ -45,19 +45,19 @@ export function firstEntry(servers: Readonly<Record<ServerId, string>>): Entry {
     .sort()
     .map((id): Member => ({ id, storeId: '', address: servers[id]!, role: 'voter' }));
   const bytes = encodeConfiguration({ members, outgoing: [] });
-  return { ...proposal('configuration', bytes), index: 1, term: foundingTerm, stampMs: 0 };
+  return { ...proposal('configuration', bytes), index: 1, term: bootstrapTerm, stampMs: 0 };
 }
 
 /**
  * Returns the bootstrap fingerprint that servers compare in handshakes: the sorted ids of the
  * initial members. Membership changes do not affect it.
  */
-export function foundingName(servers: readonly ServerId[]): string {
-  const names = servers.map((id) => id.replaceAll('%', '%25').replaceAll(',', '%2C'));
-  const whole = names.sort().join(',');
-  if (whole.length <= foundingLengthMax) return whole;
-  const sum = crc32(new TextEncoder().encode(whole)).toString(16);
-  return `${whole.slice(0, foundingLengthMax)}... (${sum})`;
+export function bootstrapFingerprint(servers: readonly ServerId[]): string {
+  const escapedIds = servers.map((id) => id.replaceAll('%', '%25').replaceAll(',', '%2C'));
+  const joinedIds = escapedIds.sort().join(',');
+  if (joinedIds.length <= fingerprintLengthMax) return joinedIds;
+  const checksum = crc32(new TextEncoder().encode(joinedIds)).toString(16);
+  return `${joinedIds.slice(0, fingerprintLengthMax)}... (${checksum})`;
 }
 
 /**
@@ -65,9 +65,12 @@ export function foundingName(servers: readonly ServerId[]): string {
  * first release and of joined servers. It then comes from the configuration, or from the members if
  * they have never changed.
  */
-export function foundingOf({ identity }: Recovered, configuration: Configuration): string {
+export function recoveredFingerprint(
+  { identity }: Recovered,
+  configuration: Configuration,
+): string {
   const { founding, members } = configuration;
-  return identity?.founding ?? (founding || foundingName(members.map(({ id }) => id)));
+  return identity?.founding ?? (founding || bootstrapFingerprint(members.map(({ id }) => id)));
 }
 
 /** Returns the latest configuration in a recovered store. Throws if it cannot be decoded. */

@@ -14,19 +14,19 @@ export interface MailboxOptions {
   readonly time: ServerTime;
   readonly reads: ReadQueue;
   /** Called after each step, to perform its effects. */
-  readonly stepped: (
+  readonly onStep: (
     event: ServerEvent,
     before: ServerSnapshot,
     after: ServerSnapshot,
     effects: readonly Effect[],
   ) => void;
-  readonly failed: (thrown: unknown) => void;
+  readonly onError: (thrown: unknown) => void;
 }
 
 export class Mailbox {
   readonly #options: MailboxOptions;
   readonly #events: ServerEvent[] = [];
-  #proposed: Proposal[] = [];
+  #pendingProposals: Proposal[] = [];
   #stepper: Stepper | undefined;
   #isDraining = false;
   #isFlushDeferred = false;
@@ -59,8 +59,8 @@ export class Mailbox {
   }
 
   /** Queues a proposal, and returns the log index that it will get at the next flush. */
-  propose(what: Proposal): number {
-    return this.#stepper!.snapshot.context.log.lastIndex + this.#proposed.push(what);
+  propose(proposal: Proposal): number {
+    return this.#stepper!.snapshot.context.log.lastIndex + this.#pendingProposals.push(proposal);
   }
 
   /** Schedules a flush of proposals and reads at the end of this event-loop tick. */
@@ -80,7 +80,7 @@ export class Mailbox {
   /** Flushes proposals immediately, unless overdue heartbeats must be sent first. */
   flushNow(): void {
     const { clock, timers } = this.#options.time;
-    if (this.#proposed.length > 0 && !timers.look(clock.monotonicMs())) this.drain();
+    if (this.#pendingProposals.length > 0 && !timers.look(clock.monotonicMs())) this.drain();
   }
 
   /** Processes all queued events, including those that are posted meanwhile. */
@@ -96,7 +96,7 @@ export class Mailbox {
       }
       this.#events.length = 0;
     } catch (error) {
-      this.#options.failed(error);
+      this.#options.onError(error);
     } finally {
       this.#isDraining = false;
     }
@@ -104,11 +104,11 @@ export class Mailbox {
 
   #flush(): void {
     const { time, reads } = this.#options;
-    if (this.#proposed.length > 0) {
-      const proposals = this.#proposed;
-      this.#proposed = [];
+    if (this.#pendingProposals.length > 0) {
+      const proposals = this.#pendingProposals;
+      this.#pendingProposals = [];
       const atMs = time.clock.monotonicMs();
-      time.heard.leads();
+      time.clusterTime.leads();
       this.#step({ type: 'ClientRequest', proposals, wallMs: time.clock.wallMs(), atMs });
     }
     const isLeading = !this.#isClosed && this.snapshot!.context.leadership !== undefined;
@@ -122,6 +122,6 @@ export class Mailbox {
     const stepper = this.#stepper!;
     const before = stepper.snapshot;
     const effects = stepper.step(event);
-    this.#options.stepped(event, before, stepper.snapshot, effects);
+    this.#options.onStep(event, before, stepper.snapshot, effects);
   }
 }

@@ -41,7 +41,7 @@ export function encodeReport(report: MembersReport): Uint8Array {
 
 /** The inverse of {@link encodeReport}. Throws a RangeError for invalid input. */
 export function decodeReport(bytes: Uint8Array): MembersReport {
-  const report = parsed(bytes) as MembersReport | undefined;
+  const report = parseJson(bytes) as MembersReport | undefined;
   const isReport = isObject(report) && Array.isArray(report.members);
   if (isReport && report.members.every(isObject)) return report;
   throw new RangeError('the response is not a membership report');
@@ -53,13 +53,13 @@ export function encodeChange(change: MembersChange): Uint8Array {
 
 /** Decodes and validates an untrusted change. Returns a one-line message if it is invalid. */
 export function decodeChange(bytes: Uint8Array): MembersChange | string {
-  const change = parsed(bytes);
-  if (change === undefined) return `a change of members is JSON, such as ${example}`;
-  return shapeFlaw(change) ?? (change as MembersChange);
+  const change = parseJson(bytes);
+  if (change === undefined) return `a change of members is JSON, such as ${exampleChange}`;
+  return validateShape(change) ?? (change as MembersChange);
 }
 
 /** Parses JSON. Returns undefined if it is malformed. */
-function parsed(bytes: Uint8Array): unknown {
+function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));
   } catch {
@@ -67,26 +67,31 @@ function parsed(bytes: Uint8Array): unknown {
   }
 }
 
-const example = '{"add":{"s4":"10.0.0.4:7101"},"remove":["s1"]}';
+const exampleChange = '{"add":{"s4":"10.0.0.4:7101"},"remove":["s1"]}';
 
 /** The validator of each field, and a description of the expected value. */
-const parts: Readonly<Record<string, readonly [isOne: (part: unknown) => boolean, what: string]>> =
-  {
-    add: [isAddresses, 'an object of addresses by id'],
-    remove: [isIds, 'a list of ids'],
-    move: [isAddresses, 'an object of addresses by id'],
-    ifIndex: [(part) => Number.isSafeInteger(part) && (part as number) >= 0, 'an index of the log'],
-  };
+const fieldRules: Readonly<
+  Record<string, readonly [isOne: (value: unknown) => boolean, what: string]>
+> = {
+  add: [isAddressMap, 'an object of addresses by id'],
+  remove: [isIdList, 'a list of ids'],
+  move: [isAddressMap, 'an object of addresses by id'],
+  ifIndex: [
+    (value) => Number.isSafeInteger(value) && (value as number) >= 0,
+    'an index of the log',
+  ],
+};
 
-function shapeFlaw(change: unknown): string | undefined {
-  if (!isObject(change)) return `a change of members is an object, such as ${example}`;
-  for (const [name, part] of Object.entries(change)) {
-    if (!Object.hasOwn(parts, name)) {
-      const known = Object.keys(parts).join(', ');
-      return `a change of members has no ${JSON.stringify(name)}, but ${known}`;
+function validateShape(change: unknown): string | undefined {
+  if (!isObject(change)) return `a change of members is an object, such as ${exampleChange}`;
+  for (const [name, value] of Object.entries(change)) {
+    if (!Object.hasOwn(fieldRules, name)) {
+      const fieldNames = Object.keys(fieldRules).join(', ');
+      return `a change of members has no ${JSON.stringify(name)}, but ${fieldNames}`;
     }
-    const [isOne, what] = parts[name]!;
-    if (!isOne(part)) return `"${name}" of a change of members is ${what}, as in ${example}`;
+    const [isValid, expected] = fieldRules[name]!;
+    if (!isValid(value))
+      return `"${name}" of a change of members is ${expected}, as in ${exampleChange}`;
   }
   return undefined;
 }
@@ -95,14 +100,14 @@ function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function isName(value: unknown): boolean {
+function isNonEmptyString(value: unknown): boolean {
   return typeof value === 'string' && value !== '';
 }
 
-function isIds(part: unknown): boolean {
-  return Array.isArray(part) && part.every(isName);
+function isIdList(value: unknown): boolean {
+  return Array.isArray(value) && value.every(isNonEmptyString);
 }
 
-function isAddresses(part: unknown): boolean {
-  return isObject(part) && Object.entries(part).flat().every(isName);
+function isAddressMap(value: unknown): boolean {
+  return isObject(value) && Object.entries(value).flat().every(isNonEmptyString);
 }

@@ -2,8 +2,8 @@
 
 /** Truncates `text` to `lengthMax` characters, and replaces unprintable ones with `?`. */
 export function oneLine(text: string, lengthMax = 300): string {
-  const cut = text.length > lengthMax ? `${text.slice(0, lengthMax)}...` : text;
-  return cut.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
+  const truncated = text.length > lengthMax ? `${text.slice(0, lengthMax)}...` : text;
+  return truncated.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?');
 }
 
 /** Sanitizes and quotes an untrusted name. */

@@ -1,6 +1,6 @@
 /** The outcome of a proposed entry. */
 
-import type { SessionAnswer } from './applying/sessions.js';
+import type { CachedResult } from './applying/sessions.js';
 
 export type EntryOutcome =
   /** Applied at `index`. */
@@ -8,7 +8,7 @@ export type EntryOutcome =
   /** Applied, and the state machine threw, as it does on every server. */
   | { readonly type: 'threw'; readonly index: number; readonly error: unknown }
   /** The encoded result of a session's command, whether just applied or cached. */
-  | { readonly type: 'answered'; readonly answer: SessionAnswer }
+  | { readonly type: 'answered'; readonly answer: CachedResult }
   /** Not applied, because the session expired. An earlier attempt may have been applied. */
   | { readonly type: 'expired'; readonly reason: string }
   /** Never takes effect, so it is safe to retry on any server. */

@@ -4,7 +4,7 @@
  */
 import { proposal, type ServerId } from '../machines/entry.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
-import { textOf } from './applying/applier.js';
+import { errorMessageOf } from './applying/applier.js';
 import { onBytes } from './applying/bytesStateMachine.js';
 import {
   type Codec,
@@ -139,27 +139,27 @@ export interface ServerOptions<C, R, Q = never, A = never> {
 export function createServer<C, R, Q = never, A = never>(
   options: ServerOptions<C, R, Q, A>,
 ): Server<C, R, Q, A> {
-  return new PromisingServer(options);
+  return new AsyncServer(options);
 }
 
 /** A server's internals, for code that hosts several servers in one process. */
-export interface Inside {
+export interface ServerInternals {
   readonly actor: ServerActor;
   /** Accepts byte-level client requests. */
   readonly port: RequestPort;
 }
 
-const insides = new WeakMap<object, Inside>();
+const internalsByServer = new WeakMap<object, ServerInternals>();
 
 /** Returns the internals of a server created by `createServer`. */
-export function insideOf(server: object): Inside {
-  return insides.get(server)!;
+export function insideOf(server: object): ServerInternals {
+  return internalsByServer.get(server)!;
 }
 
 /** True: succeeded. A string: rejected for that reason. Undefined: still in progress. */
-type End = true | string | Error | undefined;
+type OperationResult = true | string | Error | undefined;
 
-class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
+class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly id: ServerId;
   readonly events$: Stream<RaftEvent>;
   readonly applied$: Stream<Applied>;
@@ -172,7 +172,7 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly #timeoutMs: number;
   readonly #clock: Clock;
   /** Why the server stopped; undefined until then. */
-  #over: string | undefined;
+  #stopReason: string | undefined;
   #stopping: Promise<void> | undefined;
 
   constructor(options: ServerOptions<C, R, Q, A>) {
@@ -183,8 +183,8 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
     this.#commandBytesMax = options.commandBytesMax ?? 8 * 1024 * 1024;
     const { uncommittedBytesMax } = { ...defaultSettings, ...options.settings };
     if (this.#commandBytesMax > uncommittedBytesMax) {
-      const above = `is more than uncommittedBytesMax, ${uncommittedBytesMax}`;
-      throw new RangeError(`commandBytesMax: ${this.#commandBytesMax} ${above}`);
+      const excess = `is more than uncommittedBytesMax, ${uncommittedBytesMax}`;
+      throw new RangeError(`commandBytesMax: ${this.#commandBytesMax} ${excess}`);
     }
     const encodeValue = (value: unknown) => codec.encode(value);
     this.#timeoutMs = timeoutMs;
@@ -203,12 +203,12 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
     if (options.inspect !== undefined) inspectFeed(actor, options.inspect);
     const { watches } = options;
     this.#router = new Router({ actor, transport, clock, encodeValue, timeoutMs, watches });
-    insides.set(this, { actor, port: this.#router });
+    internalsByServer.set(this, { actor, port: this.#router });
     const { commandBytesMax } = options;
     this.#client = new PromisingClient({ port: this.#router, clock, codec, commandBytesMax });
     actor.events$.subscribe(({ type }) => {
-      if (type === 'failed') this.#end(stoppedReason);
-      else if (type === 'removed') this.#end(removedReason);
+      if (type === 'failed') this.#stopRequests(stoppedReason);
+      else if (type === 'removed') this.#stopRequests(removedReason);
     });
     this.events$ = toStream(actor.events$);
     this.applied$ = toStream(actor.applied$);
@@ -221,14 +221,15 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   propose(command: C): Proposal<R> {
-    const what = proposal('command', this.#encode(command));
+    const entry = proposal('command', this.#encode(command));
     let settle: (outcome: EntryOutcome) => void = () => {};
     const outcome = new Promise<Outcome<R>>((resolve) => {
-      settle = (ended) => resolve(typed<R>(ended, this.#over !== undefined));
+      settle = (entryOutcome) =>
+        resolve(toPublicOutcome<R>(entryOutcome, this.#stopReason !== undefined));
     });
-    const place = this.#actor.propose(what, (ended) => settle(ended));
-    if ('index' in place) return { isLeader: true, ...place, outcome };
-    const { refusal, reason } = place;
+    const position = this.#actor.propose(entry, (entryOutcome) => settle(entryOutcome));
+    if ('index' in position) return { isLeader: true, ...position, outcome };
+    const { refusal, reason } = position;
     if (refusal !== 'RAFT_NOT_LEADER') throw new RaftError(refusal, 'notDone', reason);
     const { term, leaderId } = this.#actor;
     return { isLeader: false, term, leaderId };
@@ -250,7 +251,7 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
 
   transferLeadership(to?: ServerId): Promise<void> {
     const begin = () => this.#actor.transferLeadership(to);
-    return this.#ended('RAFT_NOT_LEADER', begin, (event) => {
+    return this.#awaitOperation('RAFT_NOT_LEADER', begin, (event) => {
       if (event.type === 'leadershipLost') {
         return event.reason === 'newerTerm' || 'too few servers answer for anybody to take over';
       }
@@ -261,7 +262,8 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
 
   async changeMembers(change: MembersChange, options?: ChangeOptions): Promise<void> {
     options?.signal?.throwIfAborted();
-    if (this.#over !== undefined) throw new RaftError('RAFT_STOPPED', 'notDone', this.#over);
+    if (this.#stopReason !== undefined)
+      throw new RaftError('RAFT_STOPPED', 'notDone', this.#stopReason);
     const { events$, id } = this.#actor;
     const [log, port, clock, timeoutMs] = [this.#actor, this.#router, this.#clock, this.#timeoutMs];
     return changeMembers({ log, events$, port, clock, timeoutMs, id }, change, options);
@@ -269,7 +271,7 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
 
   takeSnapshot(): Promise<void> {
     const begin = () => this.#actor.takeSnapshot();
-    return this.#ended('RAFT_OVERLOADED', begin, (event) => {
+    return this.#awaitOperation('RAFT_OVERLOADED', begin, (event) => {
       if (event.type === 'snapshotTaken') return true;
       const hasFailed = event.type === 'snapshotFailed' && event.during === 'taking';
       return hasFailed ? event.error : undefined;
@@ -282,7 +284,7 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
 
   stop(): Promise<void> {
     this.#stopping ??= new Promise((resolve) => {
-      this.#end(stoppedReason);
+      this.#stopRequests(stoppedReason);
       this.#actor.stop(resolve);
     });
     return this.#stopping;
@@ -293,27 +295,31 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   /** Starts an operation, and waits for the event that ends it. `code` is used for rejections. */
-  #ended(code: RaftErrorCode, begin: () => End, endOf: (event: RaftEvent) => End): Promise<void> {
-    const stopped = (outcome: 'notDone' | 'unknown') =>
-      new RaftError('RAFT_STOPPED', outcome, this.#over ?? stoppedReason);
-    if (this.#over !== undefined) return Promise.reject(stopped('notDone'));
+  #awaitOperation(
+    code: RaftErrorCode,
+    begin: () => OperationResult,
+    resultOf: (event: RaftEvent) => OperationResult,
+  ): Promise<void> {
+    const stoppedError = (outcome: 'notDone' | 'unknown') =>
+      new RaftError('RAFT_STOPPED', outcome, this.#stopReason ?? stoppedReason);
+    if (this.#stopReason !== undefined) return Promise.reject(stoppedError('notDone'));
     return new Promise((resolve, reject) => {
-      const settle = (end: End) => {
-        if (end === undefined) return;
-        watching.unsubscribe();
-        if (end === true) resolve();
-        else reject(typeof end === 'string' ? new RaftError(code, 'notDone', end) : end);
+      const settle = (result: OperationResult) => {
+        if (result === undefined) return;
+        subscription.unsubscribe();
+        if (result === true) resolve();
+        else reject(typeof result === 'string' ? new RaftError(code, 'notDone', result) : result);
       };
-      const watching = this.#actor.events$.subscribe({
-        next: (event) => settle(event.type === 'failed' ? event.error : endOf(event)),
-        complete: () => reject(stopped('unknown')),
+      const subscription = this.#actor.events$.subscribe({
+        next: (event) => settle(event.type === 'failed' ? event.error : resultOf(event)),
+        complete: () => reject(stoppedError('unknown')),
       });
       settle(begin());
     });
   }
 
-  #end(reason: string): void {
-    this.#over ??= reason;
+  #stopRequests(reason: string): void {
+    this.#stopReason ??= reason;
     void this.#client.stop(reason);
     this.#router.stop();
   }
@@ -329,30 +335,30 @@ class PromisingServer<C, R, Q, A> implements Server<C, R, Q, A> {
 
 const stoppedReason = 'the server stopped';
 
-function typed<R>(outcome: EntryOutcome, isOver: boolean): Outcome<R> {
+function toPublicOutcome<R>(outcome: EntryOutcome, isStopped: boolean): Outcome<R> {
   switch (outcome.type) {
     case 'done':
       return { type: 'done', index: outcome.index, value: outcome.value as R };
     case 'threw': {
       const { index, error } = outcome;
-      return { type: 'threw', index, error: applyThrew(textOf(error), error) };
+      return { type: 'threw', index, error: applyThrewError(errorMessageOf(error), error) };
     }
     case 'notDone':
     case 'unknown':
-      return { type: outcome.type, error: errorOf(outcome, isOver) };
+      return { type: outcome.type, error: errorOf(outcome, isStopped) };
     default:
       throw new Error(`unexpected outcome for a command without a session: ${outcome.type}`);
   }
 }
 
-function applyThrew(message: string, cause?: unknown): RaftError {
+function applyThrewError(message: string, cause?: unknown): RaftError {
   return new RaftError('RAFT_APPLY_THREW', 'done', message, { cause });
 }
 
 function errorOf(
   { type, reason }: { readonly type: 'notDone' | 'unknown'; readonly reason: string },
-  isOver: boolean,
+  isStopped: boolean,
 ): RaftError {
   const code = type === 'notDone' ? 'RAFT_NOT_LEADER' : 'RAFT_TIMEOUT';
-  return new RaftError(isOver ? 'RAFT_STOPPED' : code, type, reason);
+  return new RaftError(isStopped ? 'RAFT_STOPPED' : code, type, reason);
 }

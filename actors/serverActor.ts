@@ -34,15 +34,19 @@ import type { Entry, Proposal, ServerId } from '../machines/entry.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
-import { Admission, type Refusal } from './admission.js';
+import { AdmissionControl, type ProposalRejection } from './admission.js';
 import { Applier } from './applying/applier.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
-import { LeaderOffice } from './applying/leaderOffice.js';
+import { LeaderHooks } from './applying/leaderOffice.js';
 import { asError } from './asError.js';
 import { DiskWrites } from './durability/diskWrites.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
 import type { MembersChange, MembersReport } from './membersFormat.js';
-import { type ChangeBegun, Members, removedReason } from './membership/members.js';
+import {
+  type ChangeStartCallback,
+  MembershipManager,
+  removedReason,
+} from './membership/members.js';
 import { forgettingOf, type RaftEvent } from './observing/raftEvents.js';
 import { RoleWatch } from './observing/roleWatch.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
@@ -52,9 +56,9 @@ import { LeaderReads } from './pending/leaderReads.js';
 import { PendingProposals } from './pending/pendingProposals.js';
 import type { ReadDone } from './pending/readQueue.js';
 import { StateWaits } from './pending/stateWaits.js';
-import { receiveFrom } from './reception.js';
+import { subscribeToTransport } from './reception.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
-import { type ServerTime, serverTime } from './serverTime.js';
+import { createServerTime, type ServerTime } from './serverTime.js';
 import { Snapshots } from './snapshots/snapshots.js';
 import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
@@ -76,7 +80,7 @@ export interface Applied {
 }
 
 /** The log position of an accepted proposal, or why it was rejected. */
-export type Place = { readonly index: number; readonly term: number } | Refusal;
+export type Place = { readonly index: number; readonly term: number } | ProposalRejection;
 
 export class ServerActor {
   readonly id: ServerId;
@@ -84,13 +88,13 @@ export class ServerActor {
   readonly #settings: Settings;
   readonly #time: ServerTime;
   readonly #mailbox: Mailbox;
-  readonly #admission: Admission;
+  readonly #admission: AdmissionControl;
   readonly #proposals: PendingProposals;
   readonly #reads: LeaderReads;
-  readonly #office: LeaderOffice;
+  readonly #leaderHooks: LeaderHooks;
   readonly #applier: Applier;
-  readonly #waits = new StateWaits();
-  readonly #members: Members;
+  readonly #applyWaiters = new StateWaits();
+  readonly #members: MembershipManager;
   readonly #disk: DiskWrites;
   readonly #snapshots: Snapshots;
   readonly #startup: Startup;
@@ -107,63 +111,66 @@ export class ServerActor {
     this.id = options.id;
     this.#options = options;
     this.#settings = { ...defaultSettings, ...options.settings };
-    const flaw = settingsFlaw(this.#settings);
-    if (flaw !== undefined) throw new RangeError(flaw);
-    const time = serverTime({
+    const settingsError = settingsFlaw(this.#settings);
+    if (settingsError !== undefined) throw new RangeError(settingsError);
+    const time = createServerTime({
       clock: options.clock,
       random,
       jumpMaxMs: options.clockJumpMaxMs ?? 3_600_000,
       lastStampMs: () => this.#context?.log.lastStampMs ?? 0,
       post: (event) => this.#mailbox.post(event),
-      tell: (event) => this.#tell(event),
+      emit: (event) => this.#emit(event),
     });
     const { clock } = time;
     this.#time = time;
-    this.#admission = new Admission(options.id, this.#settings.uncommittedBytesMax);
+    this.#admission = new AdmissionControl(options.id, this.#settings.uncommittedBytesMax);
     this.#proposals = new PendingProposals(clock, options.proposalTimeoutMs ?? 5_000);
     this.#reads = new LeaderReads({
       stateMachine,
       clock,
       isLeader: () => this.isLeader,
-      propose: (what, settle) => 'index' in this.propose(what, settle),
-      guarded: (run) => this.#guarded(run),
+      propose: (proposal, settle) => 'index' in this.propose(proposal, settle),
+      runGuarded: (run) => this.#runGuarded(run),
     });
     this.#mailbox = new Mailbox({
       time,
       reads: this.#reads.queue,
-      stepped: this.#stepped,
-      failed: (thrown) => this.#fail(asError(thrown)),
+      onStep: this.#onStep,
+      onError: (thrown) => this.#fail(asError(thrown)),
     });
-    this.#office = new LeaderOffice({
+    this.#leaderHooks = new LeaderHooks({
       stateMachine,
       clock,
-      level: () => this.#lowestLevel(),
-      propose: (what, settle) => 'index' in this.propose(what, settle),
+      level: () => this.#lowestFeatureLevel(),
+      propose: (proposal, settle) => 'index' in this.propose(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
-      clock.defer(() => this.#tell({ type: 'instanceFailed', ...failed })),
+      clock.defer(() => this.#emit({ type: 'instanceFailed', ...failed })),
     );
     this.#applier = new Applier({
       stateMachine,
       encodeValue: options.encodeValue ?? ((value) => value as Uint8Array),
-      applied: this.#entryApplied,
+      applied: this.#onEntryApplied,
       sessionLimits: options.sessionLimits,
       entriesPerTurnMax: options.turnLimits?.entriesPerTurnMax,
       monotonicMs: () => clock.monotonicMs(),
     });
-    this.#members = new Members({
+    this.#members = new MembershipManager({
       id: options.id,
       cluster: options.clusterId,
       servers: options.servers,
       transport,
       clock,
-      founding: () => this.#startup.founding,
+      fingerprint: () => this.#startup.fingerprint,
       context: () => this.#context,
       post: (event) => this.#mailbox.post(event),
-      changed: () => store.membersChanged?.(),
-      committed: (c) => {
+      onMembersChanged: () => store.membersChanged?.(),
+      onCommitted: (configuration) => {
         if (!this.#events.observed) return;
-        this.#tell({ type: 'membersChanged', status: { ...this.status(), ...membersStatusOf(c) } });
+        this.#emit({
+          type: 'membersChanged',
+          status: { ...this.status(), ...membersStatusOf(configuration) },
+        });
       },
     });
     this.#disk = new DiskWrites({
@@ -173,7 +180,7 @@ export class ServerActor {
       stallMs: this.#settings.electionTimeoutMaxMs,
       send: ({ to, message }) => transport.send(to, 0, message),
       post: (event) => this.#mailbox.post(event),
-      changed: (disk) => this.#tell({ type: 'diskChanged', disk }),
+      onConditionChange: (disk) => this.#emit({ type: 'diskChanged', disk }),
     });
     this.#snapshots = new Snapshots({
       store,
@@ -184,19 +191,19 @@ export class ServerActor {
       turnLimits: options.turnLimits,
       send: (to, message) => transport.send(to, 0, message),
       post: (event) => this.#mailbox.post(event),
-      tell: (event) => this.#tell(event),
+      tell: (event) => this.#emit(event),
       covered: (index) => this.#proposals.covered(index),
       restored: () => {
-        this.#members.applied(this.#context!.snapshot.configuration);
-        this.#guarded(() => this.#apply());
+        this.#members.onApplied(this.#context!.snapshot.configuration);
+        this.#runGuarded(() => this.#apply());
       },
       failed: (error) => this.#fail(error),
     });
     this.#roles = new RoleWatch({
-      tookOffice: () => this.#takeOffice(),
-      leftOffice: () => this.#leaveOffice(),
-      tell: (event) => this.#tell(event),
-      changed: () => this.#tellStatus(),
+      tookOffice: () => this.#onElected(),
+      leftOffice: () => this.#onLeadershipLost(),
+      tell: (event) => this.#emit(event),
+      changed: () => this.#emitStatus(),
     });
     this.#startup = new Startup({
       id: options.id,
@@ -235,7 +242,7 @@ export class ServerActor {
 
   /** Number of the latest write that is known to be durable. */
   get durableWrite(): number {
-    return this.#disk.durable;
+    return this.#disk.durableWrite;
   }
 
   status(): Status {
@@ -265,12 +272,12 @@ export class ServerActor {
    * position. The proposals of one event-loop tick share one write and one message. They are
    * appended before the server handles any other event.
    */
-  propose(what: Proposal, settle: Settle): Place {
-    const refusal = this.#refusal();
-    if (refusal !== undefined) return refusal;
+  propose(proposal: Proposal, settle: Settle): Place {
+    const rejection = this.#checkAdmission();
+    if (rejection !== undefined) return rejection;
     const term = this.term;
-    const index = this.#mailbox.propose(what);
-    this.#admission.proposed(what.bytes.length);
+    const index = this.#mailbox.propose(proposal);
+    this.#admission.onProposed(proposal.bytes.length);
     this.#proposals.add(index, term, settle);
     this.#mailbox.flushSoon();
     return { index, term };
@@ -295,7 +302,7 @@ export class ServerActor {
    * function.
    */
   whenApplied(index: number, done: ReadDone): () => void {
-    if (!this.#isStopped) return this.#waits.add(index, done);
+    if (!this.#isStopped) return this.#applyWaiters.add(index, done);
     done('the server stopped');
     return () => {};
   }
@@ -316,12 +323,12 @@ export class ServerActor {
    * Starts a membership change, which then continues under any leader. `events$` and `status`
    * report its progress.
    */
-  changeMembers(change: MembersChange, done: ChangeBegun): void {
+  changeMembers(change: MembersChange, done: ChangeStartCallback): void {
     // Deferred, because an event posted during a step would not be processed synchronously.
     this.#time.clock.defer(() => {
-      const refusal = this.#refusal();
-      if (refusal === undefined) this.#members.change(change, done);
-      else done(refusal.reason, undefined, true);
+      const rejection = this.#checkAdmission();
+      if (rejection === undefined) this.#members.startChange(change, done);
+      else done(rejection.reason, undefined, true);
     });
   }
 
@@ -332,7 +339,7 @@ export class ServerActor {
 
   /** Like `whenApplied`, but waits for a configuration after `index` to appear in the log. */
   whenMembersChange(index: number, done: ReadDone): () => void {
-    if (!this.#isStopped) return this.#members.whenBehind(index, done);
+    if (!this.#isStopped) return this.#members.whenConfigurationAfter(index, done);
     done('the server stopped');
     return () => {};
   }
@@ -341,7 +348,7 @@ export class ServerActor {
   takeSnapshot(): string | undefined {
     if (this.snapshot === undefined || this.#isStopped) return `server ${this.id} does not run`;
     if (this.#snapshots.isBusy) return `server ${this.id} is already busy with a snapshot`;
-    this.#guarded(() => this.#snapshots.take());
+    this.#runGuarded(() => this.#snapshots.take());
     return undefined;
   }
 
@@ -400,7 +407,7 @@ export class ServerActor {
     const { transport, store } = this.#options;
     transport.close(() =>
       store.close(() => {
-        this.#complete();
+        this.#completeStreams();
         done();
       }),
     );
@@ -412,21 +419,21 @@ export class ServerActor {
     const { transport, store } = this.#options;
     store.listen({
       persisted: (number) => {
-        if (!this.#isStopped) this.#disk.persisted(number);
+        if (!this.#isStopped) this.#disk.onPersisted(number);
       },
       failed: (error) => this.#fail(error),
-      room: (hasRoom) => this.#disk.room(hasRoom),
+      room: (hasRoom) => this.#disk.setHasFreeSpace(hasRoom),
     });
-    const subscriptions = receiveFrom({
+    const subscriptions = subscribeToTransport({
       transport,
       time: this.#time,
       context: () => this.#context,
       post: (event) => this.#mailbox.post(event),
-      met: (id, storeId) => {
+      onStoreId: (id, storeId) => {
         store.remember(id, storeId);
-        this.#members.met(id, storeId);
+        this.#members.recordStoreId(id, storeId);
       },
-      removed: () => this.#hearRemoval(),
+      onRemoved: () => this.#onRemovalNotice(),
     });
     this.#subscriptions.push(...subscriptions);
   }
@@ -437,9 +444,9 @@ export class ServerActor {
     const settings = this.#settings;
     const nowMs = this.#time.clock.monotonicMs();
     const input = { id, settings, currentTerm, votedFor, base, entries, snapshot, nowMs };
-    this.#applier.recovered(entries.at(-1) ?? base);
+    this.#applier.beginReplay(entries.at(-1) ?? base);
     this.#disk.begin(commitIndex);
-    this.#members.recovered(commitIndex);
+    this.#members.onRecovered(commitIndex);
     const { stepper, effects } = createStepper(input, machine);
     this.#mailbox.begin(stepper);
     this.#roles.begin(currentTerm);
@@ -447,46 +454,46 @@ export class ServerActor {
       const after = stepper.snapshot;
       this.#steps.next({ event: undefined, before: undefined, after, effects });
     }
-    this.#members.stepped(stepper.snapshot.context);
+    this.#members.onStep(stepper.snapshot.context);
     for (const effect of effects) this.#perform(effect);
     this.#mailbox.drain();
   }
 
-  readonly #stepped: MailboxOptions['stepped'] = (event, before, after, effects) => {
+  readonly #onStep: MailboxOptions['onStep'] = (event, before, after, effects) => {
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
     this.#roles.stepped(event, before, after);
-    const forgetting = forgettingOf(event, before, after);
-    if (forgetting !== undefined) this.#tell(forgetting);
+    const lostStateEvent = forgettingOf(event, before, after);
+    if (lostStateEvent !== undefined) this.#emit(lostStateEvent);
     if (event.type === 'InstallSnapshotResponse')
       this.#snapshots.noticeInstall(event.from, before, after);
-    this.#members.stepped(after.context);
+    this.#members.onStep(after.context);
     for (const effect of effects) {
-      if (!isOutdone(effect, effects)) this.#perform(effect);
+      if (!isSuperseded(effect, effects)) this.#perform(effect);
     }
     if (this.#members.isRemoved(after.context)) this.#leaveCluster();
   };
 
   /** Returns why a proposal must be rejected now, if it must. */
-  #refusal(): Refusal | undefined {
+  #checkAdmission(): ProposalRejection | undefined {
     const leadership = this.#isStopped ? undefined : this.#context?.leadership;
-    return this.#admission.refusal(leadership, this.#disk.condition);
+    return this.#admission.check(leadership, this.#disk.condition);
   }
 
-  #takeOffice(): void {
-    this.#admission.tookOffice(this.#context!.log.bytesFrom(this.lastApplied + 1));
-    this.#reads.tickWhenDue();
+  #onElected(): void {
+    this.#admission.reset(this.#context!.log.bytesFrom(this.lastApplied + 1));
+    this.#reads.scheduleTick();
     this.#snapshots.takeOffice();
-    this.#office.win();
+    this.#leaderHooks.onElected();
   }
 
-  #leaveOffice(): void {
-    this.#reads.leave(`server ${this.id} is no longer the leader`, this.commitIndex);
-    this.#office.leave();
+  #onLeadershipLost(): void {
+    this.#reads.onLeadershipLost(`server ${this.id} is no longer the leader`, this.commitIndex);
+    this.#leaderHooks.stopLeading();
     this.#snapshots.leaveOffice();
   }
 
   /** Returns the cluster's lowest feature level. Without handshakes, all run the same release. */
-  #lowestLevel(): number {
+  #lowestFeatureLevel(): number {
     const { transport } = this.#options;
     const { featureLevel: own } = selfDescription;
     const { featureLevels } = transport;
@@ -495,12 +502,12 @@ export class ServerActor {
     return Math.min(own, ...others.map((id) => featureLevels.get(id) ?? 0));
   }
 
-  #tell(event: RaftEvent): void {
+  #emit(event: RaftEvent): void {
     if (this.#events.observed) this.#events.next(event);
   }
 
-  #tellStatus(): void {
-    if (this.#events.observed) this.#tell({ type: 'changed', status: this.status() });
+  #emitStatus(): void {
+    if (this.#events.observed) this.#emit({ type: 'changed', status: this.status() });
   }
 
   // ---- effects
@@ -519,8 +526,8 @@ export class ServerActor {
         this.#options.store.committed?.(effect.commitIndex);
         return this.#apply();
       case 'confirmReads':
-        this.#reads.queue.confirmed(effect.batch, effect.readIndex);
-        return this.#reads.answer(this.#applier.lastApplied);
+        this.#reads.queue.confirm(effect.batch, effect.readIndex);
+        return this.#reads.serveReady(this.#applier.lastApplied);
       case 'sendChunk':
         return this.#snapshots.send(effect);
       case 'storeChunk':
@@ -539,29 +546,29 @@ export class ServerActor {
   #apply(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
     const { log, commitIndex } = this.#context!;
-    const isMore = this.#applier.apply(log, commitIndex);
-    this.#reads.answer(this.#applier.lastApplied);
-    this.#waits.reached(this.#applier.lastApplied);
-    if (this.isLeader) this.#tendOffice();
+    const hasMore = this.#applier.apply(log, commitIndex);
+    this.#reads.serveReady(this.#applier.lastApplied);
+    this.#applyWaiters.reached(this.#applier.lastApplied);
+    if (this.isLeader) this.#runLeaderTasks();
     this.#snapshots.takeWhenDue();
-    if (!isMore) return;
+    if (!hasMore) return;
     this.#isApplyDeferred = true;
     this.#time.clock.defer(() => {
       this.#isApplyDeferred = false;
-      if (!this.#isStopped) this.#guarded(() => this.#apply());
+      if (!this.#isStopped) this.#runGuarded(() => this.#apply());
     });
   }
 
-  #tendOffice(): void {
-    this.#reads.tickWhenDue();
+  #runLeaderTasks(): void {
+    this.#reads.scheduleTick();
     const { currentTerm } = this.#context!;
-    if (this.#applier.lastAppliedTerm === currentTerm) this.#office.take(currentTerm);
+    if (this.#applier.lastAppliedTerm === currentTerm) this.#leaderHooks.startLeading(currentTerm);
   }
 
-  readonly #entryApplied = (entry: Entry, outcome: EntryOutcome): void => {
-    this.#admission.applied(entry.bytes.length);
+  readonly #onEntryApplied = (entry: Entry, outcome: EntryOutcome): void => {
+    this.#admission.onApplied(entry.bytes.length);
     if (entry.kind === 'configuration') {
-      this.#members.applied(decodeConfiguration(entry.index, entry.bytes));
+      this.#members.onApplied(decodeConfiguration(entry.index, entry.bytes));
     }
     this.#proposals.applied(entry, outcome);
     if (this.#applied.observed) this.#applied.next({ entry, outcome });
@@ -569,7 +576,7 @@ export class ServerActor {
 
   // ---- shutdown
 
-  #guarded(run: () => void): void {
+  #runGuarded(run: () => void): void {
     try {
       run();
     } catch (error) {
@@ -579,28 +586,28 @@ export class ServerActor {
 
   /** Stops the server after a store failure or a violated invariant. */
   #fail(error: Error): void {
-    this.#end(error.message, { type: 'failed', error });
+    this.#shutDown(error.message, { type: 'failed', error });
   }
 
-  #hearRemoval(): void {
+  #onRemovalNotice(): void {
     const context = this.#context;
-    if (context === undefined || !this.#members.isNeeded(context)) this.#leaveCluster();
+    if (context === undefined || !this.#members.mustKeepRunning(context)) this.#leaveCluster();
   }
 
   /** Stops the server because the log or a peer says that it was removed. */
   #leaveCluster(): void {
-    this.#end(removedReason, { type: 'removed' });
+    this.#shutDown(removedReason, { type: 'removed' });
   }
 
   /** Stops the server, and emits `finalEvent` once the transport and store are closed. */
-  #end(reason: string, why: RaftEvent): void {
+  #shutDown(reason: string, finalEvent: RaftEvent): void {
     if (this.#isStopped) return;
     this.#halt(reason);
     const { transport, store } = this.#options;
     transport.close(() =>
       store.close(() => {
-        this.#tell(why);
-        this.#complete();
+        this.#emit(finalEvent);
+        this.#completeStreams();
       }),
     );
   }
@@ -614,15 +621,15 @@ export class ServerActor {
     this.#disk.stop();
     this.#snapshots.stop();
     this.#reads.stop(reason);
-    this.#waits.refuse(reason);
+    this.#applyWaiters.rejectAll(reason);
     this.#members.stop(reason);
-    this.#office.leave();
+    this.#leaderHooks.stopLeading();
     this.#proposals.abandon(reason);
-    this.#tellStatus();
+    this.#emitStatus();
   }
 
   /** Completes all streams. */
-  #complete(): void {
+  #completeStreams(): void {
     this.#steps.complete();
     this.#applied.complete();
     this.#events.complete();
@@ -633,7 +640,7 @@ export class ServerActor {
  * Whether a term write is superseded by a later vote write in the same step. The later write holds
  * both, so skipping the first saves an fsync.
  */
-function isOutdone(effect: Effect, effects: readonly Effect[]): boolean {
+function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   if (effect.type !== 'persist' || !effect.isVote) return false;
   return effects.some(
     (later) => later.type === 'persist' && later.isVote && later.number > effect.number,

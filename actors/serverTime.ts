@@ -19,18 +19,18 @@ export interface ServerTimeOptions {
   /** Returns the log time of the last entry. */
   readonly lastStampMs: () => number;
   readonly post: (event: ServerEvent) => void;
-  readonly tell: (event: RaftEvent) => void;
+  readonly emit: (event: RaftEvent) => void;
 }
 
 export interface ServerTime {
   readonly clock: SteadyClock;
-  readonly heard: HeardTime;
+  readonly clusterTime: HeardTime;
   readonly pace: PaceMeter;
   readonly timers: Timers;
 }
 
-export function serverTime(options: ServerTimeOptions): ServerTime {
-  const { random, lastStampMs, post, tell } = options;
+export function createServerTime(options: ServerTimeOptions): ServerTime {
+  const { random, lastStampMs, post, emit: tell } = options;
   const clock = steadyClock(options.clock, options.jumpMaxMs, (ms) =>
     tell({ type: 'clockJumped', ms }),
   );
@@ -45,5 +45,5 @@ export function serverTime(options: ServerTimeOptions): ServerTime {
     late: (ms) => tell({ type: 'stalled', ms: Math.round(ms) }),
   });
   const heard = new HeardTime(clock, lastStampMs, (ms) => tell({ type: 'clockApart', ms }));
-  return { clock, heard, pace, timers };
+  return { clock, clusterTime: heard, pace, timers };
 }

@@ -5,11 +5,11 @@
 import { noSnapshot, type Snapshot } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import { asError } from './asError.js';
-import { foundingOf, recoveredConfiguration } from './founding.js';
-import type { Members } from './membership/members.js';
+import { recoveredConfiguration, recoveredFingerprint } from './founding.js';
+import type { MembershipManager } from './membership/members.js';
 import type { Snapshots } from './snapshots/snapshots.js';
 import type { LogStore, Recovered } from './store/logStore.js';
-import { wrongIdentity } from './storeOwner.js';
+import { validateIdentity } from './storeOwner.js';
 import type { Clock } from './time/clock.js';
 import type { Transport, TransportOptions } from './transport/transport.js';
 
@@ -19,7 +19,7 @@ export interface StartupOptions {
   readonly transport: Transport;
   readonly store: LogStore;
   readonly clock: Clock;
-  readonly members: Members;
+  readonly members: MembershipManager;
   readonly snapshots: Snapshots;
   readonly isStopped: () => boolean;
   /** Subscribes to the store and the transport. Called just before the transport opens. */
@@ -29,80 +29,80 @@ export interface StartupOptions {
   readonly stop: (done: () => void) => void;
 }
 
-export type Started = (error: Error | undefined) => void;
+export type StartCallback = (error: Error | undefined) => void;
 
 export class Startup {
   readonly #options: StartupOptions;
-  #founding = '';
+  #fingerprint = '';
 
   constructor(options: StartupOptions) {
     this.#options = options;
   }
 
   /** The bootstrap fingerprint that the server sends in handshakes. */
-  get founding(): string {
-    return this.#founding;
+  get fingerprint(): string {
+    return this.#fingerprint;
   }
 
-  start(done: Started): void {
+  start(done: StartCallback): void {
     const { store, clusterId, id, isStopped } = this.#options;
     store.open((error, recovered) => {
       if (error !== undefined) return done(error);
-      if (isStopped()) return done(this.#stopped());
-      const refusal = wrongIdentity(recovered, clusterId, id);
-      if (refusal === undefined) this.#restore(recovered, done);
-      else store.close(() => done(refusal));
+      if (isStopped()) return done(this.#stoppedError());
+      const identityError = validateIdentity(recovered, clusterId, id);
+      if (identityError === undefined) this.#restore(recovered, done);
+      else store.close(() => done(identityError));
     });
   }
 
-  #stopped(): Error {
+  #stoppedError(): Error {
     return new Error(`server ${this.#options.id} was stopped while it started`);
   }
 
   /** Restores the newest snapshot before any message is received. */
-  #restore(recovered: Recovered, done: Started): void {
+  #restore(recovered: Recovered, done: StartCallback): void {
     const { store, snapshots, isStopped } = this.#options;
     if (recovered.snapshot === undefined) return this.#open(recovered, noSnapshot, done);
     snapshots.restoreFirst(recovered.snapshot, (error, snapshot) => {
-      if (isStopped()) return done(this.#stopped());
+      if (isStopped()) return done(this.#stoppedError());
       if (error !== undefined) return store.close(() => done(error));
       this.#open(recovered, snapshot!, done);
     });
   }
 
-  #open(recovered: Recovered, snapshot: Snapshot, done: Started): void {
+  #open(recovered: Recovered, snapshot: Snapshot, done: StartCallback): void {
     const { transport, isStopped, listen, begin, stop } = this.#options;
-    let introduction: TransportOptions;
+    let transportOptions: TransportOptions;
     try {
-      introduction = this.#introduction(recovered, snapshot);
-    } catch (unreadable) {
-      return stop(() => done(asError(unreadable)));
+      transportOptions = this.#transportOptions(recovered, snapshot);
+    } catch (thrown) {
+      return stop(() => done(asError(thrown)));
     }
     listen();
-    transport.open(introduction, (error) => {
+    transport.open(transportOptions, (error) => {
       if (error !== undefined) return stop(() => done(error));
-      if (isStopped()) return done(this.#stopped());
+      if (isStopped()) return done(this.#stoppedError());
       try {
         begin(recovered, snapshot);
-      } catch (unreadable) {
-        return stop(() => done(asError(unreadable)));
+      } catch (thrown) {
+        return stop(() => done(asError(thrown)));
       }
       done(undefined);
     });
   }
 
   /** Builds the transport's options: this server's identity and its peers. */
-  #introduction(recovered: Recovered, snapshot: Snapshot): TransportOptions {
+  #transportOptions(recovered: Recovered, snapshot: Snapshot): TransportOptions {
     const { clusterId, id: serverId, members, clock } = this.#options;
     const { knownStores, identity } = recovered;
     const { storeId } = identity!;
-    for (const [id, known] of Object.entries({ ...knownStores, [serverId]: storeId })) {
-      members.met(id, known);
+    for (const [id, knownStoreId] of Object.entries({ ...knownStores, [serverId]: storeId })) {
+      members.recordStoreId(id, knownStoreId);
     }
     const configuration = recoveredConfiguration(recovered, snapshot);
-    const founding = foundingOf(recovered, configuration);
-    this.#founding = founding;
-    const { servers, isNewcomer } = members.firstReach(configuration);
+    const founding = recoveredFingerprint(recovered, configuration);
+    this.#fingerprint = founding;
+    const { servers, isNewcomer } = members.initialPeers(configuration);
     const wallMs = () => clock.wallMs();
     return { clusterId, serverId, storeId, founding, servers, knownStores, isNewcomer, wallMs };
   }

@@ -4,7 +4,7 @@ import { RaftError } from './raftError.js';
 import type { Recovered } from './store/logStore.js';
 
 /** Returns an error unless the store was initialized for server `id` of `clusterId`. */
-export function wrongIdentity(
+export function validateIdentity(
   { identity }: Recovered,
   clusterId: string,
   id: ServerId,
@@ -13,12 +13,13 @@ export function wrongIdentity(
     const message = `server ${id} was never bootstrapped: call bootstrapServer or joinServer first`;
     return new RaftError('RAFT_NOT_FOUNDED', 'notDone', message);
   }
-  const wrong = (message: string) => new RaftError('RAFT_WRONG_CLUSTER', 'notDone', message);
+  const wrongClusterError = (message: string) =>
+    new RaftError('RAFT_WRONG_CLUSTER', 'notDone', message);
   if (identity.clusterId !== clusterId) {
-    return wrong(
+    return wrongClusterError(
       `the store of server ${id} belongs to cluster ${identity.clusterId}, not to ${clusterId}`,
     );
   }
   if (identity.serverId === id) return undefined;
-  return wrong(`the store belongs to server ${identity.serverId}, not to ${id}`);
+  return wrongClusterError(`the store belongs to server ${identity.serverId}, not to ${id}`);
 }

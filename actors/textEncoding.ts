@@ -3,7 +3,7 @@
 /** An encoding that has a BOM, by its `TextDecoder` label. */
 export type MarkedEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-const marks: readonly (readonly [MarkedEncoding, readonly number[]])[] = [
+const byteOrderMarks: readonly (readonly [MarkedEncoding, readonly number[]])[] = [
   ['utf-8', [0xef, 0xbb, 0xbf]],
   ['utf-16le', [0xff, 0xfe]],
   ['utf-16be', [0xfe, 0xff]],
@@ -11,7 +11,9 @@ const marks: readonly (readonly [MarkedEncoding, readonly number[]])[] = [
 
 /** Returns the encoding indicated by a leading BOM, or undefined if there is none. */
 export function markedEncoding(bytes: Uint8Array): MarkedEncoding | undefined {
-  return marks.find(([, mark]) => mark.every((byte, at) => bytes[at] === byte))?.[0];
+  return byteOrderMarks.find(([, mark]) =>
+    mark.every((byte, offset) => bytes[offset] === byte),
+  )?.[0];
 }
 
 /** Like `bomEncoding`, but also detects UTF-16 by a null among the first two bytes. */

@@ -42,7 +42,7 @@ describe('answers', () => {
   it('that wait are made when all ends', () => {
     const { slices, made, ask } = startSlices();
     for (let number = 0; number < 4; number++) ask(number, 7_000_000, 5);
-    slices.end();
+    slices.flush();
     expect(made).toEqual([0, 1, 2, 3]);
   });
 });

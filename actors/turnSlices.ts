@@ -6,54 +6,54 @@
 import type { Clock } from './time/clock.js';
 
 /** Only responses of at least this many bytes count against the time budget. */
-const longBytesMin = 64 * 1024;
+const largeBytesMin = 64 * 1024;
 /** Time budget per tick, in ms. */
 const sliceMsMax = 5;
 
 export class TurnSlices {
   readonly #clock: Pick<Clock, 'defer' | 'monotonicMs'>;
   /** When this tick's first large response was built, in monotonic ms. */
-  #sinceMs: number | undefined;
-  #isOver = false;
-  #waiting: (() => number)[] = [];
-  #next = 0;
+  #sliceStartMs: number | undefined;
+  #isBudgetSpent = false;
+  #queue: (() => number)[] = [];
+  #queueHead = 0;
 
   constructor(clock: Pick<Clock, 'defer' | 'monotonicMs'>) {
     this.#clock = clock;
   }
 
   /** Runs `task` now or in a later tick. The task returns the size of its response. */
-  run(make: () => number): void {
-    if (this.#isOver || this.#next < this.#waiting.length) this.#waiting.push(make);
-    else this.#spend(make());
+  run(task: () => number): void {
+    if (this.#isBudgetSpent || this.#queueHead < this.#queue.length) this.#queue.push(task);
+    else this.#chargeBudget(task());
   }
 
   /** Runs all queued tasks immediately. */
-  end(): void {
-    const waiting = this.#waiting.slice(this.#next);
-    this.#waiting = [];
-    this.#next = 0;
-    for (const make of waiting) make();
+  flush(): void {
+    const queued = this.#queue.slice(this.#queueHead);
+    this.#queue = [];
+    this.#queueHead = 0;
+    for (const task of queued) task();
   }
 
-  #spend(bytes: number): void {
-    if (bytes < longBytesMin) return;
+  #chargeBudget(bytes: number): void {
+    if (bytes < largeBytesMin) return;
     const nowMs = this.#clock.monotonicMs();
-    if (this.#sinceMs === undefined) {
-      this.#sinceMs = nowMs;
-      this.#clock.defer(() => this.#goOn());
-    } else if (nowMs - this.#sinceMs >= sliceMsMax) this.#isOver = true;
+    if (this.#sliceStartMs === undefined) {
+      this.#sliceStartMs = nowMs;
+      this.#clock.defer(() => this.#resume());
+    } else if (nowMs - this.#sliceStartMs >= sliceMsMax) this.#isBudgetSpent = true;
   }
 
   /** Starts a new slice, and runs queued tasks until its budget is spent. */
-  #goOn(): void {
-    this.#sinceMs = undefined;
-    this.#isOver = false;
-    while (this.#next < this.#waiting.length && !this.#isOver) {
-      this.#spend(this.#waiting[this.#next++]!());
+  #resume(): void {
+    this.#sliceStartMs = undefined;
+    this.#isBudgetSpent = false;
+    while (this.#queueHead < this.#queue.length && !this.#isBudgetSpent) {
+      this.#chargeBudget(this.#queue[this.#queueHead++]!());
     }
-    if (this.#next < this.#waiting.length) return;
-    this.#waiting = [];
-    this.#next = 0;
+    if (this.#queueHead < this.#queue.length) return;
+    this.#queue = [];
+    this.#queueHead = 0;
   }
 }

@@ -38,84 +38,100 @@ export function votersOf(c: Configuration): readonly ServerId[] {
 export function changeTo(
   c: Configuration,
   wanted: readonly ServerId[],
-  known: readonly Member[],
+  knownMembers: readonly Member[],
   founding = c.founding,
 ): Configuration {
-  const before = votersOf(c);
-  const as = (role: Member['role']) => (id: ServerId) => ({ ...memberOf(id, c, known), role });
-  const newcomers = wanted.filter((id) => !before.includes(id));
-  const voters = before.map(as('voter'));
-  if (newcomers.length > 0) {
-    return next(c, [...voters, ...newcomers.map(as('learner'))], [], { wanted, founding });
+  const oldVoterIds = votersOf(c);
+  const withRole = (role: Member['role']) => (id: ServerId) => ({
+    ...memberOf(id, c, knownMembers),
+    role,
+  });
+  const learnerIds = wanted.filter((id) => !oldVoterIds.includes(id));
+  const voters = oldVoterIds.map(withRole('voter'));
+  if (learnerIds.length > 0) {
+    return nextConfiguration(c, [...voters, ...learnerIds.map(withRole('learner'))], [], {
+      wanted,
+      founding,
+    });
   }
-  if (wanted.length === before.length) return next(c, voters, [], { wanted: [], founding });
-  return next(c, wanted.map(as('voter')), voters, { wanted, founding });
+  if (wanted.length === oldVoterIds.length)
+    return nextConfiguration(c, voters, [], { wanted: [], founding });
+  return nextConfiguration(c, wanted.map(withRole('voter')), voters, { wanted, founding });
 }
 
 /** Returns the joint configuration, which follows once the learners have caught up. */
 export function joint(c: Configuration): Configuration {
   const voters = c.members.filter(({ role }) => role === 'voter');
   const members = c.wanted.map((id) => ({ ...memberOf(id, c, []), role: 'voter' as const }));
-  return next(c, members, voters);
+  return nextConfiguration(c, members, voters);
 }
 
 /** Returns the final configuration of a change. The ids of removed servers are retired. */
 export function settled(c: Configuration): Configuration {
-  return next(c, c.members, [], { wanted: [] });
+  return nextConfiguration(c, c.members, [], { wanted: [] });
 }
 
 /**
  * Returns a single-server configuration for disaster recovery after the loss of a majority. It is
  * written offline and bypasses consensus.
  */
-export function alone(c: Configuration, id: ServerId, founding: string): Configuration {
-  return next(c, [{ ...memberOf(id, c, []), role: 'voter' }], [], { wanted: [], founding });
+export function singleServerConfiguration(
+  c: Configuration,
+  id: ServerId,
+  founding: string,
+): Configuration {
+  return nextConfiguration(c, [{ ...memberOf(id, c, []), role: 'voter' }], [], {
+    wanted: [],
+    founding,
+  });
 }
 
 /** Builds the successor of `config`, retiring every id that is in neither half. */
-function next(
+function nextConfiguration(
   c: Configuration,
   members: readonly Member[],
   outgoing: readonly Member[] = [],
   changes: Partial<ChangeRecord> = {},
 ): Configuration {
-  const left = [...members, ...outgoing].map(({ id }) => id);
-  const gone = [...c.members, ...c.outgoing].map(({ id }) => id).filter((id) => !left.includes(id));
-  const retired = [...new Set([...c.retired, ...gone])];
+  const remainingIds = [...members, ...outgoing].map(({ id }) => id);
+  const removedIds = [...c.members, ...c.outgoing]
+    .map(({ id }) => id)
+    .filter((id) => !remainingIds.includes(id));
+  const retired = [...new Set([...c.retired, ...removedIds])];
   const { wanted, founding } = c;
   const record = { wanted, founding, level: Math.max(c.level, membersLevel), ...changes, retired };
   return configuration(0, members, outgoing, record);
 }
 
-function memberOf(id: ServerId, c: Configuration, known: readonly Member[]): Member {
-  return [...known, ...c.members, ...c.outgoing].find((member) => member.id === id)!;
+function memberOf(id: ServerId, c: Configuration, knownMembers: readonly Member[]): Member {
+  return [...knownMembers, ...c.members, ...c.outgoing].find((member) => member.id === id)!;
 }
 
 type ChangeEvent =
   | { type: 'ChangeMembers'; wanted: readonly ServerId[]; known: readonly Member[] }
   | { type: 'committed'; hasCaughtUp: boolean };
 
-interface Step {
+interface ChartArgs {
   readonly context: { readonly configuration: Configuration };
   readonly event: ChangeEvent;
 }
 
-const bringsNobody = ({ context, event }: Step): boolean =>
+const bringsNobody = ({ context, event }: ChartArgs): boolean =>
   event.type === 'ChangeMembers' &&
   event.wanted.every((id) => votersOf(context.configuration).includes(id));
 
 const changeSetup = setup({
   types: {
-    context: {} as Step['context'],
+    context: {} as ChartArgs['context'],
     events: {} as ChangeEvent,
     input: {} as { members: readonly Member[] },
   },
   guards: {
     bringsNobody,
-    changesNobody: (step) =>
-      bringsNobody(step) &&
-      step.event.type === 'ChangeMembers' &&
-      step.event.wanted.length === votersOf(step.context.configuration).length,
+    changesNobody: (args) =>
+      bringsNobody(args) &&
+      args.event.type === 'ChangeMembers' &&
+      args.event.wanted.length === votersOf(args.context.configuration).length,
     hasCaughtUp: ({ event }) => event.type === 'committed' && event.hasCaughtUp,
   },
   actions: {

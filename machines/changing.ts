@@ -6,9 +6,11 @@
  * own hidden class, which costs about 0.3 µs for 24 properties. An explicit object literal always
  * has the same hidden class.
  */
-export function changing<T extends object>(copy: (of: T) => T): (of: T, patch: Partial<T>) => T {
-  return (of, patch) => {
-    const next = copy(of);
+export function createPatcher<T extends object>(
+  copy: (source: T) => T,
+): (of: T, patch: Partial<T>) => T {
+  return (source, patch) => {
+    const next = copy(source);
     for (const name in patch) next[name] = patch[name] as T[typeof name];
     return next;
   };

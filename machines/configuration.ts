@@ -41,7 +41,7 @@ export interface Configuration extends ChangeRecord {
   readonly voters: readonly (readonly ServerId[])[];
 }
 
-const unchanged: ChangeRecord = { wanted: [], retired: [], level: 1, founding: '' };
+const noChanges: ChangeRecord = { wanted: [], retired: [], level: 1, founding: '' };
 
 export function configuration(
   index: number,
@@ -51,7 +51,7 @@ export function configuration(
 ): Configuration {
   const halves = outgoing.length === 0 ? [members] : [members, outgoing];
   const voters = halves.map((half) => half.filter((m) => m.role === 'voter').map((m) => m.id));
-  return { index, members, outgoing, voters, ...unchanged, ...changes };
+  return { index, members, outgoing, voters, ...noChanges, ...changes };
 }
 
 /** The empty configuration of a server that has not been bootstrapped. */
@@ -72,14 +72,14 @@ export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
  * format of the first release.
  */
 export function encodeConfiguration(c: ConfigurationContent): Uint8Array {
-  const { members, outgoing, wanted, retired, level = unchanged.level, founding } = c;
-  const changes = level > unchanged.level ? { wanted, retired, level, founding } : {};
+  const { members, outgoing, wanted, retired, level = noChanges.level, founding } = c;
+  const changes = level > noChanges.level ? { wanted, retired, level, founding } : {};
   return new TextEncoder().encode(JSON.stringify({ members, outgoing, ...changes }));
 }
 
 /** The reverse of {@link encodeConfiguration}, for the entry at `index`. */
 export function decodeConfiguration(index: number, bytes: Uint8Array): Configuration {
   const content = JSON.parse(new TextDecoder().decode(bytes)) as ConfigurationContent;
-  const { members, outgoing, wanted, retired, level, founding } = { ...unchanged, ...content };
+  const { members, outgoing, wanted, retired, level, founding } = { ...noChanges, ...content };
   return configuration(index, members, outgoing, { wanted, retired, level, founding });
 }

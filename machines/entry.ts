@@ -48,9 +48,9 @@ export interface Entry extends Proposal {
   readonly stampMs: number;
 }
 
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 /** Creates a proposal that belongs to no session. */
-export function proposal(kind: EntryKind, bytes: Uint8Array = none): Proposal {
+export function proposal(kind: EntryKind, bytes: Uint8Array = noBytes): Proposal {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }

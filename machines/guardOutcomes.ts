@@ -27,13 +27,13 @@ export function withGuardOutcomes(
   report: (outcome: GuardOutcome) => void,
 ): typeof server {
   const guards = implementationsOf(machine).guards as Readonly<Record<string, Guard>>;
-  const reporting = Object.entries(guards).map(([guard, asks]): [string, Guard] => [
+  const reportingGuards = Object.entries(guards).map(([guard, evaluate]): [string, Guard] => [
     guard,
     (args, params) => {
-      const holds = asks(args, params);
+      const holds = evaluate(args, params);
       report({ guard, holds, context: args.context, event: args.event });
       return holds;
     },
   ]);
-  return machine.provide({ guards: Object.fromEntries(reporting) } as never) as typeof server;
+  return machine.provide({ guards: Object.fromEntries(reportingGuards) } as never) as typeof server;
 }

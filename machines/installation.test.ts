@@ -9,12 +9,12 @@ import { installSnapshot, logBase } from '../properties/support/script.js';
 import {
   chunkStored,
   chunkTaken,
+  expectedOffset,
   type Installation,
   installationMachine,
   isAtDisk,
   isStoring,
   isWanted,
-  wantedOffset,
 } from './installation.js';
 
 type InstallationEvent = EventFrom<typeof installationMachine>;
@@ -161,17 +161,17 @@ describe('installation', () => {
 
   it('wants the first piece of what it has nothing of, else the next', () => {
     const taken = chunkTaken(chunk(2, 9, 0, false));
-    expect(wantedOffset(undefined, chunk(2, 9, 3, false))).toBe(0);
-    expect(wantedOffset(chunkStored(taken), chunk(2, 9, 3, false))).toBe(10);
-    expect(wantedOffset(taken, chunk(2, 12, 3, false))).toBe(0);
-    expect(wantedOffset(taken, chunk(3, 9, 3, false))).toBe(0);
+    expect(expectedOffset(undefined, chunk(2, 9, 3, false))).toBe(0);
+    expect(expectedOffset(chunkStored(taken), chunk(2, 9, 3, false))).toBe(10);
+    expect(expectedOffset(taken, chunk(2, 12, 3, false))).toBe(0);
+    expect(expectedOffset(taken, chunk(3, 9, 3, false))).toBe(0);
   });
 
   it('wants nothing until the disk has said whether it has what was taken last', () => {
     for (const isLast of [false, true]) {
       const taken = chunkTaken(chunk(2, 9, 0, isLast));
-      expect(wantedOffset(taken, chunk(2, 9, 0, isLast))).toBeUndefined();
-      expect(wantedOffset(taken, chunk(2, 9, 1, isLast))).toBeUndefined();
+      expect(expectedOffset(taken, chunk(2, 9, 0, isLast))).toBeUndefined();
+      expect(expectedOffset(taken, chunk(2, 9, 1, isLast))).toBeUndefined();
     }
   });
 

@@ -34,8 +34,8 @@ type Chunk = Pick<InstallSnapshotRequest, 'from' | 'term' | 'base' | 'offset' | 
 
 /** Whether to accept a chunk: it is the next one, or the first of a newer snapshot. */
 export function isWanted(installation: Installation | undefined, chunk: Chunk): boolean {
-  if (installation === undefined || isNewer(installation, chunk)) return chunk.offset === 0;
-  if (!isSame(installation, chunk)) return false;
+  if (installation === undefined || isNewerSnapshot(installation, chunk)) return chunk.offset === 0;
+  if (!isSameSnapshot(installation, chunk)) return false;
   return installation.state === 'waiting' && chunk.offset === installation.offset;
 }
 
@@ -43,11 +43,11 @@ export function isWanted(installation: Installation | undefined, chunk: Chunk): 
  * Returns the offset at which the sender should continue: 0 for an unknown snapshot, and undefined
  * while a write is in progress.
  */
-export function wantedOffset(
+export function expectedOffset(
   installation: Installation | undefined,
   chunk: Chunk,
 ): number | undefined {
-  if (installation === undefined || !isSame(installation, chunk)) return 0;
+  if (installation === undefined || !isSameSnapshot(installation, chunk)) return 0;
   return installation.state === 'waiting' ? installation.offset : undefined;
 }
 
@@ -84,13 +84,13 @@ export function chunkStored(installation: Installation): Installation {
   return { ...installation, state: 'waiting' };
 }
 
-function isNewer(installation: Installation, { term, base }: Chunk): boolean {
+function isNewerSnapshot(installation: Installation, { term, base }: Chunk): boolean {
   return (
     term > installation.term || (term === installation.term && base.index > installation.base.index)
   );
 }
 
-function isSame(installation: Installation, { term, base }: Chunk): boolean {
+function isSameSnapshot(installation: Installation, { term, base }: Chunk): boolean {
   return term === installation.term && base.index === installation.base.index;
 }
 

@@ -17,6 +17,6 @@ export class InvariantBroken extends Error {
 }
 
 /** Throws {@link InvariantBroken} unless `condition` is true. */
-export function invariant(held: boolean, law: string, detail = ''): asserts held {
-  if (!held) throw new InvariantBroken(law, detail);
+export function invariant(condition: boolean, law: string, detail = ''): asserts condition {
+  if (!condition) throw new InvariantBroken(law, detail);
 }

@@ -2,7 +2,7 @@
 import { dropStale, raft, updateTerm } from './raft.js';
 
 /** Check quorum: without responses from a quorum, another leader may exist (thesis §6.2). */
-const loseOffice = {
+const checkQuorum = {
   guard: 'hasLostQuorum',
   target: '#raft.follower',
   actions: 'stepDown',
@@ -19,7 +19,7 @@ export const leader = raft.createStateConfig({
         TransferLeadership: { guard: 'mayTransfer', target: 'transferring' },
         ChangeMembers: { guard: 'mayChange', actions: 'changeMembers' }, // (§6)
         'timer.heartbeat': [
-          loseOffice,
+          checkQuorum,
           {
             guard: 'shouldHandOver', //                       disk unhealthy, or server removed
             target: 'transferring',
@@ -35,7 +35,7 @@ export const leader = raft.createStateConfig({
       on: {
         ClientRequest: { actions: 'ignore' }, //              so that the target can catch up
         'timer.heartbeat': [
-          loseOffice,
+          checkQuorum,
           { guard: 'isTransferOverdue', target: 'serving', actions: 'sendHeartbeats' },
         ],
       },
@@ -47,7 +47,7 @@ export const leader = raft.createStateConfig({
       { guard: 'holdsLease', actions: 'confirmByLease' }, //  (thesis §6.4.1)
       { actions: 'startReadRound' }, //                       (§8, thesis §6.4)
     ],
-    'timer.heartbeat': [loseOffice, { actions: 'sendHeartbeats' }],
+    'timer.heartbeat': [checkQuorum, { actions: 'sendHeartbeats' }],
     heartbeatOverdue: { actions: 'showLife' }, //             responses are still unread
     persisted: { guard: 'isOfThisTerm', actions: 'recordOwnMatch' },
     AppendEntriesResponse: [

@@ -1,5 +1,5 @@
 /** The leader's volatile state for one term, including the progress of each follower. */
-import { changing } from './changing.js';
+import { createPatcher } from './changing.js';
 import type { ServerId } from './entry.js';
 import type { Progress } from './progress.js';
 
@@ -46,7 +46,7 @@ export interface Transfer {
   readonly isTold: boolean;
 }
 
-export const changedLeadership = changing<Leadership>((leadership) => ({
+export const patchLeadership = createPatcher<Leadership>((leadership) => ({
   noOpIndex: leadership.noOpIndex,
   noOpWrite: leadership.noOpWrite,
   durableIndex: leadership.durableIndex,
@@ -63,11 +63,11 @@ export const changedLeadership = changing<Leadership>((leadership) => ({
 /** Returns a copy of the progress map with one follower's entry replaced. */
 export function progressWith(
   progress: Leadership['progress'],
-  of: ServerId,
-  news: Progress,
+  followerId: ServerId,
+  updated: Progress,
 ): Leadership['progress'] {
   const next: Record<ServerId, Progress> = {};
   for (const id in progress) next[id] = progress[id]!;
-  next[of] = news;
+  next[followerId] = updated;
   return next;
 }

@@ -29,20 +29,20 @@ export class Log {
   readonly lastTerm: number;
   readonly #chunks: Entry[][];
   /** Index of the first entry of the first chunk: at or before `firstIndex`. */
-  readonly #origin: number;
+  readonly #firstChunkIndex: number;
 
   private constructor(
     base: LogBase,
     lastIndex: number,
     lastTerm: number,
     chunks: Entry[][],
-    origin: number,
+    firstChunkIndex: number,
   ) {
     this.base = base;
     this.lastIndex = lastIndex;
     this.lastTerm = lastTerm;
     this.#chunks = chunks;
-    this.#origin = origin;
+    this.#firstChunkIndex = firstChunkIndex;
   }
 
   /** Returns an empty log that starts after `base`. */
@@ -61,7 +61,7 @@ export class Log {
   /** Returns the entry at `index`, or undefined if it is out of range. */
   entryAt(index: number): Entry | undefined {
     if (index <= this.base.index || index > this.lastIndex) return undefined;
-    const position = index - this.#origin;
+    const position = index - this.#firstChunkIndex;
     return this.#chunks[Math.floor(position / chunkLength)]![position % chunkLength];
   }
 
@@ -84,11 +84,11 @@ export class Log {
     const entries: Entry[] = [];
     const first = Math.max(from, this.firstIndex);
     const end = Math.min(this.lastIndex, first + count - 1);
-    let left = bytes;
+    let bytesLeft = bytes;
     for (let index = first; index <= end; index++) {
       const entry = this.entryAt(index)!;
-      left -= entry.bytes.length;
-      if (left < 0 && entries.length > 0) break;
+      bytesLeft -= entry.bytes.length;
+      if (bytesLeft < 0 && entries.length > 0) break;
       entries.push(entry);
     }
     return entries;
@@ -108,21 +108,27 @@ export class Log {
     if (entries.length === 0) return this;
     invariant(entries[0]!.index === this.lastIndex + 1, 'Log Matching', 'an append leaves a gap');
     const chunks = this.#writableChunks();
-    let used = this.lastIndex + 1 - this.#origin;
+    let used = this.lastIndex + 1 - this.#firstChunkIndex;
     for (const entry of entries) {
       if (used % chunkLength === 0) chunks.push([]);
       chunks[chunks.length - 1]!.push(entry);
       used++;
     }
     const last = entries[entries.length - 1]!;
-    return new Log(this.base, last.index, last.term, chunks, this.#origin);
+    return new Log(this.base, last.index, last.term, chunks, this.#firstChunkIndex);
   }
 
   /** Returns a log without the entries from `index` on (Figure 2, AppendEntries 3). */
   truncate(index: number): Log {
     if (index > this.lastIndex) return this;
     invariant(index > this.base.index, 'Log Matching', 'a truncation reaches into the snapshot');
-    return new Log(this.base, index - 1, this.termAt(index - 1)!, this.#chunks, this.#origin);
+    return new Log(
+      this.base,
+      index - 1,
+      this.termAt(index - 1)!,
+      this.#chunks,
+      this.#firstChunkIndex,
+    );
   }
 
   /** Returns a log without the entries up to `index`, which becomes the new base (§7). */
@@ -131,10 +137,16 @@ export class Log {
     const last = this.entryAt(index);
     invariant(last !== undefined, 'Log Matching', 'a compaction reaches beyond the log');
     const { term, stampMs } = last;
-    const dropped = Math.floor((index + 1 - this.#origin) / chunkLength);
-    const chunks = this.#chunks.slice(dropped);
-    const origin = this.#origin + dropped * chunkLength;
-    return new Log({ index, term, stampMs }, this.lastIndex, this.lastTerm, chunks, origin);
+    const droppedChunks = Math.floor((index + 1 - this.#firstChunkIndex) / chunkLength);
+    const chunks = this.#chunks.slice(droppedChunks);
+    const firstChunkIndex = this.#firstChunkIndex + droppedChunks * chunkLength;
+    return new Log(
+      { index, term, stampMs },
+      this.lastIndex,
+      this.lastTerm,
+      chunks,
+      firstChunkIndex,
+    );
   }
 
   /**
@@ -167,7 +179,7 @@ export class Log {
    * otherwise a copy of the list with the last chunk cut to this log's end.
    */
   #writableChunks(): Entry[][] {
-    const length = this.lastIndex + 1 - this.#origin;
+    const length = this.lastIndex + 1 - this.#firstChunkIndex;
     const count = Math.ceil(length / chunkLength);
     const used = length - (count - 1) * chunkLength;
     const chunks = this.#chunks;

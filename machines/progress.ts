@@ -10,18 +10,18 @@
  * `progressMachine` presents the same functions as a statechart.
  */
 import { assign, setup } from 'xstate';
-import { changing } from './changing.js';
+import { createPatcher } from './changing.js';
 import type { LogBase } from './log.js';
 import type { Settings } from './settings.js';
 
 /** An unacknowledged AppendEntries request. */
-interface InFlight {
+interface InFlightRequest {
   readonly lastIndex: number;
   readonly bytes: number;
 }
 
 /** A snapshot being sent. */
-interface Installing {
+interface SnapshotTransfer {
   /** The last entry that the snapshot covers. */
   readonly base: LogBase;
   /** Offset of the chunk in flight. */
@@ -39,12 +39,12 @@ export interface Progress {
   /** While probing: whether the probe is in flight. */
   readonly isProbed: boolean;
   /** While replicating: the unacknowledged requests, oldest first. */
-  readonly inFlight: readonly InFlight[];
+  readonly inFlight: readonly InFlightRequest[];
   readonly bytesInFlight: number;
   /** When `matchIndex` last advanced or an empty window was first used; ms, monotonic clock. */
   readonly movedMs: number;
   /** While snapshotting: the snapshot being sent. */
-  readonly installing: Installing | undefined;
+  readonly installing: SnapshotTransfer | undefined;
   /** The latest heartbeat round that the follower acknowledged in this term (thesis §6.4). */
   readonly round: number;
   /** When the follower last responded, in ms on the leader's monotonic clock. */
@@ -53,9 +53,9 @@ export interface Progress {
   readonly answeredSentMs: number;
 }
 
-const nothing: readonly InFlight[] = [];
+const noneInFlight: readonly InFlightRequest[] = [];
 
-export const changedProgress = changing<Progress>((progress) => ({
+export const patchProgress = createPatcher<Progress>((progress) => ({
   state: progress.state,
   matchIndex: progress.matchIndex,
   nextIndex: progress.nextIndex,
@@ -80,7 +80,7 @@ export function unknownProgress(nextIndex: number, nowMs: number): Progress {
     matchIndex: 0,
     nextIndex,
     isProbed: false,
-    inFlight: nothing,
+    inFlight: noneInFlight,
     bytesInFlight: 0,
     movedMs: nowMs,
     installing: undefined,
@@ -108,7 +108,7 @@ export function sent(
   nowMs: number,
 ): Progress {
   if (progress.state === 'probing') return { ...progress, isProbed: true };
-  return changedProgress(progress, {
+  return patchProgress(progress, {
     nextIndex: lastIndex + 1,
     inFlight: [...progress.inFlight, { lastIndex, bytes }],
     bytesInFlight: progress.bytesInFlight + bytes,
@@ -130,8 +130,10 @@ export function accepted(progress: Progress, matchIndex: number, nowMs: number):
       : { ...progress, matchIndex: match, movedMs: nowMs };
   }
   const isReplicating = state === 'replicating';
-  const inFlight = isReplicating ? progress.inFlight.filter((m) => m.lastIndex > match) : nothing;
-  return changedProgress(progress, {
+  const inFlight = isReplicating
+    ? progress.inFlight.filter((m) => m.lastIndex > match)
+    : noneInFlight;
+  return patchProgress(progress, {
     state: 'replicating',
     matchIndex: match,
     nextIndex: Math.max(isReplicating ? progress.nextIndex : 0, match + 1),
@@ -158,7 +160,7 @@ export function refused(progress: Progress, nextIndex: number): Progress {
     state: 'probing',
     nextIndex: Math.max(nextIndex, progress.matchIndex + 1),
     isProbed: false,
-    inFlight: nothing,
+    inFlight: noneInFlight,
     bytesInFlight: 0,
   };
 }
@@ -170,7 +172,7 @@ export function compacted(progress: Progress, base: LogBase, nowMs: number): Pro
     state: 'snapshotting',
     nextIndex: base.index + 1,
     isProbed: false,
-    inFlight: nothing,
+    inFlight: noneInFlight,
     bytesInFlight: 0,
     installing: { base, offset: 0, sentMs: nowMs },
   };
@@ -184,9 +186,9 @@ export function compacted(progress: Progress, base: LogBase, nowMs: number): Pro
 export function heartbeatIndex(progress: Progress, nowMs: number, settings: Settings): number {
   const { state, matchIndex, nextIndex, bytesInFlight, movedMs } = progress;
   if (state === 'snapshotting') return 0;
-  const isMuch = bytesInFlight > settings.bytesPerMessageMax;
-  const movesOn = nowMs - movedMs < settings.electionTimeoutMinMs;
-  return isMuch && movesOn ? matchIndex : nextIndex - 1;
+  const hasLargeBacklog = bytesInFlight > settings.bytesPerMessageMax;
+  const isProgressing = nowMs - movedMs < settings.electionTimeoutMinMs;
+  return hasLargeBacklog && isProgressing ? matchIndex : nextIndex - 1;
 }
 
 /** Records that the snapshot chunk at `offset` was sent. */
@@ -202,16 +204,20 @@ type ProgressEvent =
   | { type: 'compacted'; base: LogBase; nowMs: number }
   | { type: 'chunkSent'; offset: number; nowMs: number };
 
-type Of<T extends ProgressEvent['type']> = Extract<ProgressEvent, { type: T }>;
+type ProgressEventOf<T extends ProgressEvent['type']> = Extract<ProgressEvent, { type: T }>;
 
-interface Step {
+interface ChartArgs {
   readonly context: { readonly progress: Progress };
   readonly event: ProgressEvent;
 }
 
 /** Adapts one of the functions above to an `assign` action for events of type `T`. */
-function step<T extends ProgressEvent['type']>(next: (p: Progress, event: Of<T>) => Progress) {
-  return ({ context, event }: Step) => ({ progress: next(context.progress, event as Of<T>) });
+function updateOn<T extends ProgressEvent['type']>(
+  update: (p: Progress, event: ProgressEventOf<T>) => Progress,
+) {
+  return ({ context, event }: ChartArgs) => ({
+    progress: update(context.progress, event as ProgressEventOf<T>),
+  });
 }
 
 const progressSetup = setup({
@@ -227,11 +233,15 @@ const progressSetup = setup({
       event.type === 'accepted' && event.matchIndex >= context.progress.installing!.base.index,
   },
   actions: {
-    sent: assign(step<'sent'>((p, event) => sent(p, event.lastIndex, event.bytes, event.nowMs))),
-    accepted: assign(step<'accepted'>((p, event) => accepted(p, event.matchIndex, event.nowMs))),
-    refused: assign(step<'refused'>((p, event) => refused(p, event.nextIndex))),
-    compacted: assign(step<'compacted'>((p, event) => compacted(p, event.base, event.nowMs))),
-    chunkSent: assign(step<'chunkSent'>((p, event) => chunkSent(p, event.offset, event.nowMs))),
+    sent: assign(
+      updateOn<'sent'>((p, event) => sent(p, event.lastIndex, event.bytes, event.nowMs)),
+    ),
+    accepted: assign(
+      updateOn<'accepted'>((p, event) => accepted(p, event.matchIndex, event.nowMs)),
+    ),
+    refused: assign(updateOn<'refused'>((p, event) => refused(p, event.nextIndex))),
+    compacted: assign(updateOn<'compacted'>((p, event) => compacted(p, event.base, event.nowMs))),
+    chunkSent: assign(updateOn<'chunkSent'>((p, event) => chunkSent(p, event.offset, event.nowMs))),
   },
 });
 

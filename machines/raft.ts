@@ -23,8 +23,10 @@ interface GuardArguments {
 }
 
 /** Narrows a guard's event to the type of the transitions that use the guard. */
-function about<T extends ServerEvent['type']>(holds: (c: ServerContext, e: EventOf<T>) => boolean) {
-  return ({ context, event }: GuardArguments) => holds(context, event as EventOf<T>);
+function guardFor<T extends ServerEvent['type']>(
+  predicate: (c: ServerContext, e: EventOf<T>) => boolean,
+) {
+  return ({ context, event }: GuardArguments) => predicate(context, event as EventOf<T>);
 }
 
 export const raft = setup({
@@ -35,63 +37,63 @@ export const raft = setup({
   },
   guards: {
     // terms (§5.1)
-    isNewerTerm: about<Message['type']>((context, event) => event.term > context.currentTerm),
-    isStale: about<Message['type']>((context, event) => event.term < context.currentTerm),
+    isNewerTerm: guardFor<Message['type']>((context, event) => event.term > context.currentTerm),
+    isStale: guardFor<Message['type']>((context, event) => event.term < context.currentTerm),
 
     // AppendEntries (Figure 2)
-    logOk: about<'AppendEntriesRequest'>(following.logOk),
-    isOfLeader: about<'pieceArrived' | 'connectionEnded'>(
+    logOk: guardFor<'AppendEntriesRequest'>(following.logOk),
+    isOfLeader: guardFor<'pieceArrived' | 'connectionEnded'>(
       (context, event) => event.from === context.leaderId,
     ),
-    hasNoRoom: about<'AppendEntriesRequest'>(
+    hasNoRoom: guardFor<'AppendEntriesRequest'>(
       (context, event) => context.disk === 'full' && event.entries.length > 0,
     ),
-    isRefusal: about<'AppendEntriesResponse'>((_, event) => !event.success),
+    isRefusal: guardFor<'AppendEntriesResponse'>((_, event) => !event.success),
 
     // votes (§5.2, §5.4.1)
     mayCampaign: ({ context }) => election.mayCampaign(context),
-    hearsFromLeader: about<'PreVoteRequest'>(election.hearsFromLeader),
-    hearsFromQuorum: about<'PreVoteRequest'>(election.hearsFromQuorum),
-    isDisturbing: about<'RequestVoteRequest'>(
+    hearsFromLeader: guardFor<'PreVoteRequest'>(election.hearsFromLeader),
+    hearsFromQuorum: guardFor<'PreVoteRequest'>(election.hearsFromQuorum),
+    isDisturbing: guardFor<'RequestVoteRequest'>(
       (context, event) => !event.isTransfer && election.hearsFromLeader(context, event),
     ),
-    isDisturbingQuorum: about<'RequestVoteRequest'>(
+    isDisturbingQuorum: guardFor<'RequestVoteRequest'>(
       (context, event) => !event.isTransfer && election.hearsFromQuorum(context, event),
     ),
-    mayGrantVote: about<'RequestVoteRequest'>(
+    mayGrantVote: guardFor<'RequestVoteRequest'>(
       (context, event) =>
         election.isVoteFree(context, event) && election.isUpToDate(context, event),
     ),
-    mayGrantPreVote: about<'PreVoteRequest'>(
+    mayGrantPreVote: guardFor<'PreVoteRequest'>(
       (context, event) => event.term > context.currentTerm && election.isUpToDate(context, event),
     ),
-    isGranted: about<'RequestVoteResponse'>((_, event) => event.voteGranted),
-    isForThisPreVote: about<'PreVoteResponse'>(
+    isGranted: guardFor<'RequestVoteResponse'>((_, event) => event.voteGranted),
+    isForThisPreVote: guardFor<'PreVoteResponse'>(
       (context, event) => event.voteGranted && event.forTerm === context.currentTerm + 1,
     ),
     hasMajority: ({ context }) => election.hasMajority(context),
     cannotWin: ({ context }) => election.cannotWin(context),
 
     // snapshots (§7, Figure 13)
-    isCovered: about<'InstallSnapshotRequest'>(snapshots.isCovered),
-    isWantedChunk: about<'InstallSnapshotRequest'>(snapshots.isWantedChunk),
-    isStoringChunk: about<'chunkStored'>(snapshots.isStoringChunk),
-    isInstalled: about<'InstallSnapshotResponse'>((_, event) => event.isInstalled),
+    isCovered: guardFor<'InstallSnapshotRequest'>(snapshots.isCovered),
+    isWantedChunk: guardFor<'InstallSnapshotRequest'>(snapshots.isWantedChunk),
+    isStoringChunk: guardFor<'chunkStored'>(snapshots.isStoringChunk),
+    isInstalled: guardFor<'InstallSnapshotResponse'>((_, event) => event.isInstalled),
 
     // leadership (§8, thesis §3.10, §6.2, §6.4)
-    hasLostQuorum: about<'timer.heartbeat'>(election.hasLostQuorum),
-    holdsLease: about<'ReadRequest'>(reading.holdsLease),
-    mayTransfer: about<'TransferLeadership'>(transfer.mayTransfer),
-    shouldHandOver: about<'timer.heartbeat'>(transfer.shouldHandOver),
-    isTransferOverdue: about<'timer.heartbeat'>(transfer.isTransferOverdue),
+    hasLostQuorum: guardFor<'timer.heartbeat'>(election.hasLostQuorum),
+    holdsLease: guardFor<'ReadRequest'>(reading.holdsLease),
+    mayTransfer: guardFor<'TransferLeadership'>(transfer.mayTransfer),
+    shouldHandOver: guardFor<'timer.heartbeat'>(transfer.shouldHandOver),
+    isTransferOverdue: guardFor<'timer.heartbeat'>(transfer.isTransferOverdue),
 
     // members (§6)
-    mayChange: about<'ChangeMembers'>(changing.mayChange),
-    isChangeDue: about<'timer.heartbeat'>(changing.isChangeDue),
+    mayChange: guardFor<'ChangeMembers'>(changing.mayChange),
+    isChangeDue: guardFor<'timer.heartbeat'>(changing.isChangeDue),
 
     // durability
-    isOwnVote: about<'persisted'>((context, event) => event.number >= context.voteNumber),
-    isOfThisTerm: about<'persisted'>(
+    isOwnVote: guardFor<'persisted'>((context, event) => event.number >= context.voteNumber),
+    isOfThisTerm: guardFor<'persisted'>(
       (context, event) => event.number >= context.leadership!.noOpWrite,
     ),
     hasCommittedNoOp: ({ context }) => context.commitIndex >= context.leadership!.noOpIndex,

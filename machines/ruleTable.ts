@@ -7,18 +7,18 @@ import type { ServerContext, ServerEvent } from './context.js';
 import type { RuleAction } from './rule.js';
 import { implementationsOf, type Line, linesByEvent, type Made } from './xstateInternals.js';
 
-export interface RuleLine {
-  readonly line: Line;
-  readonly guard: ((about: { context: ServerContext; event: ServerEvent }) => boolean) | undefined;
+export interface ResolvedTransition {
+  readonly transition: Line;
+  readonly guard: ((args: { context: ServerContext; event: ServerEvent }) => boolean) | undefined;
   /** Undefined unless the transition is targetless with a single rule. XState runs the others. */
   readonly rule: RuleAction['rule'] | undefined;
 }
 
-export type RuleTable = ReadonlyMap<string, readonly RuleLine[]>;
+export type RuleTable = ReadonlyMap<string, readonly ResolvedTransition[]>;
 
 /** An optional hook on a machine, called for each transition that bypasses XState. */
 export interface LineListener {
-  readonly lineTaken?: (line: Line) => void;
+  readonly lineTaken?: (transition: Line) => void;
 }
 
 const tables = new WeakMap<AnyStateNode, RuleTable | undefined>();
@@ -28,40 +28,43 @@ const tables = new WeakMap<AnyStateNode, RuleTable | undefined>();
  * if any of them is eventless or uses a wildcard.
  */
 export function ruleTable(state: AnyStateNode): RuleTable | undefined {
-  if (!tables.has(state)) tables.set(state, tableOf(state));
+  if (!tables.has(state)) tables.set(state, buildTable(state));
   return tables.get(state);
 }
 
-function tableOf(innermost: AnyStateNode): RuleTable | undefined {
-  const table = new Map<string, readonly RuleLine[]>();
+function buildTable(innermost: AnyStateNode): RuleTable | undefined {
+  const table = new Map<string, readonly ResolvedTransition[]>();
   for (let state: AnyStateNode | undefined = innermost; state; state = state.parent) {
     if (state.always !== undefined && state.always.length > 0) return undefined;
-    for (const [type, lines] of linesByEvent(state)) {
+    for (const [type, transitions] of linesByEvent(state)) {
       if (type.includes('*')) return undefined;
-      const own = lines.map((line) => ruleLine(innermost, line));
-      table.set(type, [...(table.get(type) ?? []), ...own]);
+      const resolved = transitions.map((transition) => resolveTransition(innermost, transition));
+      table.set(type, [...(table.get(type) ?? []), ...resolved]);
     }
   }
   return table;
 }
 
-function ruleLine({ machine }: AnyStateNode, line: Line): RuleLine {
+function resolveTransition({ machine }: AnyStateNode, transition: Line): ResolvedTransition {
   const { guards, actions } = implementationsOf(machine);
-  const guard = typeof line.guard === 'string' ? guards[line.guard] : undefined;
-  if (line.guard !== undefined && !isPlain(guard))
-    return { line, guard: undefined, rule: undefined };
-  const [name, ...more] = line.actions;
-  const stays = line.target === undefined && !line.reenter;
-  const action = stays && typeof name === 'string' && more.length === 0 ? actions[name] : undefined;
+  const guard = typeof transition.guard === 'string' ? guards[transition.guard] : undefined;
+  if (transition.guard !== undefined && !isPlainGuard(guard))
+    return { transition, guard: undefined, rule: undefined };
+  const [name, ...otherActions] = transition.actions;
+  const isTargetless = transition.target === undefined && !transition.reenter;
+  const action =
+    isTargetless && typeof name === 'string' && otherActions.length === 0
+      ? actions[name]
+      : undefined;
   return {
-    line,
-    guard: guard as RuleLine['guard'],
+    transition,
+    guard: guard as ResolvedTransition['guard'],
     rule: (action as RuleAction | undefined)?.rule,
   };
 }
 
 /** Whether a guard can be called directly. XState must evaluate `and`, `or`, `not`, `stateIn`. */
-function isPlain(guard: unknown): boolean {
+function isPlainGuard(guard: unknown): boolean {
   if (typeof guard !== 'function') return false;
   const { guards, stateValue } = guard as Made;
   return guards === undefined && stateValue === undefined;

@@ -42,7 +42,7 @@ const roles = { follower, preCandidate, candidate, leader };
 export type Role = keyof typeof roles;
 
 /** Local storage and latency events, which every role handles (§7). */
-const ownDisk = {
+const localEvents = {
   persisted: { actions: 'noteSaved' },
   snapshotTaken: { actions: 'compactLog' },
   chunkStored: { guard: 'isStoringChunk', actions: 'acknowledgeChunk' },
@@ -61,7 +61,7 @@ export const server = raft.createMachine({
   initial: 'follower',
   context: initialContext,
   states: roles,
-  on: ownDisk,
+  on: localEvents,
 });
 
 export type ServerSnapshot = SnapshotFrom<typeof server>;
@@ -77,12 +77,14 @@ export function roleOf(snapshot: ServerSnapshot): Role {
  * and model-based tests.
  */
 export function roleMachine(role: Role): AnyStateMachine {
-  const ends = Object.fromEntries(Object.keys(roles).map((name) => [name, { type: 'final' }]));
+  const finalStates = Object.fromEntries(
+    Object.keys(roles).map((name) => [name, { type: 'final' }]),
+  );
   return raft.createMachine({
     id: 'raft',
     initial: role,
     context: initialContext,
-    on: ownDisk,
-    states: { ...ends, [role]: roles[role] } as unknown as typeof roles,
+    on: localEvents,
+    states: { ...finalStates, [role]: roles[role] } as unknown as typeof roles,
   });
 }

@@ -77,13 +77,13 @@ export const defaultSettings: Settings = {
 export function settingsFlaw(settings: Settings): string | undefined {
   for (const [name, value] of Object.entries(settings)) {
     if (typeof value !== 'number') continue;
-    const isBound = name === 'trailingEntriesMax' || name === 'trailingBytesMax';
-    const least = isBound || name === 'clockDriftPercentMax' ? 0 : 1;
-    if (!(value >= least)) return `${name}: ${value} must be a number of at least ${least}`;
+    const isTrailingLimit = name === 'trailingEntriesMax' || name === 'trailingBytesMax';
+    const minimum = isTrailingLimit || name === 'clockDriftPercentMax' ? 0 : 1;
+    if (!(value >= minimum)) return `${name}: ${value} must be a number of at least ${minimum}`;
   }
-  const tooLarge = ordered.find(([small, large]) => settings[small] > settings[large]);
-  if (tooLarge !== undefined) {
-    const [small, large] = tooLarge;
+  const invertedPair = orderedPairs.find(([small, large]) => settings[small] > settings[large]);
+  if (invertedPair !== undefined) {
+    const [small, large] = invertedPair;
     return `${small}: ${settings[small]} is more than ${large}, ${settings[large]}`;
   }
   if (2 * settings.heartbeatMs > settings.electionTimeoutMinMs) {
@@ -99,7 +99,7 @@ export function settingsFlaw(settings: Settings): string | undefined {
 }
 
 /** Pairs of settings in which the first must not exceed the second. */
-const ordered = [
+const orderedPairs = [
   ['electionTimeoutMinMs', 'electionTimeoutMaxMs'],
   ['retryMinMs', 'retryMaxMs'],
   ['commitNoticeMs', 'heartbeatMs'],

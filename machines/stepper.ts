@@ -7,7 +7,7 @@
  */
 import type { ServerEvent, ServerInput } from './context.js';
 import type { Effect } from './effects.js';
-import { changedContext } from './rules/changedContext.js';
+import { patchContext } from './rules/changedContext.js';
 import { type LineListener, type RuleTable, ruleTable } from './ruleTable.js';
 import { type ServerSnapshot, server } from './server.js';
 import { inertScope, innermostNode, withContext } from './xstateInternals.js';
@@ -41,29 +41,29 @@ export function createStepper(
   });
   let snapshot = machine.getInitialSnapshot(scope, input) as ServerSnapshot;
   if (snapshot.status === 'error') throw snapshot.error;
-  const first = effects;
+  const initialEffects = effects;
   const { lineTaken } = machine as LineListener;
-  let table = tableOf(snapshot);
+  let table = activeRuleTable(snapshot);
   const stepper: Stepper = {
     get snapshot() {
       return snapshot;
     },
     step(event) {
       effects = [];
-      const within = table && stepWithin(table, snapshot, event, effects, lineTaken);
-      if (within !== undefined) snapshot = within;
+      const fastResult = table && tryFastStep(table, snapshot, event, effects, lineTaken);
+      if (fastResult !== undefined) snapshot = fastResult;
       else stepper.resume(machine.transition(snapshot, event, scope) as ServerSnapshot);
       return effects;
     },
     resume(from) {
       snapshot = from;
-      table = tableOf(from);
+      table = activeRuleTable(from);
     },
   };
-  return { stepper, effects: first };
+  return { stepper, effects: initialEffects };
 }
 
-function tableOf(snapshot: ServerSnapshot): RuleTable | undefined {
+function activeRuleTable(snapshot: ServerSnapshot): RuleTable | undefined {
   const state = innermostNode(snapshot);
   return state && ruleTable(state);
 }
@@ -73,7 +73,7 @@ function tableOf(snapshot: ServerSnapshot): RuleTable | undefined {
  * computation of exited and entered states. Returns undefined, without side effects, if the
  * transition needs XState.
  */
-function stepWithin(
+function tryFastStep(
   table: RuleTable,
   snapshot: ServerSnapshot,
   event: ServerEvent,
@@ -81,14 +81,14 @@ function stepWithin(
   lineTaken: LineListener['lineTaken'],
 ): ServerSnapshot | undefined {
   const { context } = snapshot;
-  const about = { context, event };
-  for (const { line, guard, rule } of table.get(event.type) ?? []) {
-    if (guard !== undefined && !guard(about)) continue;
+  const guardArgs = { context, event };
+  for (const { transition: line, guard, rule } of table.get(event.type) ?? []) {
+    if (guard !== undefined && !guard(guardArgs)) continue;
     if (rule === undefined) return undefined;
     lineTaken?.(line);
     const outcome = rule(context, event);
     for (const effect of outcome.effects) effects.push(effect);
-    return withContext(snapshot, changedContext(context, outcome.patch));
+    return withContext(snapshot, patchContext(context, outcome.patch));
   }
   return snapshot;
 }

@@ -46,10 +46,10 @@ export function inertScope(
 /** Reports the transitions of every microstep in a scope, including eventless ones. */
 export function onLinesTaken(
   { system }: Pick<AnyActorScope, 'system'>,
-  take: (lines: readonly AnyTransitionDefinition[]) => void,
+  listener: (transitions: readonly AnyTransitionDefinition[]) => void,
 ): void {
-  system.inspect((told) => {
-    if (told.type === '@xstate.microstep') take(told._transitions);
+  system.inspect((inspectionEvent) => {
+    if (inspectionEvent.type === '@xstate.microstep') listener(inspectionEvent._transitions);
   });
 }
 
@@ -82,23 +82,23 @@ export function withContext<S extends { readonly context: unknown }>(
   snapshot: S,
   context: S['context'],
 ): S {
-  const of = snapshot as Readonly<Record<keyof AnyMachineSnapshot, unknown>> & S;
+  const source = snapshot as Readonly<Record<keyof AnyMachineSnapshot, unknown>> & S;
   return {
-    status: of.status,
-    output: of.output,
-    error: of.error,
-    machine: of.machine,
+    status: source.status,
+    output: source.output,
+    error: source.error,
+    machine: source.machine,
     context,
-    _nodes: of._nodes,
-    value: of.value,
-    tags: of.tags,
-    children: of.children,
-    historyValue: of.historyValue,
-    matches: of.matches,
-    hasTag: of.hasTag,
-    can: of.can,
-    getMeta: of.getMeta,
-    toJSON: of.toJSON,
+    _nodes: source._nodes,
+    value: source.value,
+    tags: source.tags,
+    children: source.children,
+    historyValue: source.historyValue,
+    matches: source.matches,
+    hasTag: source.hasTag,
+    can: source.can,
+    getMeta: source.getMeta,
+    toJSON: source.toJSON,
   } as unknown as S;
 }
 
@@ -128,14 +128,14 @@ export function linesByEvent({ transitions }: AnyStateNode): ReadonlyMap<string,
   return transitions as ReadonlyMap<string, readonly Line[]>;
 }
 
-type Named = Readonly<Record<string, unknown>>;
+type ByName = Readonly<Record<string, unknown>>;
 
 /** Returns a machine's named implementations. */
 export function implementationsOf(machine: AnyStateMachine): {
-  readonly actions: Named;
-  readonly guards: Named;
-  readonly delays: Named;
-  readonly actors: Named;
+  readonly actions: ByName;
+  readonly guards: ByName;
+  readonly delays: ByName;
+  readonly actors: ByName;
 } {
   return machine.implementations as never;
 }
@@ -202,21 +202,22 @@ export function isOwnAction(action: unknown): boolean {
 }
 
 /** An event that XState generates: an elapsed delay, or an update from an actor or state. */
-export interface OwnEvent {
+export interface BuiltInEvent {
   readonly kind: 'after' | 'done' | 'error' | 'snapshot';
   /** The id of the actor or state. For a delay, the delay and the state: `1000.order.placed`. */
   readonly about: string;
   readonly isOfActor: boolean;
 }
 
-const ownEventType = /^xstate\.(?:(after|snapshot)|(done|error)\.(actor|state))\.(.+)$/su;
+const builtInEventPattern = /^xstate\.(?:(after|snapshot)|(done|error)\.(actor|state))\.(.+)$/su;
 
 /** Parses the type of a built-in event. Returns undefined for user events. */
-export function ownEvent(type: string): OwnEvent | undefined {
-  const [, early, ended, whose, about = ''] = ownEventType.exec(type) ?? [];
-  const kind = (early ?? ended) as OwnEvent['kind'] | undefined;
+export function ownEvent(type: string): BuiltInEvent | undefined {
+  const [, plainKind, completionKind, subjectType, about = ''] =
+    builtInEventPattern.exec(type) ?? [];
+  const kind = (plainKind ?? completionKind) as BuiltInEvent['kind'] | undefined;
   if (kind === undefined) return undefined;
-  return { kind, about, isOfActor: kind === 'snapshot' || whose === 'actor' };
+  return { kind, about, isOfActor: kind === 'snapshot' || subjectType === 'actor' };
 }
 
 /** Whether invoked logic is defined inline, in which case XState generates its name. */
@@ -225,17 +226,17 @@ export function isInline(source: unknown): boolean {
 }
 
 /** Returns the id that XState generates for a state's unnamed invocation at `index`. */
-export function idByPlace(stateId: string, place: number): string {
-  return `${place}.${stateId}`;
+export function idByPlace(stateId: string, index: number): string {
+  return `${index}.${stateId}`;
 }
 
 /** Returns the `src` of each invocation of a state, as written: logic or a name. */
 export function invokedBy({ config }: AnyStateNode): readonly unknown[] {
-  const { invoke = [] } = config as { readonly invoke?: Invoked | readonly Invoked[] };
+  const { invoke = [] } = config as { readonly invoke?: InvokeConfig | readonly InvokeConfig[] };
   return [invoke].flat().map(({ src }) => src);
 }
 
-interface Invoked {
+interface InvokeConfig {
   readonly src: unknown;
 }
 
@@ -244,12 +245,14 @@ interface Invoked {
  * finishes on the event for a resolved promise.
  */
 export function isPromiseLogic(logic: unknown): boolean {
-  const { transition } = Object(logic) as { transition?: (...of: readonly unknown[]) => unknown };
+  const { transition } = Object(logic) as { transition?: (...args: readonly unknown[]) => unknown };
   if (transition === undefined) return false;
   try {
     const resolved = { type: 'xstate.promise.resolve', data: undefined };
-    const after = transition({ status: 'active' }, resolved, {}) as { readonly status?: unknown };
-    return after.status === 'done';
+    const nextSnapshot = transition({ status: 'active' }, resolved, {}) as {
+      readonly status?: unknown;
+    };
+    return nextSnapshot.status === 'done';
   } catch {
     return false;
   }

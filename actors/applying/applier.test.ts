@@ -85,7 +85,7 @@ describe('the applier', () => {
           return () => heard.push('end');
         },
       });
-      applier.recovered({ index: 3, term: 1, stampMs: 0 });
+      applier.beginReplay({ index: 3, term: 1, stampMs: 0 });
       return applier;
     };
     const applier = replaying();

@@ -23,8 +23,8 @@ import { type SessionLimits, Sessions } from './sessions.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
 /** Time budget of one slice, in ms. The clock is read every `entriesPerClockCheck` entries. */
-const turnMsMax = 4;
-const entriesPerLook = 64;
+const sliceMsMax = 4;
+const entriesPerClockCheck = 64;
 
 /** Approximate memory use of an entry, excluding its payload. */
 const entryOverheadBytes = entryHeaderBytes + 75;
@@ -50,12 +50,12 @@ const encoder = new TextEncoder();
 
 export class Applier {
   readonly #options: ApplierOptions;
-  #last: LogBase = logStart;
+  #lastApplied: LogBase = logStart;
   #configuration: Configuration = noConfiguration;
   #sessions: Sessions;
   /** Entries and bytes applied since the last stored snapshot. */
-  #entriesSince = 0;
-  #bytesSince = 0;
+  #entriesSinceSnapshot = 0;
+  #bytesSinceSnapshot = 0;
   /** Set while replaying the log recovered at startup, which ends with `last`. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
 
@@ -66,17 +66,17 @@ export class Applier {
 
   /** `lastApplied` of Figure 2. */
   get lastApplied(): number {
-    return this.#last.index;
+    return this.#lastApplied.index;
   }
 
   /** The term of the last applied entry. */
   get lastAppliedTerm(): number {
-    return this.#last.term;
+    return this.#lastApplied.term;
   }
 
   /** Log time: the timestamp of the last applied entry, in ms since 1970. */
   get logTimeMs(): number {
-    return this.#last.stampMs;
+    return this.#lastApplied.stampMs;
   }
 
   /** The number of open sessions. */
@@ -86,44 +86,44 @@ export class Applier {
 
   /** The amount of log applied since the last stored snapshot. */
   get since(): AppliedSize {
-    return { entries: this.#entriesSince, bytes: this.#bytesSince };
+    return { entries: this.#entriesSinceSnapshot, bytes: this.#bytesSinceSnapshot };
   }
 
   /** Subtracts the amount of log that a newly stored snapshot covers. */
   covered({ entries, bytes }: AppliedSize): void {
-    this.#entriesSince = Math.max(0, this.#entriesSince - entries);
-    this.#bytesSince = Math.max(0, this.#bytesSince - bytes);
+    this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);
+    this.#bytesSinceSnapshot = Math.max(0, this.#bytesSinceSnapshot - bytes);
   }
 
   /** Starts replay mode for the log recovered at startup, which ends with `last`. */
-  recovered(last: LogBase): void {
+  beginReplay(last: LogBase): void {
     const end = this.#options.stateMachine.replay?.();
     if (end !== undefined) this.#replay = { last, end };
   }
 
   /** Applies one slice of the entries up to `commitIndex`. Returns whether more remain. */
   apply(log: Log, commitIndex: number): boolean {
-    const first = this.#last.index + 1;
+    const first = this.#lastApplied.index + 1;
     const { entriesPerTurnMax = turnLimits.entriesPerTurnMax, monotonicMs } = this.#options;
-    const end = Math.min(commitIndex, this.#last.index + entriesPerTurnMax);
-    const untilMs = monotonicMs() + turnMsMax;
+    const end = Math.min(commitIndex, this.#lastApplied.index + entriesPerTurnMax);
+    const deadlineMs = monotonicMs() + sliceMsMax;
     for (let index = first; index <= end; index++) {
-      const isLook = (index - first) % entriesPerLook === entriesPerLook - 1;
-      if (isLook && monotonicMs() > untilMs) return true;
+      const isClockCheck = (index - first) % entriesPerClockCheck === entriesPerClockCheck - 1;
+      if (isClockCheck && monotonicMs() > deadlineMs) return true;
       const entry = log.entryAt(index);
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);
       if (this.#replay !== undefined) this.#endReplayAt(entry);
-      this.#last = entry;
-      this.#entriesSince++;
-      this.#bytesSince += entry.bytes.length + entryOverheadBytes;
-      this.#options.applied(entry, this.#applyOne(entry));
+      this.#lastApplied = entry;
+      this.#entriesSinceSnapshot++;
+      this.#bytesSinceSnapshot += entry.bytes.length + entryOverheadBytes;
+      this.#options.applied(entry, this.#applyEntry(entry));
     }
     return end < commitIndex;
   }
 
   /** Returns a point-in-time view of everything that a snapshot holds. */
   freeze(): SnapshotContent {
-    const { index, term, stampMs } = this.#last;
+    const { index, term, stampMs } = this.#lastApplied;
     return {
       base: { index, term, stampMs },
       configuration: this.#configuration,
@@ -135,15 +135,15 @@ export class Applier {
   /** Adopts a snapshot's metadata and sessions after the state machine was restored from it. */
   become({ base, configuration, sessions }: SnapshotHead): void {
     invariant(
-      base.index >= this.#last.index,
+      base.index >= this.#lastApplied.index,
       'State Machine Safety',
       'a snapshot is older than the applied state',
     );
-    this.#last = base;
+    this.#lastApplied = base;
     this.#configuration = configuration;
     this.#sessions = new Sessions(sessions, this.#options.sessionLimits);
-    this.#entriesSince = 0;
-    this.#bytesSince = 0;
+    this.#entriesSinceSnapshot = 0;
+    this.#bytesSinceSnapshot = 0;
   }
 
   /** Ends replay at the first entry that is past the recovered log or has a newer term. */
@@ -154,11 +154,11 @@ export class Applier {
     end();
   }
 
-  #applyOne(entry: Entry): EntryOutcome {
+  #applyEntry(entry: Entry): EntryOutcome {
     switch (entry.kind) {
       case 'command':
       case 'newerCommand':
-        return entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyOnce(entry);
+        return entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);
       case 'openSession':
         this.#sessions.open(entry);
         break;
@@ -187,14 +187,14 @@ export class Applier {
   }
 
   /** Applies a session's command the first time; duplicates get the cached result. */
-  #applyOnce(entry: Entry): EntryOutcome {
-    const admission = this.#sessions.admit(entry);
-    if (admission.type !== 'fresh') this.#options.stateMachine.tick?.(entry.stampMs, entry.index);
-    switch (admission.type) {
+  #applyDeduplicated(entry: Entry): EntryOutcome {
+    const decision = this.#sessions.admit(entry);
+    if (decision.type !== 'fresh') this.#options.stateMachine.tick?.(entry.stampMs, entry.index);
+    switch (decision.type) {
       case 'fresh':
-        return this.#applyFresh(entry);
+        return this.#applyAndCache(entry);
       case 'answered':
-        return admission;
+        return decision;
       case 'expired':
         return { type: 'expired', reason: `session ${entry.sessionId} has expired or was closed` };
       case 'forgotten':
@@ -204,34 +204,34 @@ export class Applier {
     }
   }
 
-  #applyFresh(entry: Entry): EntryOutcome {
-    const outcome = this.#encoded(this.#applyCommand(entry));
+  #applyAndCache(entry: Entry): EntryOutcome {
+    const outcome = this.#encodeOutcome(this.#applyCommand(entry));
     const { threw, bytes } = outcome.answer;
     this.#sessions.remember(entry, { threw, bytes });
     return outcome;
   }
 
   /** Encodes an outcome for the session table. An encoding failure becomes the client's error. */
-  #encoded(outcome: EntryOutcome): Extract<EntryOutcome, { type: 'answered' }> {
+  #encodeOutcome(outcome: EntryOutcome): Extract<EntryOutcome, { type: 'answered' }> {
     const { index, value } = outcome as Extract<EntryOutcome, { type: 'done' }>;
     let error = outcome.type === 'threw' ? outcome.error : undefined;
     if (outcome.type === 'done') {
       try {
         const bytes = this.#options.encodeValue(value);
         return { type: 'answered', answer: { index, threw: false, bytes } };
-      } catch (unencodable) {
-        error = unencodable;
+      } catch (encodingError) {
+        error = encodingError;
       }
     }
     return {
       type: 'answered',
-      answer: { index, threw: true, bytes: encoder.encode(textOf(error)) },
+      answer: { index, threw: true, bytes: encoder.encode(errorMessageOf(error)) },
     };
   }
 }
 
 /** Returns the message of a thrown value. */
-export function textOf(thrown: unknown): string {
+export function errorMessageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
 

@@ -27,23 +27,23 @@ export function onBytes<C, R, Q, A>(
     ...(machine.failures === undefined ? {} : { failures: () => machine.failures!() }),
     ...(machine.whenFailed === undefined
       ? {}
-      : { whenFailed: (tell) => machine.whenFailed!(tell) }),
+      : { whenFailed: (listener) => machine.whenFailed!(listener) }),
     ...(machine.elected === undefined
       ? {}
-      : { elected: (level) => encoded(machine.elected!(level), codec) }),
+      : { elected: (level) => encodeIfDefined(machine.elected!(level), codec) }),
     ...(machine.lead === undefined
       ? {}
-      : { lead: (office) => machine.lead!(typed(office, codec)) }),
+      : { lead: (leaderContext) => machine.lead!(toTypedContext(leaderContext, codec)) }),
   };
 }
 
-function typed<C>(office: Office<Uint8Array>, codec: Codec): Office<C> {
+function toTypedContext<C>(leaderContext: Office<Uint8Array>, codec: Codec): Office<C> {
   return {
-    ...office,
-    propose: (command, ended) => office.propose(codec.encode(command), ended),
+    ...leaderContext,
+    propose: (command, onSettled) => leaderContext.propose(codec.encode(command), onSettled),
   };
 }
 
-function encoded(command: unknown, codec: Codec): Uint8Array | undefined {
+function encodeIfDefined(command: unknown, codec: Codec): Uint8Array | undefined {
   return command === undefined ? undefined : codec.encode(command);
 }

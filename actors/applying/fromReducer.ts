@@ -29,19 +29,19 @@ export function fromReducer<S, C, R>(reducer: Reducer<S, C, R>): MakeStateMachin
       query: () => state,
       snapshot: () => [jsonCodec.encode(state)],
       restore(chunks) {
-        state = jsonCodec.decode(joined(chunks)) as S;
+        state = jsonCodec.decode(concatChunks(chunks)) as S;
       },
     };
   };
 }
 
-function joined(chunks: Iterable<Uint8Array>): Uint8Array {
+function concatChunks(chunks: Iterable<Uint8Array>): Uint8Array {
   const parts = [...chunks];
-  const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
+  const result = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
+  let offset = 0;
   for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
+    result.set(part, offset);
+    offset += part.length;
   }
-  return whole;
+  return result;
 }

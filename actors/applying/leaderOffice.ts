@@ -7,26 +7,26 @@ import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { LeaveOffice } from './office.js';
 
-export interface LeaderOfficeOptions {
+export interface LeaderHooksOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
   /** Returns the cluster's lowest feature level. See `Office.level`. */
   readonly level: () => number;
   /** Returns whether the proposal was appended. */
-  readonly propose: (what: Proposal, settle: Settle) => boolean;
+  readonly propose: (entry: Proposal, settle: Settle) => boolean;
 }
 
-export class LeaderOffice {
-  readonly #options: LeaderOfficeOptions;
-  #leave: LeaveOffice | undefined;
-  #isHeld = false;
+export class LeaderHooks {
+  readonly #options: LeaderHooksOptions;
+  #cleanup: LeaveOffice | undefined;
+  #isLeading = false;
 
-  constructor(options: LeaderOfficeOptions) {
+  constructor(options: LeaderHooksOptions) {
     this.#options = options;
   }
 
   /** Proposes the state machine's `elected` command directly after the new leader's no-op. */
-  win(): void {
+  onElected(): void {
     const { stateMachine, level, propose } = this.#options;
     const command = stateMachine.elected?.(level());
     if (command !== undefined) propose(proposal('command', command), () => {});
@@ -36,32 +36,34 @@ export class LeaderOffice {
    * Calls `lead`, once per term. The leader must have applied an entry of its own term, and with it
    * all earlier committed entries.
    */
-  take(term: number): void {
+  startLeading(term: number): void {
     const { stateMachine, clock, level } = this.#options;
-    if (this.#isHeld || stateMachine.lead === undefined) return;
-    this.#isHeld = true;
-    this.#leave = stateMachine.lead({
+    if (this.#isLeading || stateMachine.lead === undefined) return;
+    this.#isLeading = true;
+    this.#cleanup = stateMachine.lead({
       term,
       clock,
       level,
-      propose: (command, ended = () => {}) => this.#propose(command, ended),
+      propose: (command, onSettled = () => {}) => this.#propose(command, onSettled),
     });
   }
 
   /** Runs the cleanup when the server loses leadership or stops. Idempotent. */
-  leave(): void {
-    this.#isHeld = false;
-    const leave = this.#leave;
-    this.#leave = undefined;
-    leave?.();
+  stopLeading(): void {
+    this.#isLeading = false;
+    const cleanup = this.#cleanup;
+    this.#cleanup = undefined;
+    cleanup?.();
   }
 
-  #propose(command: Uint8Array, ended: (isApplied: boolean) => void): void {
+  #propose(command: Uint8Array, onSettled: (isApplied: boolean) => void): void {
     const { clock, propose, stateMachine } = this.#options;
     const kind = stateMachine.isNewer?.(command) === true ? 'newerCommand' : 'command';
     const isAppended =
-      this.#isHeld &&
-      propose(proposal(kind, command), ({ type }) => ended(type === 'done' || type === 'threw'));
-    if (!isAppended) clock.defer(() => ended(false));
+      this.#isLeading &&
+      propose(proposal(kind, command), ({ type }) =>
+        onSettled(type === 'done' || type === 'threw'),
+      );
+    if (!isAppended) clock.defer(() => onSettled(false));
   }
 }

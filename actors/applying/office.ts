@@ -16,7 +16,7 @@ export interface Office<C> {
    * command has been applied locally, or with false if it failed or its outcome is unknown. The
    * call may happen while an entry is being applied.
    */
-  propose(command: C, ended?: (isApplied: boolean) => void): void;
+  propose(command: C, onSettled?: (isApplied: boolean) => void): void;
 }
 
 /** Cleanup function, called when the server loses leadership or stops. */

@@ -5,36 +5,36 @@
  * with the original.
  */
 export function ownCopy<T>(value: T): T {
-  return copied(value, new Map()) as T;
+  return copyValue(value, new Map()) as T;
 }
 
 /** `copies` maps each original to its copy, which preserves shared references and cycles. */
-function copied(value: unknown, copies: Map<object, object>): unknown {
+function copyValue(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  const known = copies.get(value);
-  if (known !== undefined) return known;
+  const existing = copies.get(value);
+  if (existing !== undefined) return existing;
   const prototype: unknown = Object.getPrototypeOf(value);
-  const noted = <C extends object>(copy: C): C => {
+  const register = <C extends object>(copy: C): C => {
     copies.set(value, copy);
     return copy;
   };
   if (prototype === Map.prototype) {
-    const copy = noted(new Map<unknown, unknown>());
-    for (const [key, of] of value as Map<unknown, unknown>)
-      copy.set(copied(key, copies), copied(of, copies));
+    const copy = register(new Map<unknown, unknown>());
+    for (const [key, item] of value as Map<unknown, unknown>)
+      copy.set(copyValue(key, copies), copyValue(item, copies));
     return copy;
   }
   if (prototype === Set.prototype) {
-    const copy = noted(new Set<unknown>());
-    for (const one of value as Set<unknown>) copy.add(copied(one, copies));
+    const copy = register(new Set<unknown>());
+    for (const item of value as Set<unknown>) copy.add(copyValue(item, copies));
     return copy;
   }
   const isArray = Array.isArray(value);
   if (!isArray && prototype !== Object.prototype && prototype !== null) return value;
-  const copy = noted(isArray ? [] : (Object.create(prototype as object | null) as object));
+  const copy = register(isArray ? [] : (Object.create(prototype as object | null) as object));
   // Use defineProperty, because a key may be __proto__.
-  for (const [key, of] of Object.entries(value)) {
-    const property = { value: copied(of, copies), writable: true, enumerable: true };
+  for (const [key, item] of Object.entries(value)) {
+    const property = { value: copyValue(item, copies), writable: true, enumerable: true };
     Object.defineProperty(copy, key, { ...property, configurable: true });
   }
   return copy;

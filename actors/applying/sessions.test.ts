@@ -1,6 +1,6 @@
 /** Tests of the session table: what is asked twice is applied once, and answered twice. */
 import { describe, expect, it } from 'vitest';
-import { answerOverheadBytes, type SessionLimits, Sessions } from './sessions.js';
+import { resultOverheadBytes, type SessionLimits, Sessions } from './sessions.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
@@ -81,7 +81,7 @@ describe('a session', () => {
     const id = open();
     for (const sequence of [1, 2, 3]) command(id, sequence);
     expect(command(id, 4, { firstUnacknowledged: 3 })).toBe('fresh');
-    expect(sessions.answerBytes).toBe(2 * ('ok'.length + answerOverheadBytes));
+    expect(sessions.answerBytes).toBe(2 * ('ok'.length + resultOverheadBytes));
     expect([1, 2].map((sequence) => command(id, sequence))).toEqual(['forgotten', 'forgotten']);
     expect(command(id, 3)).toBe('4 ok');
   });
@@ -113,7 +113,7 @@ describe('a session', () => {
     const id = open();
     for (let sequence = 1; sequence <= 256; sequence++) command(id, sequence);
     expect(command(id, 9_000, { firstUnacknowledged: 9_000 })).toBe('fresh');
-    expect(sessions.answerBytes).toBe('ok'.length + answerOverheadBytes);
+    expect(sessions.answerBytes).toBe('ok'.length + resultOverheadBytes);
   });
 
   it('is over once it is closed, and closing it again changes nothing', () => {
@@ -189,7 +189,7 @@ describe('a full table', () => {
   });
 
   it('keeps answers whole, and gives up whole sessions where they are too large together', () => {
-    const answerBytesMax = 2 * (100 + answerOverheadBytes);
+    const answerBytesMax = 2 * (100 + resultOverheadBytes);
     const { sessions, open, command, ids } = table({ answerBytesMax });
     const [one, two, three] = [open(), open(), open()];
     const answer = 'x'.repeat(100);

@@ -40,10 +40,10 @@ export const sessionLimits: SessionLimits = {
 };
 
 /** Approximate memory use of a cached result, excluding its payload. */
-export const answerOverheadBytes = 128;
+export const resultOverheadBytes = 128;
 
 /** The cached result of a command. */
-export interface SessionAnswer {
+export interface CachedResult {
   /** Index of the entry that was applied. */
   readonly index: number;
   /** Whether the state machine threw. If so, `bytes` holds the error message in UTF-8. */
@@ -60,15 +60,15 @@ export interface Session {
   readonly touchedMs: number;
   readonly firstUnacknowledged: number;
   /** Cached results by sequence number, in the order of application. */
-  readonly answers: ReadonlyMap<number, SessionAnswer>;
+  readonly answers: ReadonlyMap<number, CachedResult>;
 }
 
 /** How to handle a session's command. Only a `fresh` command is applied. */
-export type Admission =
+export type DedupDecision =
   /** A new command: apply it, then cache its result. */
   | { readonly type: 'fresh' }
   /** A duplicate: return the cached result. */
-  | { readonly type: 'answered'; readonly answer: SessionAnswer }
+  | { readonly type: 'answered'; readonly answer: CachedResult }
   /** The session does not exist, so it is unknown whether the command was applied earlier. */
   | { readonly type: 'expired' }
   /** The client has already acknowledged this sequence number. */
@@ -76,36 +76,36 @@ export type Admission =
   /** The sequence number is beyond the window. The entry has no effect. */
   | { readonly type: 'tooFar' };
 
-interface OpenSession extends Omit<Session, 'answers'> {
+interface MutableSession extends Omit<Session, 'answers'> {
   touchedMs: number;
   firstUnacknowledged: number;
-  readonly answers: PassingMap<number, SessionAnswer>;
+  readonly answers: PassingMap<number, CachedResult>;
   /** Total size of the session's cached results, including overhead. */
   bytes: number;
   /** Copy-on-write marker: the session is mutable only in the table's current generation. */
   readonly generation: number;
 }
 
-const fresh: Admission = { type: 'fresh' };
-const expired: Admission = { type: 'expired' };
-const forgotten: Admission = { type: 'forgotten' };
-const tooFar: Admission = { type: 'tooFar' };
+const fresh: DedupDecision = { type: 'fresh' };
+const expired: DedupDecision = { type: 'expired' };
+const forgotten: DedupDecision = { type: 'forgotten' };
+const tooFar: DedupDecision = { type: 'tooFar' };
 
 export class Sessions {
   readonly #limits: SessionLimits;
   /** Sessions by id, least recently used first. */
-  readonly #sessions = new PassingMap<number, OpenSession>();
-  #answerBytes = 0;
+  readonly #sessions = new PassingMap<number, MutableSession>();
+  #resultBytes = 0;
   #generation = 0;
 
   /** Creates an empty table, or restores one from a snapshot's sessions. */
-  constructor(frozen: Iterable<Session> = [], limits: Partial<SessionLimits> = {}) {
+  constructor(restored: Iterable<Session> = [], limits: Partial<SessionLimits> = {}) {
     this.#limits = { ...sessionLimits, ...limits };
-    for (const session of frozen) {
-      const bytes = sum([...session.answers.values()].map(weight));
+    for (const session of restored) {
+      const bytes = sum([...session.answers.values()].map(sizeOfResult));
       const answers = new PassingMap(session.answers);
       this.#sessions.set(session.id, { ...session, answers, bytes, generation: 0 });
-      this.#answerBytes += bytes;
+      this.#resultBytes += bytes;
     }
   }
 
@@ -116,7 +116,7 @@ export class Sessions {
 
   /** Total size of all cached results, in bytes. */
   get answerBytes(): number {
-    return this.#answerBytes;
+    return this.#resultBytes;
   }
 
   /** Applies an openSession entry: the session's id is the entry's index. */
@@ -143,7 +143,7 @@ export class Sessions {
   /** Updates the session for a command's entry, and returns how to handle the command. */
   admit(
     entry: Pick<Entry, 'sessionId' | 'sequence' | 'firstUnacknowledged' | 'stampMs'>,
-  ): Admission {
+  ): DedupDecision {
     this.#expire(entry.stampMs);
     const session = this.#touch(entry.sessionId, entry.stampMs);
     if (session === undefined) return expired;
@@ -158,18 +158,18 @@ export class Sessions {
   /** Caches the result of a `fresh` command that has just been applied. */
   remember(
     entry: Pick<Entry, 'index' | 'sessionId' | 'sequence'>,
-    answer: Pick<SessionAnswer, 'threw' | 'bytes'>,
+    answer: Pick<CachedResult, 'threw' | 'bytes'>,
   ): void {
     const { index, sessionId, sequence } = entry;
     const session = this.#sessions.get(sessionId);
     const isFresh = session !== undefined && !session.answers.has(sequence);
     invariant(isFresh, 'Exactly Once', `session ${sessionId}, sequence ${sequence}`);
     // Copy with the constructor, because `slice` on a Node Buffer returns a view.
-    const remembered = { index, threw: answer.threw, bytes: new Uint8Array(answer.bytes) };
-    session.answers.set(sequence, remembered);
-    session.bytes += weight(remembered);
-    this.#answerBytes += weight(remembered);
-    while (this.#answerBytes > this.#limits.answerBytesMax) this.#evictOldest();
+    const cached = { index, threw: answer.threw, bytes: new Uint8Array(answer.bytes) };
+    session.answers.set(sequence, cached);
+    session.bytes += sizeOfResult(cached);
+    this.#resultBytes += sizeOfResult(cached);
+    while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
   /**
@@ -191,13 +191,13 @@ export class Sessions {
   }
 
   /** Marks a session as most recently used, and returns a mutable version of it. */
-  #touch(id: number, nowMs: number): OpenSession | undefined {
-    const found = this.#sessions.get(id);
-    if (found === undefined) return undefined;
-    const isFrozen = found.generation !== this.#generation;
+  #touch(id: number, nowMs: number): MutableSession | undefined {
+    const existing = this.#sessions.get(id);
+    if (existing === undefined) return undefined;
+    const isFrozen = existing.generation !== this.#generation;
     const session = isFrozen
-      ? { ...found, answers: new PassingMap(found.answers.all), generation: this.#generation }
-      : found;
+      ? { ...existing, answers: new PassingMap(existing.answers.all), generation: this.#generation }
+      : existing;
     session.touchedMs = nowMs;
     this.#sessions.delete(id);
     this.#sessions.set(id, session);
@@ -205,7 +205,7 @@ export class Sessions {
   }
 
   /** Discards acknowledged results. A delayed entry with an older value is ignored. */
-  #acknowledge(session: OpenSession, firstUnacknowledged: number): void {
+  #acknowledge(session: MutableSession, firstUnacknowledged: number): void {
     const before = session.firstUnacknowledged;
     if (firstUnacknowledged <= before) return;
     session.firstUnacknowledged = firstUnacknowledged;
@@ -214,8 +214,8 @@ export class Sessions {
       const answer = session.answers.get(sequence);
       if (answer === undefined) continue;
       session.answers.delete(sequence);
-      session.bytes -= weight(answer);
-      this.#answerBytes -= weight(answer);
+      session.bytes -= sizeOfResult(answer);
+      this.#resultBytes -= sizeOfResult(answer);
     }
   }
 
@@ -223,14 +223,14 @@ export class Sessions {
     for (const session of this.#sessions.all.values()) return this.#drop(session);
   }
 
-  #drop(session: OpenSession): void {
+  #drop(session: MutableSession): void {
     this.#sessions.delete(session.id);
-    this.#answerBytes -= session.bytes;
+    this.#resultBytes -= session.bytes;
   }
 }
 
-function weight(answer: SessionAnswer): number {
-  return answer.bytes.length + answerOverheadBytes;
+function sizeOfResult(answer: CachedResult): number {
+  return answer.bytes.length + resultOverheadBytes;
 }
 
 function sum(numbers: readonly number[]): number {

@@ -17,24 +17,24 @@
 import type { WantingBytes } from '../wire/byteFeed.js';
 import { ByteReader, ByteWriter } from '../wire/bytes.js';
 import {
-  answerOverheadBytes,
+  type CachedResult,
+  resultOverheadBytes,
   type Session,
-  type SessionAnswer,
   type SessionLimits,
   sessionLimits,
 } from './sessions.js';
 
 /** Target size of an output slice. A larger result becomes a separate slice. */
 const sliceBytes = 64 * 1024;
-const sessionHeadBytes = 3 * 8 + 4;
-const answerHeadBytes = 2 * 8 + 1 + 4;
+const sessionHeaderBytes = 3 * 8 + 4;
+const resultHeaderBytes = 2 * 8 + 1 + 4;
 
 /** Lazily encodes a frozen table as slices. Callers must not modify the slices. */
 export function encodeSessions(sessions: readonly Session[]): Iterable<Uint8Array> {
-  return { [Symbol.iterator]: () => slicesOf(sessions) };
+  return { [Symbol.iterator]: () => encodeSlices(sessions) };
 }
 
-function* slicesOf(sessions: readonly Session[]): Generator<Uint8Array> {
+function* encodeSlices(sessions: readonly Session[]): Generator<Uint8Array> {
   const writer = new ByteWriter(sliceBytes);
   writer.u32(sessions.length);
   for (const session of sessions) {
@@ -49,15 +49,15 @@ function* slicesOf(sessions: readonly Session[]): Generator<Uint8Array> {
       writer.u32(bytes.length);
       const isLarge = bytes.length >= sliceBytes;
       if (!isLarge) writer.bytes(bytes);
-      if (isLarge || writer.length >= sliceBytes) yield taken(writer);
+      if (isLarge || writer.length >= sliceBytes) yield takeSlice(writer);
       if (isLarge) yield bytes;
     }
-    if (writer.length >= sliceBytes) yield taken(writer);
+    if (writer.length >= sliceBytes) yield takeSlice(writer);
   }
-  yield taken(writer);
+  yield takeSlice(writer);
 }
 
-function taken(writer: ByteWriter): Uint8Array {
+function takeSlice(writer: ByteWriter): Uint8Array {
   const slice = writer.finish().slice();
   writer.reset();
   return slice;
@@ -69,26 +69,26 @@ function taken(writer: ByteWriter): Uint8Array {
  */
 export function* decodeSessions(limits: SessionLimits = sessionLimits): WantingBytes<Session[]> {
   const count = new ByteReader(yield 4).u32();
-  refuseAbove('sessions', count, limits.sessionsMax);
+  checkLimit('sessions', count, limits.sessionsMax);
   const sessions: Session[] = [];
   const ids = new Set<number>();
   let bytesLeft = limits.answerBytesMax;
   while (sessions.length < count) {
-    const head = new ByteReader(yield sessionHeadBytes);
+    const head = new ByteReader(yield sessionHeaderBytes);
     const id = head.u53();
     if (ids.has(id)) throw new RangeError(`duplicate session ${id}`);
     ids.add(id);
     const touchedMs = head.u53();
     const firstUnacknowledged = head.u53();
-    const answerCount = head.u32();
-    refuseAbove('results in a session', answerCount, limits.requestsInFlightMax);
-    const answers = new Map<number, SessionAnswer>();
-    for (let left = answerCount; left > 0; left--) {
-      const [sequence, answer] = yield* decodeAnswer(bytesLeft);
+    const resultCount = head.u32();
+    checkLimit('results in a session', resultCount, limits.requestsInFlightMax);
+    const answers = new Map<number, CachedResult>();
+    for (let remaining = resultCount; remaining > 0; remaining--) {
+      const [sequence, answer] = yield* decodeResult(bytesLeft);
       const offset = sequence - firstUnacknowledged;
       if (!(offset >= 0 && offset < limits.requestsInFlightMax) || answers.has(sequence))
         throw new RangeError(`session ${id} has a duplicate or out-of-range sequence ${sequence}`);
-      bytesLeft -= answer.bytes.length + answerOverheadBytes;
+      bytesLeft -= answer.bytes.length + resultOverheadBytes;
       answers.set(sequence, answer);
     }
     sessions.push({ id, touchedMs, firstUnacknowledged, answers });
@@ -96,18 +96,18 @@ export function* decodeSessions(limits: SessionLimits = sessionLimits): WantingB
   return sessions;
 }
 
-function* decodeAnswer(bytesLeft: number): WantingBytes<[number, SessionAnswer]> {
-  const head = new ByteReader(yield answerHeadBytes);
+function* decodeResult(bytesLeft: number): WantingBytes<[number, CachedResult]> {
+  const head = new ByteReader(yield resultHeaderBytes);
   const sequence = head.u53();
   const index = head.u53();
   const threw = head.u8();
   if (threw > 1) throw new RangeError(`invalid threw flag ${threw}; expected 0 or 1`);
   const length = head.u32();
-  refuseAbove('bytes of results', length + answerOverheadBytes, bytesLeft);
+  checkLimit('bytes of results', length + resultOverheadBytes, bytesLeft);
   const bytes = new Uint8Array(yield length);
   return [sequence, { index, threw: threw === 1, bytes }];
 }
 
-function refuseAbove(what: string, count: number, max: number): void {
-  if (count > max) throw new RangeError(`${count} ${what} exceed the limit of ${max}`);
+function checkLimit(label: string, count: number, max: number): void {
+  if (count > max) throw new RangeError(`${count} ${label} exceed the limit of ${max}`);
 }

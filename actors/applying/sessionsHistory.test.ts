@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteFeed } from '../wire/byteFeed.js';
-import { answerOverheadBytes, type Session, Sessions } from './sessions.js';
+import { resultOverheadBytes, type Session, Sessions } from './sessions.js';
 import { decodeSessions, encodeSessions } from './sessionsFormat.js';
 
 function encoded(frozen: readonly Session[]): Uint8Array {
@@ -47,7 +47,7 @@ describe('the table, whatever happens', () => {
   const limits = {
     sessionsMax: 3,
     sessionExpiryMs: 100,
-    answerBytesMax: 6 * answerOverheadBytes,
+    answerBytesMax: 6 * resultOverheadBytes,
     requestsInFlightMax: 4,
   };
 

@@ -65,7 +65,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * Called once, before the first apply. Call `listener` for each instance that fails, to emit it
    * on `events$`. It is safe to call it during an apply.
    */
-  whenFailed?(tell: (failed: FailedInstance) => void): void;
+  whenFailed?(listener: (failed: FailedInstance) => void): void;
   /**
    * Called when this server is the leader and has applied all earlier committed entries. Returns a
    * cleanup function, which is called once when the server loses leadership or stops.

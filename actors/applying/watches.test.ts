@@ -29,7 +29,7 @@ function startWatches(limits: Partial<WatchLimits> = {}) {
     limits,
   });
   const answers: ForwardAnswer[] = [];
-  const ask = (bytes = asked) => watches.ask(bytes, (answer) => answers.push(answer));
+  const ask = (bytes = asked) => watches.add(bytes, (answer) => answers.push(answer));
   const types = () => answers.map(({ type }) => type);
   return { clock, watches, waiting, present, answers, ask, types };
 }
@@ -60,7 +60,7 @@ describe('a watch', () => {
       encodeValue: (value) => value as Uint8Array,
     });
     const answers: ForwardAnswer[] = [];
-    watches.ask(asked, (answer) => answers.push(answer));
+    watches.add(asked, (answer) => answers.push(answer));
     expect(answers).toEqual([{ type: 'done', index: 7, bytes: asked }]);
     expect([watches.size, clock.timers]).toEqual([0, 0]);
   });
@@ -116,7 +116,7 @@ describe('a watch', () => {
           throw new Error('a BigInt is not JSON');
         },
       });
-      watches.ask(asked, (answer) => answers.push(answer));
+      watches.add(asked, (answer) => answers.push(answer));
       return watches.size;
     };
     expect([failing('watch'), failing('encode')]).toEqual([0, 0]);
@@ -134,7 +134,7 @@ describe('a watch', () => {
       lastApplied: () => 7,
       encodeValue: (value) => value as Uint8Array,
     });
-    watches.ask(asked, (answer) => answers.push(answer));
+    watches.add(asked, (answer) => answers.push(answer));
     expect(answers).toEqual([{ type: 'threw', message: 'the state machine has no watches' }]);
   });
 });
@@ -177,9 +177,9 @@ describe('watches', () => {
 
   it('may be asked for, and stopped, from within an answer', () => {
     const { clock, watches, waiting, ask, types } = startWatches({ holdMs: 10 });
-    watches.ask(asked, () => ask());
-    watches.ask(asked, () => watches.stop());
-    watches.ask(asked, () => {});
+    watches.add(asked, () => ask());
+    watches.add(asked, () => watches.stop());
+    watches.add(asked, () => {});
     clock.advance(10);
     expect(types()).toEqual(['notDone']);
     expect([waiting.size, watches.size, clock.timers]).toEqual([0, 0, 0]);

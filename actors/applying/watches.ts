@@ -8,7 +8,7 @@
 
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
-import { textOf } from './applier.js';
+import { errorMessageOf } from './applier.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 
 /** Limits on the watches of one server. */
@@ -36,10 +36,10 @@ export interface WatchesOptions {
   readonly limits?: Partial<WatchLimits> | undefined;
 }
 
-interface Held {
+interface PendingWatch {
   readonly query: Uint8Array;
-  readonly take: (answer: ForwardAnswer) => void;
-  readonly untilMs: number;
+  readonly respond: (response: ForwardAnswer) => void;
+  readonly deadlineMs: number;
   cancel: Cancel;
 }
 
@@ -47,9 +47,9 @@ export class Watches {
   readonly #options: WatchesOptions;
   readonly #limits: WatchLimits;
   /** Pending watches by id, in arrival order, which is also deadline order. */
-  readonly #held = new Map<number, Held>();
-  #number = 0;
-  #bytes = 0;
+  readonly #pending = new Map<number, PendingWatch>();
+  #lastId = 0;
+  #queryBytes = 0;
   #cancelSweep: Cancel | undefined;
   #isStopped = false;
 
@@ -60,83 +60,83 @@ export class Watches {
 
   /** The number of pending watches. */
   get size(): number {
-    return this.#held.size;
+    return this.#pending.size;
   }
 
   /**
    * Registers a watch and returns an idempotent cancel function. Calls `respond` at most once:
    * synchronously or later, possibly while an entry is being applied.
    */
-  ask(query: Uint8Array, take: (answer: ForwardAnswer) => void): Cancel {
-    const reason = this.#refusal(query);
+  add(query: Uint8Array, respond: (response: ForwardAnswer) => void): Cancel {
+    const reason = this.#rejectionReason(query);
     if (reason !== undefined) {
-      take({ type: 'notDone', reason });
+      respond({ type: 'notDone', reason });
       return () => {};
     }
-    const number = ++this.#number;
+    const id = ++this.#lastId;
     const { clock } = this.#options;
-    const untilMs = clock.monotonicMs() + this.#limits.holdMs;
-    const held: Held = { query, take, untilMs, cancel: () => {} };
-    this.#held.set(number, held);
-    this.#bytes += query.length;
+    const deadlineMs = clock.monotonicMs() + this.#limits.holdMs;
+    const watch: PendingWatch = { query, respond, deadlineMs, cancel: () => {} };
+    this.#pending.set(id, watch);
+    this.#queryBytes += query.length;
     this.#cancelSweep ??= clock.schedule(this.#limits.holdMs, () => this.#sweep());
-    this.#begin(number, held);
-    return () => this.#end(number);
+    this.#register(id, watch);
+    return () => this.#finish(id);
   }
 
   /** Rejects all pending and future watches as `notDone`. */
   stop(): void {
     this.#isStopped = true;
-    for (const number of this.#held.keys()) this.#end(number, stopped);
+    for (const id of this.#pending.keys()) this.#finish(id, stoppedResponse);
   }
 
-  #refusal(query: Uint8Array): string | undefined {
+  #rejectionReason(query: Uint8Array): string | undefined {
     const { watchesMax, bytesMax } = this.#limits;
-    if (this.#isStopped) return stopped.reason;
-    const elsewhere = 'ask another server, or try again later';
-    if (this.#held.size >= watchesMax) {
-      return `${watchesMax} watches wait at this server, the most (watchesMax); ${elsewhere}`;
+    if (this.#isStopped) return stoppedResponse.reason;
+    const advice = 'ask another server, or try again later';
+    if (this.#pending.size >= watchesMax) {
+      return `${watchesMax} watches wait at this server, the most (watchesMax); ${advice}`;
     }
-    if (this.#bytes + query.length > bytesMax) {
-      return `a watch of ${query.length} bytes is beyond bytesMax, ${bytesMax}; ${elsewhere}`;
+    if (this.#queryBytes + query.length > bytesMax) {
+      return `a watch of ${query.length} bytes is beyond bytesMax, ${bytesMax}; ${advice}`;
     }
     return undefined;
   }
 
-  #begin(number: number, held: Held): void {
+  #register(id: number, watch: PendingWatch): void {
     const { stateMachine } = this.#options;
     if (stateMachine.watch === undefined) {
-      return this.#end(number, { type: 'threw', message: 'the state machine has no watches' });
+      return this.#finish(id, { type: 'threw', message: 'the state machine has no watches' });
     }
     try {
-      held.cancel = stateMachine.watch(held.query, (value) =>
-        this.#end(number, this.#answerOf(value)),
+      watch.cancel = stateMachine.watch(watch.query, (value) =>
+        this.#finish(id, this.#toResponse(value)),
       );
     } catch (error) {
-      this.#end(number, { type: 'threw', message: textOf(error) });
+      this.#finish(id, { type: 'threw', message: errorMessageOf(error) });
     }
   }
 
-  #answerOf(value: unknown): ForwardAnswer {
+  #toResponse(value: unknown): ForwardAnswer {
     try {
       const bytes = this.#options.encodeValue(value);
       return { type: 'done', index: this.#options.lastApplied(), bytes };
     } catch (error) {
-      return { type: 'threw', message: textOf(error) };
+      return { type: 'threw', message: errorMessageOf(error) };
     }
   }
 
-  #end(number: number, answer?: ForwardAnswer): void {
-    const held = this.#held.get(number);
-    if (held === undefined) return;
-    this.#held.delete(number);
-    this.#bytes -= held.query.length;
-    if (this.#held.size === 0) {
+  #finish(id: number, response?: ForwardAnswer): void {
+    const watch = this.#pending.get(id);
+    if (watch === undefined) return;
+    this.#pending.delete(id);
+    this.#queryBytes -= watch.query.length;
+    if (this.#pending.size === 0) {
       this.#cancelSweep?.();
       this.#cancelSweep = undefined;
     }
-    held.cancel();
-    if (answer !== undefined) held.take(answer);
+    watch.cancel();
+    if (response !== undefined) watch.respond(response);
   }
 
   /** Completes the watches that have timed out, and schedules the next sweep. */
@@ -144,22 +144,22 @@ export class Watches {
     this.#cancelSweep = undefined;
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    for (const [number, { query, untilMs }] of this.#held) {
+    for (const [id, { query, deadlineMs: untilMs }] of this.#pending) {
       if (untilMs > nowMs) break;
-      this.#end(number, this.#present(query));
+      this.#finish(id, this.#queryNow(query));
     }
-    const [next] = this.#held.values();
+    const [next] = this.#pending.values();
     if (next === undefined) return;
-    this.#cancelSweep ??= clock.schedule(next.untilMs - nowMs, () => this.#sweep());
+    this.#cancelSweep ??= clock.schedule(next.deadlineMs - nowMs, () => this.#sweep());
   }
 
-  #present(query: Uint8Array): ForwardAnswer {
+  #queryNow(query: Uint8Array): ForwardAnswer {
     try {
-      return this.#answerOf(this.#options.stateMachine.query?.(query));
+      return this.#toResponse(this.#options.stateMachine.query?.(query));
     } catch (error) {
-      return { type: 'threw', message: textOf(error) };
+      return { type: 'threw', message: errorMessageOf(error) };
     }
   }
 }
 
-const stopped = { type: 'notDone', reason: 'the server stopped' } as const;
+const stoppedResponse = { type: 'notDone', reason: 'the server stopped' } as const;

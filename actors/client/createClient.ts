@@ -1,10 +1,10 @@
 /** `createClient`: the public client of a remote cluster. */
 import type { MakeStateMachine } from '../applying/stateMachine.js';
 import { type Clock, systemClock } from '../time/clock.js';
-import { PromisingClient, type PromisingClientOptions } from './promisingClient.js';
+import { type AsyncClientOptions, PromisingClient } from './promisingClient.js';
 import type { RequestPort } from './sessionClient.js';
 
-export interface ClientOptions extends Omit<PromisingClientOptions, 'clock' | 'port'> {
+export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port'> {
   /** The connection to the cluster, for example from `tcpClientPort`. The client closes it. */
   readonly port: RequestPort & { close(done: () => void): void };
   /** Defaults to the system clock. */

@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { RaftError } from '../raftError.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { PromisingClient, type PromisingClientOptions } from './promisingClient.js';
+import { type AsyncClientOptions, PromisingClient } from './promisingClient.js';
 
 const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 
 /** A client whose session is opened at once, and whose other calls wait for the test. */
-function edge(options: Partial<PromisingClientOptions> = {}) {
+function edge(options: Partial<AsyncClientOptions> = {}) {
   const clock = new ManualClock();
   const calls: { what: ForwardRequest; done: (answer: ForwardAnswer) => void }[] = [];
   const port = {

@@ -3,7 +3,7 @@
  * layers below it use callbacks.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { CallCause, CallOutcome } from '../../machines/client/clientContext.js';
+import type { CallFailureCause, CallOutcome } from '../../machines/client/clientContext.js';
 import { type Codec, jsonCodec } from '../applying/stateMachine.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import { SessionClient, type SessionClientOptions } from './sessionClient.js';
@@ -21,7 +21,7 @@ export interface CallOptions {
 
 export type WatchOptions = Pick<CallOptions, 'signal'>;
 
-export interface PromisingClientOptions extends SessionClientOptions {
+export interface AsyncClientOptions extends SessionClientOptions {
   /** Defaults to JSON. */
   readonly codec?: Codec | undefined;
   /** Maximum size of an encoded command or query, in bytes (default 8 MiB). */
@@ -29,16 +29,16 @@ export interface PromisingClientOptions extends SessionClientOptions {
 }
 
 /** The promise and abort signal of a pending call. */
-interface Asker {
+interface PendingCall {
   readonly signal: AbortSignal | undefined;
   readonly resolve: (answer: never) => void;
   readonly reject: (error: unknown) => void;
 }
 
-const timeoutMsDefault = 5_000;
-const commandBytesMaxDefault = 8 * 1024 * 1024;
+const defaultTimeoutMs = 5_000;
+const defaultCommandBytesMax = 8 * 1024 * 1024;
 
-const codes: Readonly<Record<CallCause, RaftErrorCode>> = {
+const errorCodeByCause: Readonly<Record<CallFailureCause, RaftErrorCode>> = {
   timeout: 'RAFT_TIMEOUT',
   aborted: 'RAFT_ABORTED',
   overloaded: 'RAFT_OVERLOADED',
@@ -51,13 +51,13 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
   readonly #watches: WatchRequests;
   readonly #codec: Codec;
   readonly #commandBytesMax: number;
-  #whyStopped = 'the client was stopped';
+  #stopReason = 'the client was stopped';
 
-  constructor(options: PromisingClientOptions) {
+  constructor(options: AsyncClientOptions) {
     this.#client = new SessionClient(options);
     this.#watches = new WatchRequests(options);
     this.#codec = options.codec ?? jsonCodec;
-    this.#commandBytesMax = options.commandBytesMax ?? commandBytesMaxDefault;
+    this.#commandBytesMax = options.commandBytesMax ?? defaultCommandBytesMax;
   }
 
   /**
@@ -96,8 +96,8 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
   }
 
   /** Rejects all pending calls with `reason`, and closes the session. Idempotent. */
-  stop(reason = this.#whyStopped): Promise<void> {
-    this.#whyStopped = reason;
+  stop(reason = this.#stopReason): Promise<void> {
+    this.#stopReason = reason;
     this.#watches.stop();
     return new Promise((resolve) => this.#client.stop(resolve));
   }
@@ -106,42 +106,47 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
     return this.stop();
   }
 
-  #call<T>(kind: 'command' | 'query', what: unknown, options: CallOptions): Promise<T> {
-    const { signal, timeoutMs = timeoutMsDefault } = options;
+  #call<T>(kind: 'command' | 'query', payload: unknown, options: CallOptions): Promise<T> {
+    const { signal, timeoutMs = defaultTimeoutMs } = options;
     signal?.throwIfAborted();
-    const bytes = this.#encode(kind, what);
+    const bytes = this.#encode(kind, payload);
     return new Promise((resolve, reject) => {
-      let number = 0;
-      const abort = () => this.#client.abort(number);
+      let requestId = 0;
+      const abort = () => this.#client.abort(requestId);
       signal?.addEventListener('abort', abort, { once: true });
-      number = this.#client.ask(kind, bytes, timeoutMs, (outcome) => {
+      requestId = this.#client.ask(kind, bytes, timeoutMs, (outcome) => {
         signal?.removeEventListener('abort', abort);
         this.#settle(outcome, { signal, resolve, reject });
       });
     });
   }
 
-  #settle(outcome: CallOutcome, { signal, resolve, reject }: Asker): void {
+  #settle(outcome: CallOutcome, { signal, resolve, reject }: PendingCall): void {
     try {
-      resolve(this.#codec.decode(this.#bytesOf(outcome, signal)) as never);
+      resolve(this.#codec.decode(this.#resultOrThrow(outcome, signal)) as never);
     } catch (error) {
       reject(error);
     }
   }
 
   /** Returns the encoded result, or throws the error that corresponds to the outcome. */
-  #bytesOf(outcome: CallOutcome, signal: AbortSignal | undefined): Uint8Array {
+  #resultOrThrow(outcome: CallOutcome, signal: AbortSignal | undefined): Uint8Array {
     if (outcome.type === 'done') return outcome.bytes;
     if (outcome.type === 'threw') throw new RaftError('RAFT_APPLY_THREW', 'done', outcome.message);
     const { type, cause } = outcome;
     const isAborted = cause === 'aborted';
     if (isAborted && type === 'notDone') throw signal?.reason;
-    const reason = cause === 'stopped' ? this.#whyStopped : outcome.reason;
-    throw new RaftError(codes[cause], type, reason, isAborted ? { cause: signal?.reason } : {});
+    const reason = cause === 'stopped' ? this.#stopReason : outcome.reason;
+    throw new RaftError(
+      errorCodeByCause[cause],
+      type,
+      reason,
+      isAborted ? { cause: signal?.reason } : {},
+    );
   }
 
-  #encode(kind: string, what: unknown): Uint8Array {
-    const bytes = this.#codec.encode(what);
+  #encode(kind: string, payload: unknown): Uint8Array {
+    const bytes = this.#codec.encode(payload);
     const max = this.#commandBytesMax;
     if (bytes.length <= max) return bytes;
     const message = `a ${kind} of ${bytes.length} bytes is larger than commandBytesMax, ${max}`;

@@ -21,7 +21,7 @@ import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
  * take effect. In any other failure it reports `unknown` or nothing.
  */
 export interface RequestPort {
-  request(what: ForwardRequest, done: (answer: ForwardAnswer) => void): void;
+  request(request: ForwardRequest, done: (answer: ForwardAnswer) => void): void;
 }
 
 export interface SessionClientOptions {
@@ -39,13 +39,13 @@ export class SessionClient {
   readonly #port: RequestPort;
   readonly #clock: Clock;
   readonly #stepper: ClientStepper;
-  readonly #waiting = new Numbered<TakeOutcome>();
+  readonly #callbacks = new Numbered<TakeOutcome>();
   readonly #events: ClientEvent[] = [];
   #isStepping = false;
-  #number = 0;
+  #lastRequestId = 0;
   #wakeMs = Number.POSITIVE_INFINITY;
   #cancelWake: Cancel | undefined;
-  #stopped: (() => void)[] | undefined;
+  #stopCallbacks: (() => void)[] | undefined;
   #isStopped = false;
 
   constructor({ port, clock, settings, machine }: SessionClientOptions) {
@@ -59,15 +59,15 @@ export class SessionClient {
    * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`.
    */
   ask(kind: 'command' | 'query', bytes: Uint8Array, timeoutMs: number, done: TakeOutcome): number {
-    const number = ++this.#number;
-    this.#waiting.set(number, done);
-    this.#tell({ type: 'ask', number, kind, bytes, timeoutMs, atMs: this.#nowMs() });
+    const number = ++this.#lastRequestId;
+    this.#callbacks.set(number, done);
+    this.#dispatch({ type: 'ask', number, kind, bytes, timeoutMs, atMs: this.#nowMs() });
     return number;
   }
 
   /** Cancels a request: as `notDone` if it definitely has no effect, otherwise as `unknown`. */
   abort(number: number): void {
-    this.#tell({ type: 'abort', number, atMs: this.#nowMs() });
+    this.#dispatch({ type: 'abort', number, atMs: this.#nowMs() });
   }
 
   /**
@@ -76,10 +76,10 @@ export class SessionClient {
    */
   stop(done: () => void): void {
     if (this.#isStopped) return done();
-    this.#stopped?.push(done);
-    if (this.#stopped !== undefined) return;
-    this.#stopped = [done];
-    this.#tell({ type: 'stop', atMs: this.#nowMs() });
+    this.#stopCallbacks?.push(done);
+    if (this.#stopCallbacks !== undefined) return;
+    this.#stopCallbacks = [done];
+    this.#dispatch({ type: 'stop', atMs: this.#nowMs() });
   }
 
   #nowMs(): number {
@@ -87,7 +87,7 @@ export class SessionClient {
   }
 
   /** Queues events to avoid re-entrancy: ports may respond synchronously, and callbacks submit. */
-  #tell(event: ClientEvent): void {
+  #dispatch(event: ClientEvent): void {
     this.#events.push(event);
     if (this.#isStepping) return;
     this.#isStepping = true;
@@ -104,16 +104,16 @@ export class SessionClient {
       case 'send': {
         const { number, attempt, call } = effect;
         return this.#port.request(call, (answer) =>
-          this.#tell({ type: 'answered', number, attempt, answer, atMs: this.#nowMs() }),
+          this.#dispatch({ type: 'answered', number, attempt, answer, atMs: this.#nowMs() }),
         );
       }
       case 'settle': {
-        return this.#waiting.take(effect.number)?.(effect.outcome);
+        return this.#callbacks.take(effect.number)?.(effect.outcome);
       }
       case 'wakeBy':
         return this.#wakeBy(effect.atMs);
       default:
-        return this.#end();
+        return this.#finishStop();
     }
   }
 
@@ -125,13 +125,13 @@ export class SessionClient {
     this.#cancelWake = this.#clock.schedule(Math.max(0, atMs - this.#nowMs()), () => {
       this.#wakeMs = Number.POSITIVE_INFINITY;
       this.#cancelWake = undefined;
-      this.#tell({ type: 'wake', atMs: this.#nowMs() });
+      this.#dispatch({ type: 'wake', atMs: this.#nowMs() });
     });
   }
 
-  #end(): void {
+  #finishStop(): void {
     this.#isStopped = true;
     this.#cancelWake?.();
-    for (const done of this.#stopped ?? []) done();
+    for (const done of this.#stopCallbacks ?? []) done();
   }
 }

@@ -12,17 +12,17 @@ const retryMinMs = 20;
 /** Maximum backoff, in ms. */
 const retryMaxMs = 1_000;
 
-interface Watch {
+interface PendingWatch {
   readonly bytes: Uint8Array;
   readonly done: TakeOutcome;
-  pauseMs: number;
+  backoffMs: number;
   cancelRetry: Cancel | undefined;
 }
 
 export class WatchRequests {
   readonly #port: RequestPort;
   readonly #clock: Clock;
-  readonly #watches = new Set<Watch>();
+  readonly #watches = new Set<PendingWatch>();
   #isStopped = false;
 
   constructor({ port, clock }: { readonly port: RequestPort; readonly clock: Clock }) {
@@ -35,35 +35,35 @@ export class WatchRequests {
    * state machine's result, or when the client stops.
    */
   ask(bytes: Uint8Array, done: TakeOutcome): Cancel {
-    const watch: Watch = { bytes, done, pauseMs: retryMinMs, cancelRetry: undefined };
+    const watch: PendingWatch = { bytes, done, backoffMs: retryMinMs, cancelRetry: undefined };
     if (this.#isStopped) {
-      done(stopped);
+      done(stoppedOutcome);
       return () => {};
     }
     this.#watches.add(watch);
     this.#send(watch);
-    return () => this.#end(watch);
+    return () => this.#finish(watch);
   }
 
   /** Fails all pending and future watches as `notDone`. */
   stop(): void {
     this.#isStopped = true;
-    for (const watch of this.#watches) this.#end(watch, stopped);
+    for (const watch of this.#watches) this.#finish(watch, stoppedOutcome);
   }
 
-  #send(watch: Watch): void {
+  #send(watch: PendingWatch): void {
     const request = { kind: 'watch', ...noSession, bytes: watch.bytes } as const;
-    this.#port.request(request, (answer) => this.#answered(watch, answer));
+    this.#port.request(request, (response) => this.#onResponse(watch, response));
   }
 
-  #answered(watch: Watch, answer: ForwardAnswer): void {
+  #onResponse(watch: PendingWatch, response: ForwardAnswer): void {
     if (!this.#watches.has(watch)) return;
-    if (answer.type === 'done' || answer.type === 'threw') return this.#end(watch, answer);
-    watch.cancelRetry = this.#clock.schedule(watch.pauseMs, () => this.#send(watch));
-    watch.pauseMs = Math.min(retryMaxMs, watch.pauseMs * 2);
+    if (response.type === 'done' || response.type === 'threw') return this.#finish(watch, response);
+    watch.cancelRetry = this.#clock.schedule(watch.backoffMs, () => this.#send(watch));
+    watch.backoffMs = Math.min(retryMaxMs, watch.backoffMs * 2);
   }
 
-  #end(watch: Watch, outcome?: CallOutcome): void {
+  #finish(watch: PendingWatch, outcome?: CallOutcome): void {
     if (!this.#watches.delete(watch)) return;
     watch.cancelRetry?.();
     if (outcome !== undefined) watch.done(outcome);
@@ -71,7 +71,7 @@ export class WatchRequests {
 }
 
 const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 } as const;
-const stopped: CallOutcome = {
+const stoppedOutcome: CallOutcome = {
   type: 'notDone',
   cause: 'stopped',
   reason: 'the client was stopped',

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import type { Persist } from '../../machines/effects.js';
 import { entry } from '../../testing/contracts/logStoreSteps.js';
-import { keepCommitted } from './committedLog.js';
+import { assertKeepsCommitted } from './committedLog.js';
 
 const write = { type: 'persist', number: 1, currentTerm: 9, votedFor: undefined } as const;
 const keep = (changes: Pick<Persist, 'entries' | 'base'>) => () =>
-  keepCommitted({ ...write, isVote: false, lastIndex: 9, ...changes }, 5, 's1', 's2');
+  assertKeepsCommitted({ ...write, isVote: false, lastIndex: 9, ...changes }, 5, 's1', 's2');
 
 it('lets nothing be replaced that was committed, and names who would', () => {
   const base = (index: number) => ({ index, term: 8, stampMs: 0 });

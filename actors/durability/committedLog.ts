@@ -9,15 +9,15 @@ import { RaftError } from '../raftError.js';
 import { replacement } from '../store/remedy.js';
 
 /** Throws RAFT_COMMITTED_LOST if a write would replace an entry at or below `commitIndex`. */
-export function keepCommitted(
+export function assertKeepsCommitted(
   { base, entries, currentTerm }: Persist,
   commitIndex: number,
   id: ServerId,
   leaderId: ServerId | undefined,
 ): void {
-  const isKept = base === undefined || base.index >= commitIndex;
+  const isBaseSafe = base === undefined || base.index >= commitIndex;
   const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
-  if (isKept && first > commitIndex) return;
+  if (isBaseSafe && first > commitIndex) return;
   const from = Math.min(first, base?.index ?? first);
   throw new RaftError(
     'RAFT_COMMITTED_LOST',

@@ -1,7 +1,7 @@
 /** Tests of the watch over a disk: stalled, full, and well again; and never by mistake. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
-import { DiskWatch } from './diskWatch.js';
+import { DiskMonitor } from './diskWatch.js';
 
 const stallMs = 400;
 
@@ -11,13 +11,13 @@ function startWatch() {
   const searches: number[] = [];
   const synced: number[] = [];
   const usual = { ms: 0 };
-  const watch: DiskWatch = new DiskWatch({
+  const watch: DiskMonitor = new DiskMonitor({
     clock,
     stallMs,
-    usualMs: () => usual.ms,
-    synced: (ms) => synced.push(ms),
+    recentLatencyMs: () => usual.ms,
+    onLatencySample: (ms) => synced.push(ms),
     findRoom: () => searches.push(clock.monotonicMs()),
-    changed: (disk) => told.push(`${disk} at ${clock.monotonicMs()}`),
+    onChange: (disk) => told.push(`${disk} at ${clock.monotonicMs()}`),
   });
   return { clock, watch, told, searches, synced, usual };
 }
@@ -26,9 +26,9 @@ describe('a disk that answers', () => {
   it('is ok, and nobody is told', () => {
     const { clock, watch, told } = startWatch();
     for (let number = 1; number <= 20; number++) {
-      watch.wrote(number);
+      watch.onWrite(number);
       clock.advance(stallMs - 1);
-      watch.persisted(number);
+      watch.onPersisted(number);
     }
     clock.advance(10_000);
     expect([watch.condition, told, clock.timers]).toEqual(['ok', [], 0]);
@@ -36,10 +36,10 @@ describe('a disk that answers', () => {
 
   it('is ok however many writes are under way, as long as one after another is done', () => {
     const { clock, watch, told } = startWatch();
-    for (let number = 1; number <= 20; number++) watch.wrote(number);
+    for (let number = 1; number <= 20; number++) watch.onWrite(number);
     for (let number = 1; number <= 20; number++) {
       clock.advance(stallMs - 1);
-      watch.persisted(number);
+      watch.onPersisted(number);
     }
     expect(told).toEqual([]);
   });
@@ -47,8 +47,8 @@ describe('a disk that answers', () => {
   it('is looked after by one timer, however many writes there are', () => {
     const { clock, watch } = startWatch();
     for (let number = 1; number <= 1_000; number++) {
-      watch.wrote(number);
-      watch.persisted(number);
+      watch.onWrite(number);
+      watch.onPersisted(number);
     }
     expect(clock.timers).toBe(1);
     expect(clock.scheduled).toBe(1);
@@ -58,13 +58,13 @@ describe('a disk that answers', () => {
 describe('a disk whose write hangs', () => {
   it('is stalled from then on, once, and ok when it answers', () => {
     const { clock, watch, told } = startWatch();
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.advance(stallMs - 1);
     expect(watch.condition).toBe('ok');
     clock.advance(1);
     expect(watch.condition).toBe('stalled');
     clock.advance(3_000);
-    watch.persisted(1);
+    watch.onPersisted(1);
     expect(watch.condition).toBe('ok');
     expect(told).toEqual(['stalled at 400', 'ok at 3400']);
     clock.advance(10_000);
@@ -73,10 +73,10 @@ describe('a disk whose write hangs', () => {
 
   it('is stalled also where a write before it was done in time', () => {
     const { clock, watch, told } = startWatch();
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.advance(300);
-    watch.wrote(2);
-    watch.persisted(1);
+    watch.onWrite(2);
+    watch.onPersisted(1);
     clock.advance(stallMs - 1);
     expect(told).toEqual([]);
     clock.advance(1);
@@ -86,9 +86,9 @@ describe('a disk whose write hangs', () => {
   it('stalls again, when it hangs again', () => {
     const { clock, watch, told } = startWatch();
     for (const number of [1, 2]) {
-      watch.wrote(number);
+      watch.onWrite(number);
       clock.advance(stallMs);
-      watch.persisted(number);
+      watch.onPersisted(number);
       clock.advance(1_000);
     }
     expect(told.map((text) => text.split(' ')[0])).toEqual(['stalled', 'ok', 'stalled', 'ok']);
@@ -96,10 +96,10 @@ describe('a disk whose write hangs', () => {
 
   it('is no stalled disk where the process stood still: its answer is heard first', () => {
     const { clock, watch, told } = startWatch();
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.stall(60_000); // the disk has answered meanwhile, and nobody was there to hear it
     clock.wake();
-    watch.persisted(1);
+    watch.onPersisted(1);
     clock.settle();
     expect([watch.condition, told]).toEqual(['ok', []]);
   });
@@ -109,16 +109,16 @@ describe('a disk without room', () => {
   it('is full, asked again every second, and ok when it has found some', () => {
     const { clock, watch, told, searches } = startWatch();
     clock.advance(500);
-    watch.room(false);
+    watch.setHasFreeSpace(false);
     expect(watch.condition).toBe('full');
     clock.advance(999);
     expect(searches).toEqual([]);
     clock.advance(1);
-    watch.room(false);
+    watch.setHasFreeSpace(false);
     clock.advance(1_000);
-    watch.room(false);
+    watch.setHasFreeSpace(false);
     expect(searches).toEqual([1_500, 2_500]);
-    watch.room(true);
+    watch.setHasFreeSpace(true);
     clock.advance(10_000);
     expect([watch.condition, searches.length, clock.timers]).toEqual(['ok', 2, 0]);
     expect(told).toEqual(['full at 500', 'ok at 2500']);
@@ -126,7 +126,7 @@ describe('a disk without room', () => {
 
   it('is asked again once a second, though it says more often that it has none', () => {
     const { clock, watch, searches } = startWatch();
-    for (let time = 0; time < 5; time++) watch.room(false);
+    for (let time = 0; time < 5; time++) watch.setHasFreeSpace(false);
     expect(clock.timers).toBe(1);
     clock.advance(1_000);
     expect(searches).toEqual([1_000]);
@@ -134,27 +134,27 @@ describe('a disk without room', () => {
 
   it('is not taken for slow because of what has waited for room', () => {
     const { clock, watch, synced } = startWatch();
-    watch.wrote(1);
-    watch.room(false);
-    watch.wrote(2);
+    watch.onWrite(1);
+    watch.setHasFreeSpace(false);
+    watch.onWrite(2);
     clock.advance(600_000);
-    watch.persisted(2);
-    watch.room(true);
-    watch.wrote(3);
+    watch.onPersisted(2);
+    watch.setHasFreeSpace(true);
+    watch.onWrite(3);
     clock.advance(3);
-    watch.persisted(3);
+    watch.onPersisted(3);
     expect(synced).toEqual([3]);
   });
 
   it('that is stalled as well is full: nothing may be given to it', () => {
     const { clock, watch, told } = startWatch();
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.advance(stallMs);
-    watch.room(false);
+    watch.setHasFreeSpace(false);
     expect(watch.condition).toBe('full');
-    watch.room(true);
+    watch.setHasFreeSpace(true);
     expect(watch.condition).toBe('stalled');
-    watch.persisted(1);
+    watch.onPersisted(1);
     expect(told.map((text) => text.split(' ')[0])).toEqual(['stalled', 'full', 'stalled', 'ok']);
   });
 });
@@ -162,8 +162,8 @@ describe('a disk without room', () => {
 describe('a watch that is stopped', () => {
   it('leaves no timer, and says nothing more', () => {
     const { clock, watch, told } = startWatch();
-    watch.wrote(1);
-    watch.room(false);
+    watch.onWrite(1);
+    watch.setHasFreeSpace(false);
     told.length = 0;
     watch.stop();
     expect(clock.timers).toBe(0);
@@ -173,7 +173,7 @@ describe('a watch that is stopped', () => {
 
   it('says nothing more of what it was about to look at', () => {
     const { clock, watch, told } = startWatch();
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.stall(stallMs);
     clock.wake();
     watch.stop();
@@ -184,7 +184,7 @@ describe('a watch that is stopped', () => {
   it('leaves no timer either when its store has no room while it closes', () => {
     const { clock, watch, told } = startWatch();
     watch.stop();
-    watch.room(false);
+    watch.setHasFreeSpace(false);
     expect([clock.timers, told.length]).toEqual([0, 0]);
   });
 });
@@ -193,7 +193,7 @@ describe('a disk that is slow', () => {
   it('does not hang while it takes as long as it usually does', () => {
     const { clock, watch, told, usual } = startWatch();
     usual.ms = 500;
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.advance(1_999);
     expect(told).toEqual([]);
     clock.advance(1);
@@ -203,32 +203,32 @@ describe('a disk that is slow', () => {
   it('hangs in any case after five times the usual patience', () => {
     const { clock, watch, usual } = startWatch();
     usual.ms = 60_000;
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.advance(5 * stallMs);
     expect(watch.condition).toBe('stalled');
   });
 
   it('has more time for much, and only for that', () => {
     const { clock, watch, told } = startWatch();
-    watch.wrote(1, 8_000_000);
+    watch.onWrite(1, 8_000_000);
     clock.advance(1_199);
     expect(told).toEqual([]);
-    watch.persisted(1);
-    watch.wrote(2);
+    watch.onPersisted(1);
+    watch.onWrite(2);
     clock.advance(2 * stallMs);
     expect(watch.condition).toBe('stalled');
   });
 
   it('is timed from the first write that waits until that is durable', () => {
     const { clock, watch, synced } = startWatch();
-    watch.wrote(1);
+    watch.onWrite(1);
     clock.advance(5);
-    watch.wrote(2);
+    watch.onWrite(2);
     clock.advance(5);
-    watch.persisted(1);
-    watch.wrote(3);
+    watch.onPersisted(1);
+    watch.onWrite(3);
     clock.advance(20);
-    watch.persisted(3);
+    watch.onPersisted(3);
     expect(synced).toEqual([10, 20]);
   });
 });

@@ -7,8 +7,8 @@ import type { Persist, Send } from '../../machines/effects.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { ServerTime } from '../serverTime.js';
 import type { LogStore } from '../store/logStore.js';
-import { keepCommitted } from './committedLog.js';
-import { DiskWatch } from './diskWatch.js';
+import { assertKeepsCommitted } from './committedLog.js';
+import { DiskMonitor } from './diskWatch.js';
 import { DurabilityGate } from './durabilityGate.js';
 
 export interface DiskWritesOptions {
@@ -19,28 +19,28 @@ export interface DiskWritesOptions {
   readonly stallMs: number;
   readonly send: (send: Send) => void;
   readonly post: (event: ServerEvent) => void;
-  readonly changed: (disk: DiskCondition) => void;
+  readonly onConditionChange: (disk: DiskCondition) => void;
 }
 
 export class DiskWrites {
   readonly #options: DiskWritesOptions;
   readonly #gate: DurabilityGate;
-  readonly #watch: DiskWatch;
+  readonly #monitor: DiskMonitor;
   /** The commit index that the store had recorded at startup. */
-  #committedBefore = 0;
+  #recoveredCommitIndex = 0;
 
   constructor(options: DiskWritesOptions) {
-    const { store, time, stallMs, send, post, changed } = options;
+    const { store, time, stallMs, send, post, onConditionChange: changed } = options;
     const { clock, pace } = time;
     this.#options = options;
     this.#gate = new DurabilityGate(send);
-    this.#watch = new DiskWatch({
+    this.#monitor = new DiskMonitor({
       clock,
       stallMs,
-      usualMs: () => pace.syncMs,
-      synced: (ms) => pace.synced(ms),
+      recentLatencyMs: () => pace.syncMs,
+      onLatencySample: (ms) => pace.synced(ms),
       findRoom: () => store.findRoom(),
-      changed: (disk) => {
+      onChange: (disk) => {
         changed(disk);
         post({ type: 'diskChanged', disk, atMs: clock.monotonicMs() });
       },
@@ -48,16 +48,16 @@ export class DiskWrites {
   }
 
   get condition(): DiskCondition {
-    return this.#watch.condition;
+    return this.#monitor.condition;
   }
 
   /** Number of the latest write that is known to be durable. */
-  get durable(): number {
-    return this.#gate.durable;
+  get durableWrite(): number {
+    return this.#gate.durableWrite;
   }
 
-  begin(committedBefore: number): void {
-    this.#committedBefore = committedBefore;
+  begin(recoveredCommitIndex: number): void {
+    this.#recoveredCommitIndex = recoveredCommitIndex;
   }
 
   /** Sends a message as soon as the write that it waits for is durable. */
@@ -67,31 +67,31 @@ export class DiskWrites {
 
   write(write: Persist, leaderId: ServerId | undefined): void {
     const { id, store } = this.#options;
-    keepCommitted(write, this.#committedBefore, id, leaderId);
+    assertKeepsCommitted(write, this.#recoveredCommitIndex, id, leaderId);
     this.#gate.wrote(write);
-    this.#watch.wrote(write.number, bytesOf(write.entries));
+    this.#monitor.onWrite(write.number, payloadBytes(write.entries));
     store.append(write);
   }
 
   /** Handles the store's report that all writes up to `number` are durable. */
-  persisted(number: number): void {
+  onPersisted(number: number): void {
     const { time, post } = this.#options;
     const lastIndex = this.#gate.persisted(number);
-    this.#watch.persisted(number);
+    this.#monitor.onPersisted(number);
     post({ type: 'persisted', number, lastIndex, atMs: time.clock.monotonicMs() });
     this.#gate.open();
   }
 
-  room(hasRoom: boolean): void {
-    this.#watch.room(hasRoom);
+  setHasFreeSpace(hasFreeSpace: boolean): void {
+    this.#monitor.setHasFreeSpace(hasFreeSpace);
   }
 
   stop(): void {
-    this.#watch.stop();
+    this.#monitor.stop();
   }
 }
 
-function bytesOf(entries: readonly Entry[]): number {
+function payloadBytes(entries: readonly Entry[]): number {
   let bytes = 0;
   for (const entry of entries) bytes += entry.bytes.length;
   return bytes;

@@ -80,7 +80,7 @@ describe('the durability gate', () => {
     expect(gate.persisted(2)).toBe(6);
     expect(gate.persisted(2)).toBe(0);
     expect(gate.persisted(1)).toBe(0);
-    expect(gate.durable).toBe(2);
+    expect(gate.durableWrite).toBe(2);
     send(1, 2);
     expect(left).toEqual([1]);
   });

@@ -5,9 +5,9 @@
 import type { Persist, Send } from '../../machines/effects.js';
 
 export class DurabilityGate {
-  #durable = 0;
-  #waiting: Send[] = [];
-  readonly #writes: { readonly number: number; readonly lastIndex: number }[] = [];
+  #durableWrite = 0;
+  #held: Send[] = [];
+  readonly #pendingWrites: { readonly number: number; readonly lastIndex: number }[] = [];
   readonly #release: (send: Send) => void;
 
   constructor(release: (send: Send) => void) {
@@ -15,36 +15,39 @@ export class DurabilityGate {
   }
 
   /** Number of the latest write that is known to be durable. */
-  get durable(): number {
-    return this.#durable;
+  get durableWrite(): number {
+    return this.#durableWrite;
   }
 
   /** Records a write that was passed to the store. */
   wrote(write: Persist): void {
-    this.#writes.push({ number: write.number, lastIndex: write.lastIndex });
+    this.#pendingWrites.push({ number: write.number, lastIndex: write.lastIndex });
   }
 
   /**
    * Sends a message now, or holds it until its write is durable. Held messages keep their order.
    */
   send(send: Send): void {
-    if (send.awaits <= this.#durable) this.#release(send);
-    else this.#waiting.push(send);
+    if (send.awaits <= this.#durableWrite) this.#release(send);
+    else this.#held.push(send);
   }
 
   /** Marks all writes up to `number` durable. Returns the last log index as of that write. */
   persisted(number: number): number {
-    this.#durable = Math.max(this.#durable, number);
-    const later = this.#writes.findIndex((write) => write.number > number);
-    const done = this.#writes.splice(0, later < 0 ? this.#writes.length : later);
-    return done[done.length - 1]?.lastIndex ?? 0;
+    this.#durableWrite = Math.max(this.#durableWrite, number);
+    const firstPending = this.#pendingWrites.findIndex((write) => write.number > number);
+    const completed = this.#pendingWrites.splice(
+      0,
+      firstPending < 0 ? this.#pendingWrites.length : firstPending,
+    );
+    return completed[completed.length - 1]?.lastIndex ?? 0;
   }
 
   /** Sends the held messages whose writes are durable. */
   open(): void {
-    if (this.#waiting.length === 0) return;
-    const waiting = this.#waiting;
-    this.#waiting = waiting.filter((send) => send.awaits > this.#durable);
-    for (const send of waiting) if (send.awaits <= this.#durable) this.#release(send);
+    if (this.#held.length === 0) return;
+    const held = this.#held;
+    this.#held = held.filter((send) => send.awaits > this.#durableWrite);
+    for (const send of held) if (send.awaits <= this.#durableWrite) this.#release(send);
   }
 }

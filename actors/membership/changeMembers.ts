@@ -13,11 +13,11 @@ import type { ForwardAnswer } from '../transport/transport.js';
 import { removedReason } from './members.js';
 
 /** The latest configuration in a log. */
-type Found = Pick<MembersReport, 'members' | 'index' | 'wanted' | 'isCommitted'>;
+type MembershipView = Pick<MembersReport, 'members' | 'index' | 'wanted' | 'isCommitted'>;
 
 /** A view of the log that shows a change's progress: one server's, or the most advanced one. */
 export interface ChangeLog {
-  members(): Found | undefined;
+  members(): MembershipView | undefined;
   /** The highest known term. */
   readonly term: number;
   /** The term of the last committed entry. */
@@ -41,10 +41,10 @@ export interface ChangeOptions {
 }
 
 /** Called once: without an error if the change has completed. */
-type ChangeEnded = (error?: Error) => void;
+type ChangeCallback = (error?: Error) => void;
 
 /** Interval for polling the log and for retrying the request, in ms. */
-const lookMs = 20;
+const pollIntervalMs = 20;
 
 /** Requests a change and resolves when it is complete. Rejects with a {@link RaftError}. */
 export async function changeMembers(
@@ -56,7 +56,7 @@ export async function changeMembers(
   return new Promise((resolve, reject) => {
     const abort = () => {
       pending.cancel();
-      reject(notWaitedFor(signal?.reason));
+      reject(abortedError(signal?.reason));
     };
     const pending = new PendingChange(options, change, (error) => {
       signal?.removeEventListener('abort', abort);
@@ -70,85 +70,85 @@ export async function changeMembers(
 class PendingChange {
   readonly #options: PendingChangeOptions;
   readonly #change: MembersChange;
-  readonly #done: ChangeEnded;
-  readonly #events: { unsubscribe(): void };
-  readonly #untilMs: number;
-  #cancelLook: Cancel = () => {};
+  readonly #done: ChangeCallback;
+  readonly #subscription: { unsubscribe(): void };
+  readonly #deadlineMs: number;
+  #cancelPoll: Cancel = () => {};
   /** The highest known term when the latest response arrived. */
   #term = 0;
   /** Index of the change's first configuration entry, once known. */
   #index: number | undefined;
   /** Why the request's outcome is unknown, if it is. */
-  #doubt: string | undefined;
-  #isOver = false;
+  #unknownReason: string | undefined;
+  #isFinished = false;
 
-  constructor(options: PendingChangeOptions, change: MembersChange, done: ChangeEnded) {
+  constructor(options: PendingChangeOptions, change: MembersChange, done: ChangeCallback) {
     this.#options = options;
     this.#change = change;
     this.#done = done;
-    this.#untilMs = options.clock.monotonicMs() + options.timeoutMs;
-    this.#events = options.events$.subscribe({
-      next: (event) => this.#heard(event),
-      complete: () => this.#end(stopped('the server stopped')),
+    this.#deadlineMs = options.clock.monotonicMs() + options.timeoutMs;
+    this.#subscription = options.events$.subscribe({
+      next: (event) => this.#onEvent(event),
+      complete: () => this.#finish(stoppedError('the server stopped')),
     });
-    this.#ask();
+    this.#sendRequest();
   }
 
   /** Stops waiting. The change itself continues. */
   cancel(): void {
-    this.#isOver = true;
-    this.#events.unsubscribe();
-    this.#cancelLook();
+    this.#isFinished = true;
+    this.#subscription.unsubscribe();
+    this.#cancelPoll();
   }
 
-  get #isLate(): boolean {
-    return this.#options.clock.monotonicMs() >= this.#untilMs;
+  get #isPastDeadline(): boolean {
+    return this.#options.clock.monotonicMs() >= this.#deadlineMs;
   }
 
-  #ask(): void {
-    [this.#index, this.#doubt] = [undefined, undefined];
+  #sendRequest(): void {
+    [this.#index, this.#unknownReason] = [undefined, undefined];
     const request = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
     this.#options.port.request(
       { kind: 'changeMembers', ...request, bytes: encodeChange(this.#change) },
-      (answer) => this.#answered(answer),
+      (response) => this.#onResponse(response),
     );
   }
 
-  #answered(answer: ForwardAnswer): void {
-    if (this.#isOver) return;
-    if (answer.type === 'threw') return this.#end(refused(answer.message));
-    if (answer.type === 'notDone') {
-      if (this.#isLate) return this.#end(refused(answer.reason));
-      this.#cancelLook = this.#options.clock.schedule(lookMs, () => this.#ask());
+  #onResponse(response: ForwardAnswer): void {
+    if (this.#isFinished) return;
+    if (response.type === 'threw') return this.#finish(refusedError(response.message));
+    if (response.type === 'notDone') {
+      if (this.#isPastDeadline) return this.#finish(refusedError(response.reason));
+      this.#cancelPoll = this.#options.clock.schedule(pollIntervalMs, () => this.#sendRequest());
       return;
     }
     this.#term = this.#options.log.term;
-    if (answer.type === 'done') this.#index = answer.index;
-    else this.#doubt = answer.reason;
-    this.#lookAgain();
+    if (response.type === 'done') this.#index = response.index;
+    else this.#unknownReason = response.reason;
+    this.#poll();
   }
 
-  #heard(event: RaftEvent): void {
+  #onEvent(event: RaftEvent): void {
     const { id } = this.#options;
     if (event.type === 'membersChanged') {
       const { members, membersIndex: index, membersWanted: wanted } = event.status;
-      this.#look({ members, index, wanted, isCommitted: true });
+      this.#checkProgress({ members, index, wanted, isCommitted: true });
     }
     if (id === undefined) return;
-    if (event.type === 'failed') this.#end(event.error);
+    if (event.type === 'failed') this.#finish(event.error);
     else if (event.type === 'removed')
-      this.#end(this.#change.remove?.includes(id) ? undefined : stopped(removedReason));
+      this.#finish(this.#change.remove?.includes(id) ? undefined : stoppedError(removedReason));
   }
 
-  #lookAgain(): void {
+  #poll(): void {
     const { log, clock } = this.#options;
-    if (this.#look(log.members())) return this.#ask();
-    if (this.#isOver) return;
-    if (this.#doubt !== undefined && this.#isLate) {
-      const message = `${this.#doubt}; check status() to see whether the change has started`;
-      return this.#end(new RaftError('RAFT_TIMEOUT', 'unknown', message));
+    if (this.#checkProgress(log.members())) return this.#sendRequest();
+    if (this.#isFinished) return;
+    if (this.#unknownReason !== undefined && this.#isPastDeadline) {
+      const message = `${this.#unknownReason}; check status() to see whether the change has started`;
+      return this.#finish(new RaftError('RAFT_TIMEOUT', 'unknown', message));
     }
-    this.#cancelLook = clock.schedule(lookMs, () => this.#lookAgain());
+    this.#cancelPoll = clock.schedule(pollIntervalMs, () => this.#poll());
   }
 
   /**
@@ -156,21 +156,21 @@ class PendingChange {
    * request: if an entry of a later term is committed and the log still lacks the change, the
    * change was lost with its leader.
    */
-  #look(now: Found | undefined): boolean {
-    const isAsked = this.#index !== undefined || this.#doubt !== undefined;
-    if (!isAsked || now === undefined || !now.isCommitted) return false;
-    const isWanted = leadsTo(now, this.#change);
-    if (now.index < (this.#index ?? (isWanted ? 0 : Number.POSITIVE_INFINITY)))
+  #checkProgress(view: MembershipView | undefined): boolean {
+    const hasResponse = this.#index !== undefined || this.#unknownReason !== undefined;
+    if (!hasResponse || view === undefined || !view.isCommitted) return false;
+    const isSatisfied = satisfiesChange(view, this.#change);
+    if (view.index < (this.#index ?? (isSatisfied ? 0 : Number.POSITIVE_INFINITY)))
       return this.#options.log.committedTerm > this.#term;
-    this.#index ??= now.index;
-    this.#doubt = undefined;
-    if (now.wanted.length > 0) return false;
-    this.#end(isWanted ? undefined : refused('the change was cancelled'));
+    this.#index ??= view.index;
+    this.#unknownReason = undefined;
+    if (view.wanted.length > 0) return false;
+    this.#finish(isSatisfied ? undefined : refusedError('the change was cancelled'));
     return false;
   }
 
-  #end(error?: Error): void {
-    if (this.#isOver) return;
+  #finish(error?: Error): void {
+    if (this.#isFinished) return;
     this.cancel();
     this.#done(error);
   }
@@ -178,7 +178,8 @@ class PendingChange {
 
 /** Returns a view of the log of whichever server has the highest commit index. */
 export function furthestLog(servers: () => readonly ServerActor[]): ChangeLog {
-  const highest = (of: (server: ServerActor) => number) => Math.max(0, ...servers().map(of));
+  const highest = (valueOf: (server: ServerActor) => number) =>
+    Math.max(0, ...servers().map(valueOf));
   return {
     members() {
       const commitIndex = highest((server) => server.commitIndex);
@@ -196,26 +197,26 @@ export function furthestLog(servers: () => readonly ServerActor[]): ChangeLog {
 }
 
 /** Whether a configuration, or its change in progress, satisfies the requested change. */
-function leadsTo({ members, wanted }: Found, change: MembersChange): boolean {
+function satisfiesChange({ members, wanted }: MembershipView, change: MembersChange): boolean {
   const { add = {}, remove = [], move = {} } = change;
   const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id);
-  const stay = new Set(wanted.length > 0 ? wanted : voters);
+  const targetIds = new Set(wanted.length > 0 ? wanted : voters);
   return (
-    Object.keys(add).every((id) => stay.has(id)) &&
-    remove.every((id) => !stay.has(id)) &&
+    Object.keys(add).every((id) => targetIds.has(id)) &&
+    remove.every((id) => !targetIds.has(id)) &&
     members.every(({ id, address }) => (move[id] ?? address) === address)
   );
 }
 
-function notWaitedFor(cause: unknown): RaftError {
+function abortedError(cause: unknown): RaftError {
   const message = 'stopped waiting for the membership change, which continues';
   return new RaftError('RAFT_ABORTED', 'unknown', message, { cause });
 }
 
-function refused(reason: string): RaftError {
+function refusedError(reason: string): RaftError {
   return new RaftError('RAFT_CHANGE_REFUSED', 'notDone', reason);
 }
 
-function stopped(reason: string): RaftError {
+function stoppedError(reason: string): RaftError {
   return new RaftError('RAFT_STOPPED', 'unknown', reason);
 }

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
-import { meetNewcomers } from './meetNewcomers.js';
+import { handshakeWithLearners } from './meetNewcomers.js';
 
 type Meet = NonNullable<Transport['meet']>;
 
@@ -11,7 +11,7 @@ function meeting(meet: Meet | undefined, servers = {}) {
   const clock = new ManualClock();
   const endings: [refusal: string | undefined, ids: string[]][] = [];
   const transport = { meet } as unknown as Transport;
-  meetNewcomers({ transport, clock, servers }, { d: 'there', e: 'here' }, (refusal, met) =>
+  handshakeWithLearners({ transport, clock, servers }, { d: 'there', e: 'here' }, (refusal, met) =>
     endings.push([refusal, met.map(({ id, storeId }) => `${id}: ${storeId}`)]),
   );
   return { clock, endings };

@@ -9,9 +9,9 @@ import type { Cancel, Clock } from '../time/clock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 
 /** Timeout for the handshakes, in ms. Shorter than the default request timeout. */
-const meetingMs = 3_000;
+const handshakeTimeoutMs = 3_000;
 
-export interface Meeting {
+export interface LearnerHandshakeOptions {
   readonly transport: Transport;
   readonly clock: Clock;
   /** The addresses given at startup. A transport without handshakes reaches only these. */
@@ -19,39 +19,40 @@ export interface Meeting {
 }
 
 /** Calls `done` once: with all joining servers as learners, or with why one cannot be added. */
-export function meetNewcomers(
-  { transport, clock, servers }: Meeting,
-  newcomers: Readonly<Record<ServerId, string>>,
-  done: (refusal: string | undefined, met: readonly Member[]) => void,
+export function handshakeWithLearners(
+  { transport, clock, servers }: LearnerHandshakeOptions,
+  addresses: Readonly<Record<ServerId, string>>,
+  done: (rejection: string | undefined, learners: readonly Member[]) => void,
 ): void {
-  const waiting = new Map(Object.entries(newcomers));
-  const met: Member[] = [];
+  const pending = new Map(Object.entries(addresses));
+  const learners: Member[] = [];
   let cancel: Cancel = () => {};
-  const end = (refusal?: string) => {
+  const finish = (rejection?: string) => {
     cancel();
-    waiting.clear();
-    done(refusal, met);
+    pending.clear();
+    done(rejection, learners);
   };
-  const refuse = (id: ServerId, why: string) => {
-    if (waiting.has(id)) end(`${id} at ${newcomers[id]} cannot be added: ${why}`);
+  const reject = (id: ServerId, reason: string) => {
+    if (pending.has(id)) finish(`${id} at ${addresses[id]} cannot be added: ${reason}`);
   };
-  const came = (id: ServerId, { storeId, featureLevel }: Newcomer) => {
-    if (featureLevel < membersLevel) return refuse(id, 'it runs an older release; upgrade it');
-    if (!waiting.delete(id)) return;
-    met.push({ id, address: newcomers[id]!, storeId, role: 'learner' });
-    if (waiting.size === 0) end();
+  const onHandshake = (id: ServerId, { storeId, featureLevel }: Newcomer) => {
+    if (featureLevel < membersLevel) return reject(id, 'it runs an older release; upgrade it');
+    if (!pending.delete(id)) return;
+    learners.push({ id, address: addresses[id]!, storeId, role: 'learner' });
+    if (pending.size === 0) finish();
   };
-  if (waiting.size === 0) return end();
-  cancel = clock.schedule(meetingMs, () => {
-    for (const id of waiting.keys()) refuse(id, `it has not answered for ${meetingMs} ms`);
+  if (pending.size === 0) return finish();
+  cancel = clock.schedule(handshakeTimeoutMs, () => {
+    for (const id of pending.keys()) reject(id, `it has not answered for ${handshakeTimeoutMs} ms`);
   });
-  for (const [id, address] of waiting) {
+  for (const [id, address] of pending) {
     if (transport.meet !== undefined) {
-      transport.meet(id, address, (error, newcomer) => {
-        if (newcomer !== undefined) came(id, newcomer);
-        else refuse(id, error?.message ?? 'it does not answer');
+      transport.meet(id, address, (error, peer) => {
+        if (peer !== undefined) onHandshake(id, peer);
+        else reject(id, error?.message ?? 'it does not answer');
       });
-    } else if (Object.hasOwn(servers, id)) came(id, { storeId: '', featureLevel: membersLevel });
-    else refuse(id, 'this transport reaches only the servers that it was opened with');
+    } else if (Object.hasOwn(servers, id))
+      onHandshake(id, { storeId: '', featureLevel: membersLevel });
+    else reject(id, 'this transport reaches only the servers that it was opened with');
   }
 }

@@ -8,7 +8,7 @@ import {
 import type { ServerContext } from '../../machines/context.js';
 import { Log } from '../../machines/log.js';
 import { entry, members, snapshotAt } from '../../properties/support/script.js';
-import { reachOf } from './reach.js';
+import { peersOf } from './reach.js';
 
 /** A log with an entry for each of these configurations, of which nothing is known as committed. */
 function restartedWith(configurations: readonly Configuration[]): ServerContext {
@@ -38,9 +38,9 @@ function twoChanges(): readonly Configuration[] {
 it('a server that starts again seeks nobody whose removal has to be committed', () => {
   const steps = twoChanges();
   const sought = (count: number) =>
-    Object.keys(reachOf(restartedWith(steps.slice(0, count))).servers).toSorted();
+    Object.keys(peersOf(restartedWith(steps.slice(0, count))).servers).toSorted();
   expect(sought(steps.length)).toEqual(['S2', 'S3', 'S4', 'S5']);
   expect(sought(steps.length - 1)).toEqual(['S2', 'S3', 'S4', 'S5']);
   expect(sought(4)).toEqual(['S1', 'S2', 'S3', 'S4']);
-  expect(reachOf(restartedWith(steps)).retired).toEqual(['S1']);
+  expect(peersOf(restartedWith(steps)).retired).toEqual(['S1']);
 });

@@ -37,24 +37,24 @@ import type { ReadDone } from '../pending/readQueue.js';
 import { StateWaits } from '../pending/stateWaits.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Transport, TransportOptions } from '../transport/transport.js';
-import { changeFlaw, wantedBy } from './changeFlaw.js';
-import { meetNewcomers } from './meetNewcomers.js';
-import { pairsOf, reachOf } from './reach.js';
+import { targetVoters, validateChange } from './changeFlaw.js';
+import { handshakeWithLearners } from './meetNewcomers.js';
+import { fieldById, peersOf } from './reach.js';
 
 /**
  * Called once, with the index of the change's first entry or with why the change did not start.
  * `isRetryable` means that this leader or the next one may accept it soon.
  */
-export type ChangeBegun = (
-  refusal: string | undefined,
+export type ChangeStartCallback = (
+  rejection: string | undefined,
   index?: number,
-  isForLater?: boolean,
+  isRetryable?: boolean,
 ) => void;
 
 /** The stop reason of a server that was removed. */
 export const removedReason = 'the server was removed from its cluster';
 
-export interface MembersOptions {
+export interface MembershipManagerOptions {
   readonly id: ServerId;
   /** Name of the cluster. */
   readonly cluster: string;
@@ -63,36 +63,36 @@ export interface MembersOptions {
   readonly transport: Transport;
   readonly clock: Clock;
   /** Returns the bootstrap fingerprint, which is known once the server has started. */
-  readonly founding: () => string;
+  readonly fingerprint: () => string;
   /** Returns the statechart's context; undefined before the server has started. */
   readonly context: () => ServerContext | undefined;
   readonly post: (event: EventOf<'ChangeMembers'>) => void;
   /** Called when a changed configuration is found to be committed, including at startup. */
-  readonly changed: () => void;
+  readonly onMembersChanged: () => void;
   /** Called once for each newly committed configuration, in order. */
-  readonly committed: (configuration: Configuration) => void;
+  readonly onCommitted: (configuration: Configuration) => void;
 }
 
-export class Members {
-  readonly #options: MembersOptions;
+export class MembershipManager {
+  readonly #options: MembershipManagerOptions;
   /** Store ids by server id, as learned in handshakes. */
-  readonly #stores = new Map<ServerId, string>();
+  readonly #storeIds = new Map<ServerId, string>();
   readonly #waits = new StateWaits();
-  #seen: Configuration | undefined;
+  #lastConfiguration: Configuration | undefined;
   #isCommitted = true;
   #leaderId: ServerId | undefined;
   /** The addresses of the transport's current peers, by server id. */
-  #reached: Readonly<Record<ServerId, string>>;
+  #peerAddresses: Readonly<Record<ServerId, string>>;
   /** Index of the last configuration that was reported, or the commit index at startup. */
-  #toldIndex = 0;
+  #reportedIndex = 0;
 
-  constructor(options: MembersOptions) {
+  constructor(options: MembershipManagerOptions) {
     this.#options = options;
-    this.#reached = options.servers;
+    this.#peerAddresses = options.servers;
   }
 
-  met(serverId: ServerId, storeId: string): void {
-    this.#stores.set(serverId, storeId);
+  recordStoreId(serverId: ServerId, storeId: string): void {
+    this.#storeIds.set(serverId, storeId);
   }
 
   /**
@@ -100,54 +100,55 @@ export class Members {
    * log. After a membership change, `onStep` supplies the log's addresses instead, and the startup
    * addresses serve as fallbacks.
    */
-  firstReach(c: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
+  initialPeers(c: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
     const { id, servers, transport } = this.#options;
     const isNewcomer = !serversOf(c).includes(id) && !c.retired.includes(id);
     if (isNewcomer) return { servers, isNewcomer };
-    const isFollowing = c.level >= membersLevel && transport.reach !== undefined;
-    const lacking = [...c.outgoing, ...c.members].filter((m) => !isFollowing || m.id === id);
-    return { servers: { ...pairsOf(lacking, 'address'), ...servers }, isNewcomer };
+    const usesLogAddresses = c.level >= membersLevel && transport.reach !== undefined;
+    const fromLog = [...c.outgoing, ...c.members].filter((m) => !usesLogAddresses || m.id === id);
+    return { servers: { ...fieldById(fromLog, 'address'), ...servers }, isNewcomer };
   }
 
   /** Called after every step. Updates the transport if the configuration or the leader changed. */
-  stepped(context: ServerContext): void {
+  onStep(context: ServerContext): void {
     const { configuration: c, commitIndex, leaderId } = context;
-    const isNews = c !== this.#seen || (!this.#isCommitted && commitIndex >= c.index);
-    if (!isNews && leaderId === this.#leaderId) return;
-    if (c !== this.#seen) this.#waits.reached(c.index);
-    this.#seen = c;
+    const hasChanged =
+      c !== this.#lastConfiguration || (!this.#isCommitted && commitIndex >= c.index);
+    if (!hasChanged && leaderId === this.#leaderId) return;
+    if (c !== this.#lastConfiguration) this.#waits.reached(c.index);
+    this.#lastConfiguration = c;
     this.#isCommitted = commitIndex >= c.index;
     this.#leaderId = leaderId;
     if (c.level < membersLevel) return;
-    const reach = reachOf(context, this.#reached);
-    this.#reached = reach.servers;
-    this.#options.transport.reach?.(reach);
-    if (isNews && this.#isCommitted) this.#options.changed();
+    const peers = peersOf(context, this.#peerAddresses);
+    this.#peerAddresses = peers.servers;
+    this.#options.transport.reach?.(peers);
+    if (hasChanged && this.#isCommitted) this.#options.onMembersChanged();
   }
 
   /**
    * Calls `done` once the log has a configuration after `index`, or with an error if the server
    * stops. Returns a cancel function.
    */
-  whenBehind(index: number, done: ReadDone): Cancel {
+  whenConfigurationAfter(index: number, done: ReadDone): Cancel {
     return this.#waits.add(index + 1, done);
   }
 
   /** Fails all pending waits. */
   stop(reason: string): void {
-    this.#waits.refuse(reason);
+    this.#waits.rejectAll(reason);
   }
 
   /** Suppresses reports of configurations that were committed before startup. */
-  recovered(commitIndex: number): void {
-    this.#toldIndex = commitIndex;
+  onRecovered(commitIndex: number): void {
+    this.#reportedIndex = commitIndex;
   }
 
   /** Called for each committed configuration, from an applied entry or a restored snapshot. */
-  applied(c: Configuration): void {
-    if (c.index <= this.#toldIndex || c.level < membersLevel) return;
-    this.#toldIndex = c.index;
-    this.#options.committed(c);
+  onApplied(c: Configuration): void {
+    if (c.index <= this.#reportedIndex || c.level < membersLevel) return;
+    this.#reportedIndex = c.index;
+    this.#options.onCommitted(c);
   }
 
   /** Whether this server's removal is committed and it has no leadership to transfer. */
@@ -161,123 +162,123 @@ export class Members {
   }
 
   /** Whether this removed leader must keep running, because it has not yet sent TimeoutNow. */
-  isNeeded(context: ServerContext): boolean {
+  mustKeepRunning(context: ServerContext): boolean {
     return this.isHandingOver(context) && !context.leadership!.hasToldTimeoutNow;
   }
 
   /** Validates a change and starts it, if this server is the leader. */
-  change(change: MembersChange, done: ChangeBegun): void {
-    const context = this.#leading(done);
+  startChange(change: MembersChange, done: ChangeStartCallback): void {
+    const context = this.#requireLeader(done);
     if (context === undefined) return;
-    const refusal = this.#objection(context, this.#event(context, change, []), change);
-    if (refusal !== undefined) return done(refusal);
-    meetNewcomers(this.#options, change.add ?? {}, (absence, newcomers) => {
-      if (absence === undefined) this.#begin(change, newcomers, done);
-      else done(absence);
+    const rejection = this.#validate(context, this.#changeEvent(context, change, []), change);
+    if (rejection !== undefined) return done(rejection);
+    handshakeWithLearners(this.#options, change.add ?? {}, (handshakeError, learners) => {
+      if (handshakeError === undefined) this.#propose(change, learners, done);
+      else done(handshakeError);
     });
   }
 
-  #begin(change: MembersChange, newcomers: readonly Member[], done: ChangeBegun): void {
+  #propose(change: MembersChange, learners: readonly Member[], done: ChangeStartCallback): void {
     const { id, context, post } = this.#options;
-    const before = this.#leading(done);
+    const before = this.#requireLeader(done);
     if (before === undefined) return;
-    const event = this.#event(before, change, newcomers);
-    const objection = this.#objection(before, event, change);
-    if (objection !== undefined) return done(objection);
+    const event = this.#changeEvent(before, change, learners);
+    const rejection = this.#validate(before, event, change);
+    if (rejection !== undefined) return done(rejection);
     post(event);
     const { index } = context()!.configuration;
     if (index > before.configuration.index) return done(undefined, index);
     done(`server ${id} is handing leadership over; try again`, undefined, true);
   }
 
-  #event(
+  #changeEvent(
     { configuration: c }: ServerContext,
     change: MembersChange,
-    newcomers: readonly Member[],
+    learners: readonly Member[],
   ): EventOf<'ChangeMembers'> {
     const { clock } = this.#options;
     return {
       type: 'ChangeMembers',
-      wanted: wantedBy(change, c),
-      known: [...newcomers, ...this.#known(c, change.move)],
-      founding: this.#foundingOf(c),
+      wanted: targetVoters(change, c),
+      known: [...learners, ...this.#knownMembers(c, change.move)],
+      founding: this.#fingerprintOf(c),
       ifIndex: change.ifIndex,
       atMs: clock.monotonicMs(),
     };
   }
 
-  #objection(
+  #validate(
     context: ServerContext,
     event: EventOf<'ChangeMembers'>,
     change: MembersChange,
   ): string | undefined {
     const { configuration: c } = context;
     return (
-      changeFlaw(change, c, this.#known(c)) ??
+      validateChange(change, c, this.#knownMembers(c)) ??
       objectionToChange(context, event) ??
-      (c.level < membersLevel ? this.#olderAmong(event.wanted, change) : undefined)
+      (c.level < membersLevel ? this.#checkFeatureLevels(event.wanted, change) : undefined)
     );
   }
 
   /** Returns the context if this leader can start a change; otherwise passes `done` the reason. */
-  #leading(done: ChangeBegun): ServerContext | undefined {
+  #requireLeader(done: ChangeStartCallback): ServerContext | undefined {
     const { id, context } = this.#options;
-    const known = context();
-    let why = 'does not lead';
-    if (known?.leadership !== undefined) {
-      const isNew = known.commitIndex < known.leadership.noOpIndex;
-      if (!isNew && !this.isHandingOver(known)) return known;
-      why = isNew ? 'was elected only now; try again' : 'was only just elected; try again';
+    const current = context();
+    let reason = 'does not lead';
+    if (current?.leadership !== undefined) {
+      const isNewLeader = current.commitIndex < current.leadership.noOpIndex;
+      if (!isNewLeader && !this.isHandingOver(current)) return current;
+      reason = isNewLeader ? 'was elected only now; try again' : 'was only just elected; try again';
     }
-    done(`server ${id} ${why}`, undefined, true);
+    done(`server ${id} ${reason}`, undefined, true);
     return undefined;
   }
 
   /** Returns the current members and their addresses. */
   report({ configuration: c, commitIndex, leaderId }: ServerContext): MembersReport {
     const { cluster } = this.#options;
-    const reached = new Map(this.#known(c).map(({ id, address }) => [id, address]));
+    const addresses = new Map(this.#knownMembers(c).map(({ id, address }) => [id, address]));
     const { index, wanted, retired } = c;
     return {
       cluster,
-      founding: this.#foundingOf(c),
+      founding: this.#fingerprintOf(c),
       leaderId,
       index,
       isCommitted: index <= commitIndex,
-      members: membersOf(c).map((member) => ({ ...member, address: reached.get(member.id)! })),
+      members: membersOf(c).map((member) => ({ ...member, address: addresses.get(member.id)! })),
       wanted,
       retired,
     };
   }
 
   /** Returns the bootstrap fingerprint. A joined server has it only in the configuration. */
-  #foundingOf(c: Configuration): string {
-    return c.founding || this.#options.founding();
+  #fingerprintOf(c: Configuration): string {
+    return c.founding || this.#options.fingerprint();
   }
 
   /** Returns an error if a remaining server may run a release without membership changes. */
-  #olderAmong(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
+  #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;
     const isOld = (id: ServerId) => (featureLevels.get(id) ?? 0) < membersLevel;
-    const stay = ids.filter((id) => id !== this.#options.id && !Object.hasOwn(add, id));
-    const older = stay.find(isOld);
-    if (older === undefined) return undefined;
-    const why = featureLevels.has(older)
-      ? `${older} runs an older release without membership changes; upgrade it`
-      : `${older} has not connected yet, and may run an older release; start it, or remove ` +
+    const remaining = ids.filter((id) => id !== this.#options.id && !Object.hasOwn(add, id));
+    const outdatedId = remaining.find(isOld);
+    if (outdatedId === undefined) return undefined;
+    const reason = featureLevels.has(outdatedId)
+      ? `${outdatedId} runs an older release without membership changes; upgrade it`
+      : `${outdatedId} has not connected yet, and may run an older release; start it, or remove ` +
         'it, too';
-    return `${why} first`;
+    return `${reason} first`;
   }
 
   /** Returns the members with current addresses. The first change records the startup addresses. */
-  #known(c: Configuration, move: MembersChange['move'] = {}): readonly Member[] {
+  #knownMembers(c: Configuration, move: MembersChange['move'] = {}): readonly Member[] {
     const { servers } = this.#options;
     return [...c.members, ...c.outgoing].map((member) => {
       const { id, storeId } = member;
-      const started = c.level < membersLevel ? servers[id] : undefined;
-      const address = move[id] ?? started ?? member.address;
-      return { ...member, address, storeId: storeId || (this.#stores.get(id) ?? '') };
+      const startupAddress = c.level < membersLevel ? servers[id] : undefined;
+      const address = move[id] ?? startupAddress ?? member.address;
+      return { ...member, address, storeId: storeId || (this.#storeIds.get(id) ?? '') };
     });
   }
 }

@@ -13,27 +13,27 @@ import type { Reach } from '../transport/transport.js';
  * thus accepted as soon as an entry names it, and dropped once its removal commits. A removed
  * leader keeps its address from `currentPeers` until another server leads.
  */
-export function reachOf(
+export function peersOf(
   context: ServerContext,
-  reached: Readonly<Record<ServerId, string>> = {},
+  currentPeers: Readonly<Record<ServerId, string>> = {},
 ): Reach {
   const { configuration, leaderId = '' } = context;
-  const named = configurationsInForce(context).toReversed();
-  const members = named.flatMap((c) => [...c.outgoing, ...c.members]);
-  const [servers, stores] = [pairsOf(members, 'address'), pairsOf(members, 'storeId')];
+  const configurations = configurationsInForce(context).toReversed();
+  const members = configurations.flatMap((c) => [...c.outgoing, ...c.members]);
+  const [servers, stores] = [fieldById(members, 'address'), fieldById(members, 'storeId')];
   const { level, founding, index } = configuration;
-  const leader = reached[leaderId];
-  if (leader !== undefined) servers[leaderId] ??= leader;
-  const retired = named[0]!.retired.filter((id) => !Object.hasOwn(servers, id));
+  const leaderAddress = currentPeers[leaderId];
+  if (leaderAddress !== undefined) servers[leaderId] ??= leaderAddress;
+  const retired = configurations[0]!.retired.filter((id) => !Object.hasOwn(servers, id));
   return { servers, stores, retired, level, founding, index };
 }
 
 /** Maps server ids to a field of the member, skipping empty values. */
-export function pairsOf(
+export function fieldById(
   members: readonly Member[],
-  of: 'address' | 'storeId',
+  field: 'address' | 'storeId',
 ): Record<ServerId, string> {
-  return Object.fromEntries(members.filter((m) => m[of] !== '').map((m) => [m.id, m[of]]));
+  return Object.fromEntries(members.filter((m) => m[field] !== '').map((m) => [m.id, m[field]]));
 }
 
 /**

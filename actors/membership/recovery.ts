@@ -4,7 +4,7 @@
  *
  * This bypasses Raft's safety guarantees. The operator must know that the other servers are gone.
  */
-import { alone } from '../../machines/change.js';
+import { singleServerConfiguration } from '../../machines/change.js';
 import { encodeConfiguration, serversOf } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';
 import type { LogStore } from '../store/logStore.js';
@@ -16,8 +16,8 @@ export function objectionToRecovery({ identity, configuration }: Survey): string
   const members = serversOf(configuration);
   if (members.includes(serverId)) return undefined;
   if (members.length === 0) return `server ${serverId} was never added to cluster ${clusterId}`;
-  const who = `its members are ${members.join(', ')}`;
-  return `server ${serverId} is no member of cluster ${clusterId}, as far as it knows: ${who}`;
+  const memberList = `its members are ${members.join(', ')}`;
+  return `server ${serverId} is no member of cluster ${clusterId}, as far as it knows: ${memberList}`;
 }
 
 /** Whether the server is the only member of its configuration. */
@@ -35,12 +35,14 @@ export function recoverAlone(
   done: (error: Error | undefined) => void,
 ): void {
   const { identity, configuration, currentTerm, last, founding } = survey;
-  store.open((unopened, recovered) => {
-    if (unopened !== undefined) return done(unopened);
+  store.open((openError, recovered) => {
+    if (openError !== undefined) return done(openError);
     const { index } = recovered.entries.at(-1) ?? recovered.base;
     if (index !== last.index || recovered.currentTerm !== currentTerm) {
-      const changed = new Error('a server has written to the folder meanwhile; inspect it again');
-      return store.close(() => done(changed));
+      const changedError = new Error(
+        'a server has written to the folder meanwhile; inspect it again',
+      );
+      return store.close(() => done(changedError));
     }
     let failure: Error | undefined = new Error('the disk is full; free some space and try again');
     store.listen({
@@ -52,10 +54,12 @@ export function recoverAlone(
       },
       room: () => {},
     });
-    const bytes = encodeConfiguration(alone(configuration, identity.serverId, founding));
+    const bytes = encodeConfiguration(
+      singleServerConfiguration(configuration, identity.serverId, founding),
+    );
     const term = currentTerm + 1;
-    const place = { index: index + 1, term, stampMs: last.stampMs };
-    const entries = [{ ...proposal('configuration', bytes), ...place }];
+    const position = { index: index + 1, term, stampMs: last.stampMs };
+    const entries = [{ ...proposal('configuration', bytes), ...position }];
     store.membersChanged?.();
     store.append({ number: 1, currentTerm: term, votedFor: undefined, isVote: true, entries });
     store.close(() => done(failure));

@@ -6,7 +6,7 @@ import type { Configuration } from '../../machines/configuration.js';
 import { noSnapshot, type Snapshot } from '../../machines/context.js';
 import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
-import { foundingOf, recoveredConfiguration } from '../founding.js';
+import { recoveredConfiguration, recoveredFingerprint } from '../founding.js';
 import { SnapshotDamaged } from '../snapshots/snapshotDecoder.js';
 import { restoreSnapshot } from '../snapshots/snapshotRestoring.js';
 import type { Disk, Done } from '../store/disk.js';
@@ -32,7 +32,7 @@ export interface Survey {
 const group = 0;
 
 /** A state machine that discards a snapshot's state, to verify the file without loading it. */
-const reader: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
+const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
   beginRestore: () => ({ push() {}, finish() {} }),
   restore() {},
 };
@@ -42,32 +42,36 @@ const reader: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
  * damaged or in use.
  */
 export function surveyFolder(disk: Disk, done: Done<Survey | undefined>): void {
-  disk.prepare((unclaimed, release) => {
-    if (unclaimed !== undefined) return done(unclaimed, undefined);
-    const answer: Done<Survey | undefined> = (error, survey) => release(() => done(error, survey));
+  disk.prepare((lockError, release) => {
+    if (lockError !== undefined) return done(lockError, undefined);
+    const finish: Done<Survey | undefined> = (error, survey) => release(() => done(error, survey));
     readFolder(disk, group, (error, folder) => {
-      if (error !== undefined || folder === undefined) return answer(error, undefined);
-      readNewest(disk, folder, (unreadable, snapshot) => {
-        if (unreadable !== undefined) return answer(unreadable, undefined);
-        answer(undefined, surveyOf(recoveredFrom(folder), snapshot));
+      if (error !== undefined || folder === undefined) return finish(error, undefined);
+      readNewestSnapshot(disk, folder, (readError, snapshot) => {
+        if (readError !== undefined) return finish(readError, undefined);
+        finish(undefined, surveyOf(recoveredFrom(folder), snapshot));
       });
     });
   });
 }
 
 /** Reads and verifies the newest snapshot, if there is one. */
-function readNewest(disk: Disk, { newest, snapshots }: WalFolder, done: Done<Snapshot>): void {
+function readNewestSnapshot(
+  disk: Disk,
+  { newest, snapshots }: WalFolder,
+  done: Done<Snapshot>,
+): void {
   if (newest === undefined) return done(undefined, noSnapshot);
-  const inPlace = new WalSnapshots(disk, group, snapshots);
+  const storedSnapshots = new WalSnapshots(disk, group, snapshots);
   const options = {
-    store: { openSnapshot: inPlace.open.bind(inPlace) },
-    stateMachine: reader,
+    store: { openSnapshot: storedSnapshots.open.bind(storedSnapshots) },
+    stateMachine: discardingStateMachine,
     base: newest,
     defer: (run: () => void) => run(),
     isCancelled: () => false,
   };
   restoreSnapshot(options, (error, restored) => {
-    inPlace.close(() => {
+    storedSnapshots.close(() => {
       if (restored !== undefined) return done(undefined, restored.head);
       const isDamaged = error instanceof SnapshotDamaged;
       const file = `${disk.place}/${snapshotName(group, newest)}`;
@@ -89,6 +93,6 @@ function surveyOf(recovered: Recovered, snapshot: Snapshot): Survey {
     last: { index, term, stampMs },
     commitIndex: Math.max(commitIndex, snapshot.base.index),
     configuration,
-    founding: foundingOf(recovered, configuration),
+    founding: recoveredFingerprint(recovered, configuration),
   };
 }

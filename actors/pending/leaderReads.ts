@@ -13,9 +13,9 @@ export interface LeaderReadsOptions {
   readonly clock: Clock;
   readonly isLeader: () => boolean;
   /** Returns whether the proposal was appended. */
-  readonly propose: (what: Proposal, settle: Settle) => boolean;
+  readonly propose: (entry: Proposal, settle: Settle) => boolean;
   /** Runs a timer's callback, and stops the server if it throws. */
-  readonly guarded: (run: () => void) => void;
+  readonly runGuarded: (run: () => void) => void;
 }
 
 /** Platform timers are limited to 2^31 ms, so a longer wait is split. */
@@ -32,16 +32,16 @@ export class LeaderReads {
   }
 
   /** Serves the confirmed reads whose read index is at most `lastApplied`. */
-  answer(lastApplied: number): void {
+  serveReady(lastApplied: number): void {
     const ready = this.queue.takeReady(lastApplied);
     if (ready.length === 0) return;
-    if (this.#isDue()) this.#tickFirst(ready);
+    if (this.#isTimerDue()) this.#tickThenServe(ready);
     else for (const read of ready) read(undefined);
   }
 
   /** Schedules a tick for the state machine's next timer, so that it fires on an idle log too. */
-  tickWhenDue(): void {
-    const { stateMachine, clock, isLeader, guarded, propose } = this.#options;
+  scheduleTick(): void {
+    const { stateMachine, clock, isLeader, runGuarded: guarded, propose } = this.#options;
     const dueMs = stateMachine.dueMs?.();
     if (dueMs === undefined) return this.#cancelTick();
     const waitMs = Math.min(Math.max(dueMs - clock.wallMs(), 1), tickWaitMaxMs);
@@ -53,8 +53,8 @@ export class LeaderReads {
       this.#tick = undefined;
       if (!isLeader()) return;
       guarded(() => {
-        if (this.#isDue()) propose(proposal('tick'), () => {});
-        else this.tickWhenDue();
+        if (this.#isTimerDue()) propose(proposal('tick'), () => {});
+        else this.scheduleTick();
       });
     });
     this.#tick = { atMs, cancel };
@@ -66,26 +66,26 @@ export class LeaderReads {
   }
 
   /** Handles the loss of leadership: fails the reads that can no longer be served. */
-  leave(reason: string, commitIndex: number): void {
-    this.queue.refuse(reason, commitIndex);
+  onLeadershipLost(reason: string, commitIndex: number): void {
+    this.queue.rejectPending(reason, commitIndex);
     this.#cancelTick();
   }
 
   /** Fails all reads because the server is stopping. */
   stop(reason: string): void {
     this.#cancelTick();
-    this.queue.refuse(reason);
+    this.queue.rejectPending(reason);
   }
 
-  #tickFirst(ready: readonly ReadDone[]): void {
-    const answerAll: Settle = ({ type }) => {
+  #tickThenServe(ready: readonly ReadDone[]): void {
+    const settleReads: Settle = ({ type }) => {
       for (const read of ready)
         read(type === 'done' ? undefined : 'the leader changed during the read');
     };
-    if (!this.#options.propose(proposal('tick'), answerAll)) answerAll(notDone('no leader'));
+    if (!this.#options.propose(proposal('tick'), settleReads)) settleReads(notDone('no leader'));
   }
 
-  #isDue(): boolean {
+  #isTimerDue(): boolean {
     const { stateMachine, clock } = this.#options;
     const dueMs = stateMachine.dueMs?.();
     return dueMs !== undefined && dueMs <= clock.wallMs();

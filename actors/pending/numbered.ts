@@ -9,13 +9,13 @@
  */
 import { PassingMap } from './passingMap.js';
 
-const placesMin = 64;
+const slotsMin = 64;
 /** A ring larger than this is released when it becomes empty. */
-const placesKeptMax = 4_096;
+const slotsKeptMax = 4_096;
 
 export class Numbered<T extends object> {
   /** The ring. Its length is a power of two, and a key's low bits select its slot. */
-  #places = emptyPlaces<T>(placesMin);
+  #slots = emptySlots<T>(slotsMin);
   /** The ring holds keys from `#first` up to, but excluding, `#end`. */
   #first = 0;
   #end = 0;
@@ -24,94 +24,94 @@ export class Numbered<T extends object> {
   /**
    * Entries with keys below `#first`, moved out so that a long-lived one does not grow the ring.
    */
-  #late = new PassingMap<number, T>();
+  #stragglers = new PassingMap<number, T>();
 
   get size(): number {
-    return this.#count + this.#late.size;
+    return this.#count + this.#stragglers.size;
   }
 
-  get(number: number): T | undefined {
-    if (number < this.#first) return this.#late.get(number);
-    return number < this.#end ? this.#places[number & (this.#places.length - 1)] : undefined;
+  get(key: number): T | undefined {
+    if (key < this.#first) return this.#stragglers.get(key);
+    return key < this.#end ? this.#slots[key & (this.#slots.length - 1)] : undefined;
   }
 
   /** Inserts or replaces the value for a key. */
-  set(number: number, what: T): void {
-    const isFree = this.#count === 0 && (number >= this.#first || this.#late.size === 0);
-    if (isFree) this.#first = this.#end = number;
-    if (number < this.#first) return this.#late.set(number, what);
-    if (number >= this.#end) this.#reach(number);
-    const place = number & (this.#places.length - 1);
-    if (this.#places[place] === undefined) this.#count++;
-    this.#places[place] = what;
+  set(key: number, value: T): void {
+    const canRebase = this.#count === 0 && (key >= this.#first || this.#stragglers.size === 0);
+    if (canRebase) this.#first = this.#end = key;
+    if (key < this.#first) return this.#stragglers.set(key, value);
+    if (key >= this.#end) this.#extendTo(key);
+    const slot = key & (this.#slots.length - 1);
+    if (this.#slots[slot] === undefined) this.#count++;
+    this.#slots[slot] = value;
   }
 
   /** Removes and returns the value for a key, if there is one. */
-  take(number: number): T | undefined {
-    const what = this.get(number);
-    if (what === undefined) return undefined;
-    if (number < this.#first) this.#late.delete(number);
-    else this.#empty(number);
-    return what;
+  take(key: number): T | undefined {
+    const value = this.get(key);
+    if (value === undefined) return undefined;
+    if (key < this.#first) this.#stragglers.delete(key);
+    else this.#clearSlot(key);
+    return value;
   }
 
   /** Returns all values in key order. */
   all(): T[] {
-    const late = [...this.#late.all].sort(([one], [other]) => one - other);
-    const all = late.map(([, what]) => what);
-    for (let number = this.#first; number < this.#end; number++) {
-      const what = this.get(number);
-      if (what !== undefined) all.push(what);
+    const stragglers = [...this.#stragglers.all].sort(([a], [b]) => a - b);
+    const values = stragglers.map(([, value]) => value);
+    for (let key = this.#first; key < this.#end; key++) {
+      const value = this.get(key);
+      if (value !== undefined) values.push(value);
     }
-    return all;
+    return values;
   }
 
   /** Removes and returns all values in key order. */
   takeAll(): T[] {
-    const all = this.all();
-    this.#places = emptyPlaces(placesMin);
+    const values = this.all();
+    this.#slots = emptySlots(slotsMin);
     this.#first = this.#end;
     this.#count = 0;
-    this.#late = new PassingMap();
-    return all;
+    this.#stragglers = new PassingMap();
+    return values;
   }
 
   /** Extends the ring to a new highest key, by growing it or moving its oldest entries out. */
-  #reach(number: number): void {
-    while (this.#count > 0 && number - this.#first >= this.#places.length) {
-      if (2 * this.#count >= this.#places.length) this.#grow();
+  #extendTo(key: number): void {
+    while (this.#count > 0 && key - this.#first >= this.#slots.length) {
+      if (2 * this.#count >= this.#slots.length) this.#grow();
       else {
-        const [first, what] = [this.#first, this.get(this.#first)!];
-        this.#empty(first);
-        this.#late.set(first, what);
+        const [first, value] = [this.#first, this.get(this.#first)!];
+        this.#clearSlot(first);
+        this.#stragglers.set(first, value);
       }
     }
-    if (this.#count === 0) this.#first = number;
-    this.#end = number + 1;
+    if (this.#count === 0) this.#first = key;
+    this.#end = key + 1;
   }
 
-  #empty(number: number): void {
-    const places = this.#places;
-    const last = places.length - 1;
-    places[number & last] = undefined;
+  #clearSlot(key: number): void {
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    slots[key & mask] = undefined;
     this.#count--;
-    if (this.#count > 0) while (places[this.#first & last] === undefined) this.#first++;
+    if (this.#count > 0) while (slots[this.#first & mask] === undefined) this.#first++;
     else {
       this.#first = this.#end;
-      if (last >= placesKeptMax) this.#places = emptyPlaces(placesMin);
+      if (mask >= slotsKeptMax) this.#slots = emptySlots(slotsMin);
     }
   }
 
   #grow(): void {
-    const length = 2 * this.#places.length;
-    const places = emptyPlaces<T>(length);
-    for (let number = this.#first; number < this.#end; number++) {
-      places[number & (length - 1)] = this.get(number);
+    const length = 2 * this.#slots.length;
+    const slots = emptySlots<T>(length);
+    for (let key = this.#first; key < this.#end; key++) {
+      slots[key & (length - 1)] = this.get(key);
     }
-    this.#places = places;
+    this.#slots = slots;
   }
 }
 
-function emptyPlaces<T>(length: number): (T | undefined)[] {
+function emptySlots<T>(length: number): (T | undefined)[] {
   return Array.from<T | undefined>({ length });
 }

@@ -3,15 +3,15 @@
  * of retained hash tables that `sequenceMap.ts` describes.
  */
 
-const passedMin = 1_024;
+const insertsPerCopyMin = 1_024;
 
 export class PassingMap<K, V> {
   #map: Map<K, V>;
   /** Insertions left until the next copy. */
-  #left = passedMin;
+  #insertsUntilCopy = insertsPerCopyMin;
 
-  constructor(all: ReadonlyMap<K, V> = new Map()) {
-    this.#map = new Map(all);
+  constructor(entries: ReadonlyMap<K, V> = new Map()) {
+    this.#map = new Map(entries);
   }
 
   /** The entries in insertion order. The view is valid until the next change. */
@@ -33,9 +33,9 @@ export class PassingMap<K, V> {
 
   set(key: K, value: V): void {
     this.#map.set(key, value);
-    if (--this.#left > 0) return;
+    if (--this.#insertsUntilCopy > 0) return;
     this.#map = new Map(this.#map);
-    this.#left = Math.max(passedMin, 2 * this.#map.size);
+    this.#insertsUntilCopy = Math.max(insertsPerCopyMin, 2 * this.#map.size);
   }
 
   delete(key: K): boolean {

@@ -31,7 +31,7 @@ describe('reads', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     read('b');
-    queue.confirmed(queue.nextBatch()!, 5);
+    queue.confirm(queue.nextBatch()!, 5);
     apply(5);
     expect(answers).toEqual({ a: ['ok'], b: ['ok'] });
   });
@@ -43,12 +43,12 @@ describe('reads', () => {
     read('b');
     read('c');
     expect(queue.nextBatch()).toBeUndefined();
-    queue.confirmed(first, 5);
+    queue.confirm(first, 5);
     apply(9);
     expect(answers).toEqual({ a: ['ok'], b: [], c: [] });
     const second = queue.nextBatch()!;
     expect(second).not.toBe(first);
-    queue.confirmed(second, 5);
+    queue.confirm(second, 5);
     apply(9);
     expect(answers).toEqual({ a: ['ok'], b: ['ok'], c: ['ok'] });
   });
@@ -56,9 +56,9 @@ describe('reads', () => {
   it('that are confirmed wait until what they must see is applied', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
-    queue.confirmed(queue.nextBatch()!, 5);
+    queue.confirm(queue.nextBatch()!, 5);
     read('b');
-    queue.confirmed(queue.nextBatch()!, 7);
+    queue.confirm(queue.nextBatch()!, 7);
     apply(4);
     expect(answers).toEqual({ a: [], b: [] });
     apply(5);
@@ -71,14 +71,14 @@ describe('reads', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     const first = queue.nextBatch()!;
-    queue.refuse('leads no more', 0);
+    queue.rejectPending('leads no more', 0);
     read('b');
     const second = queue.nextBatch()!;
-    queue.confirmed(first, 5);
+    queue.confirm(first, 5);
     apply(9);
     expect(answers).toEqual({ a: ['leads no more'], b: [] });
-    queue.confirmed(second, 5);
-    queue.confirmed(second, 5);
+    queue.confirm(second, 5);
+    queue.confirm(second, 5);
     apply(9);
     expect(answers).toEqual({ a: ['leads no more'], b: ['ok'] });
   });
@@ -88,15 +88,15 @@ describe('reads', () => {
     read('a');
     queue.nextBatch();
     read('b');
-    queue.refuse('leads no more', 0);
+    queue.rejectPending('leads no more', 0);
     expect(answers).toEqual({ a: ['leads no more'], b: ['leads no more'] });
   });
 
   it('that were confirmed outlive their leader where what they wait for is committed', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
-    queue.confirmed(queue.nextBatch()!, 5);
-    queue.refuse('leads no more', 5);
+    queue.confirm(queue.nextBatch()!, 5);
+    queue.rejectPending('leads no more', 5);
     apply(5);
     expect(answers).toEqual({ a: ['ok'] });
   });
@@ -104,11 +104,11 @@ describe('reads', () => {
   it('that wait for an entry that may never be committed do not outlive their leader', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
-    queue.confirmed(queue.nextBatch()!, 100); // the no-op of a leader that is deposed now
-    queue.refuse('leads no more', 50);
+    queue.confirm(queue.nextBatch()!, 100); // the no-op of a leader that is deposed now
+    queue.rejectPending('leads no more', 50);
     expect(answers).toEqual({ a: ['leads no more'] });
     read('b');
-    queue.confirmed(queue.nextBatch()!, 60);
+    queue.confirm(queue.nextBatch()!, 60);
     apply(60);
     expect(answers).toEqual({ a: ['leads no more'], b: ['ok'] });
   });
@@ -116,11 +116,11 @@ describe('reads', () => {
   it('are all refused when the server stops, also the confirmed ones', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
-    queue.confirmed(queue.nextBatch()!, 5);
+    queue.confirm(queue.nextBatch()!, 5);
     read('b');
     queue.nextBatch();
     read('c');
-    queue.refuse('stopped');
+    queue.rejectPending('stopped');
     apply(9);
     expect(answers).toEqual({ a: ['stopped'], b: ['stopped'], c: ['stopped'] });
   });
@@ -128,7 +128,7 @@ describe('reads', () => {
   it('may be asked from within the answer to one', () => {
     const { queue, answers, read } = startQueue();
     queue.add(() => read('next'));
-    queue.refuse('leads no more', 0);
+    queue.rejectPending('leads no more', 0);
     expect(answers).toEqual({ next: [] });
     expect(queue.nextBatch()).toBeDefined();
   });
@@ -156,15 +156,15 @@ describe('reads', () => {
           } else if (type === 'ask') {
             const batch = queue.nextBatch();
             if (batch !== undefined) batches.push(batch);
-          } else if ('back' in how) queue.confirmed(batches.at(-1 - how.back) ?? 0, ++commitIndex);
+          } else if ('back' in how) queue.confirm(batches.at(-1 - how.back) ?? 0, ++commitIndex);
           else if ('more' in how) {
             lastApplied = Math.min(commitIndex, lastApplied + how.more);
             apply(lastApplied);
             const answered = readIndexes.filter((_, n) => answers[n]![0] === 'ok');
             expect(Math.max(0, ...answered)).toBeLessThanOrEqual(lastApplied);
-          } else queue.refuse('leads no more', commitIndex);
+          } else queue.rejectPending('leads no more', commitIndex);
         }
-        queue.refuse('stopped');
+        queue.rejectPending('stopped');
         for (const answer of Object.values(answers)) expect(answer).toHaveLength(1);
       },
     );

@@ -3,32 +3,32 @@
 import type { Cancel } from '../time/clock.js';
 import type { ReadDone } from './readQueue.js';
 
-interface Wait {
+interface Waiter {
   readonly index: number;
   readonly done: ReadDone;
 }
 
 export class StateWaits {
-  readonly #waits = new Set<Wait>();
+  readonly #waiters = new Set<Waiter>();
 
   /** Calls `done` once `index` is reached. Returns a cancel function. */
   add(index: number, done: ReadDone): Cancel {
-    const wait = { index, done };
-    this.#waits.add(wait);
-    return () => this.#waits.delete(wait);
+    const waiter = { index, done };
+    this.#waiters.add(waiter);
+    return () => this.#waiters.delete(waiter);
   }
 
   /** Completes the waits for indexes up to `lastApplied`. */
   reached(lastApplied: number): void {
-    if (this.#waits.size === 0) return;
-    const reached = [...this.#waits].filter(({ index }) => index <= lastApplied);
-    for (const wait of reached) if (this.#waits.delete(wait)) wait.done(undefined);
+    if (this.#waiters.size === 0) return;
+    const reached = [...this.#waiters].filter(({ index }) => index <= lastApplied);
+    for (const waiter of reached) if (this.#waiters.delete(waiter)) waiter.done(undefined);
   }
 
   /** Fails all waits. */
-  refuse(reason: string): void {
-    const waits = [...this.#waits];
-    this.#waits.clear();
-    for (const { done } of waits) done(reason);
+  rejectAll(reason: string): void {
+    const waiters = [...this.#waiters];
+    this.#waiters.clear();
+    for (const { done } of waiters) done(reason);
   }
 }

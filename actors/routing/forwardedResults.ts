@@ -14,17 +14,17 @@ import { Numbered } from '../pending/numbered.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import { leftOutAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { type Patience, whenAppliedHere } from './appliedHere.js';
+import { type ApplyWaitOptions, whenAppliedLocally } from './appliedHere.js';
 
 /** The encoded results of the entries that carry one tag, by log index. */
-type Results = Map<number, Uint8Array>;
+type ResultsByIndex = Map<number, Uint8Array>;
 
 export class ForwardedResults {
-  readonly #awaited = new Numbered<Results>();
+  readonly #awaited = new Numbered<ResultsByIndex>();
   readonly #actor: ServerActor;
   readonly #encodeValue: (value: unknown) => Uint8Array;
   /** The subscription to applied entries, held only while results are awaited. */
-  #looking: Subscription | undefined;
+  #subscription: Subscription | undefined;
 
   /** `encodeValue` encodes a result of the state machine. */
   constructor(actor: ServerActor, encodeValue: (value: unknown) => Uint8Array) {
@@ -33,43 +33,43 @@ export class ForwardedResults {
   }
 
   /** Tags a sessionless command with a locally unique number. Other requests are unchanged. */
-  marked(number: number, what: ForwardRequest): ForwardRequest {
-    const { kind, sessionId, firstUnacknowledged, bytes } = what;
-    if (sessionId !== 0 || !isCommand(what)) return what;
-    this.#awaited.set(number, new Map());
-    this.#looking ??= this.#actor.applied$.subscribe((applied) => this.#look(applied));
-    return { kind, sessionId, sequence: number, firstUnacknowledged, bytes };
+  tag(tag: number, request: ForwardRequest): ForwardRequest {
+    const { kind, sessionId, firstUnacknowledged, bytes } = request;
+    if (sessionId !== 0 || !isCommand(request)) return request;
+    this.#awaited.set(tag, new Map());
+    this.#subscription ??= this.#actor.applied$.subscribe((applied) => this.#onApplied(applied));
+    return { kind, sessionId, sequence: tag, firstUnacknowledged, bytes };
   }
 
   /** Stops capturing results for a tag. */
-  forget(number: number): void {
-    this.#awaited.take(number);
+  forget(tag: number): void {
+    this.#awaited.take(tag);
   }
 
   /** Responds with the result of the entry at `index`, once that entry is applied locally. */
-  take(
+  respondWhenApplied(
     index: number,
-    number: number,
-    patience: Patience,
-    done: (answer: ForwardAnswer) => void,
+    tag: number,
+    waitOptions: ApplyWaitOptions,
+    done: (response: ForwardAnswer) => void,
   ): void {
-    whenAppliedHere(index, patience, (refusal = 'its result came with a snapshot') => {
-      const bytes = this.#awaited.take(number)?.get(index);
+    whenAppliedLocally(index, waitOptions, (reason = 'its result came with a snapshot') => {
+      const bytes = this.#awaited.take(tag)?.get(index);
       if (bytes !== undefined) done({ type: 'done', index, bytes });
-      else done({ type: 'unknown', reason: `applied at ${index}, but ${refusal}` });
+      else done({ type: 'unknown', reason: `applied at ${index}, but ${reason}` });
     });
   }
 
-  #look({ entry, outcome }: Applied): void {
+  #onApplied({ entry, outcome }: Applied): void {
     if (this.#awaited.size > 0) {
-      if (entry.sessionId === 0) this.#applied(entry, outcome);
+      if (entry.sessionId === 0) this.#capture(entry, outcome);
       return;
     }
-    this.#looking?.unsubscribe();
-    this.#looking = undefined;
+    this.#subscription?.unsubscribe();
+    this.#subscription = undefined;
   }
 
-  #applied({ index, sequence }: Entry, outcome: EntryOutcome): void {
+  #capture({ index, sequence }: Entry, outcome: EntryOutcome): void {
     if (outcome.type !== 'done') return;
     const results = this.#awaited.get(sequence);
     if (results === undefined) return;
@@ -82,14 +82,14 @@ export class ForwardedResults {
 }
 
 /** Omits a large result from the leader's response if the forwarding server captures it itself. */
-export function withoutLong(
-  asked: ForwardRequest,
-  answer: ForwardAnswer,
+export function omitLargeResult(
+  request: ForwardRequest,
+  response: ForwardAnswer,
   bytesMax: number,
 ): ForwardAnswer {
-  const isMarked = isCommand(asked) && asked.sessionId === 0 && asked.sequence !== 0;
-  const isLong = answer.type === 'done' && answer.bytes.length > bytesMax;
-  return isMarked && isLong ? leftOutAt(answer.index) : answer;
+  const isTagged = isCommand(request) && request.sessionId === 0 && request.sequence !== 0;
+  const isLarge = response.type === 'done' && response.bytes.length > bytesMax;
+  return isTagged && isLarge ? leftOutAt(response.index) : response;
 }
 
 function isCommand({ kind }: ForwardRequest): boolean {

@@ -3,15 +3,15 @@
  * when the client can accept it, so results do not pile up for a slow reader.
  */
 
-import { textOf } from '../applying/applier.js';
+import { errorMessageOf } from '../applying/applier.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Clock } from '../time/clock.js';
 import { leftOutAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
 import { TurnSlices } from '../turnSlices.js';
-import { whenAppliedHere } from './appliedHere.js';
+import { whenAppliedLocally } from './appliedHere.js';
 
-export interface QueryAnswersOptions {
+export interface QueryEvaluatorOptions {
   readonly actor: ServerActor;
   readonly clock: Clock;
   /** Encodes a result of the state machine. */
@@ -19,28 +19,28 @@ export interface QueryAnswersOptions {
 }
 
 /** Results larger than this are computed by the forwarding server instead of being sent to it. */
-export const answerBytesMax = 64 * 1024;
+export const forwardedResultBytesMax = 64 * 1024;
 
 /** Backpressure: calls `run` when the client can accept a response. */
 export type WhenRoom = (run: () => void) => void;
 
-type TakeAnswer = (answer: ForwardAnswer) => void;
+type Respond = (response: ForwardAnswer) => void;
 
 /** A query for which the leader has confirmed a read index. */
 export interface ConfirmedQuery {
   readonly what: { readonly bytes: Uint8Array };
-  readonly done: TakeAnswer;
+  readonly done: Respond;
   readonly whenRoom: WhenRoom;
   /** Deadline for applying the read index locally, in monotonic ms. */
   readonly deadlineMs: number;
 }
 
-export class QueryAnswers {
-  readonly #options: QueryAnswersOptions;
+export class QueryEvaluator {
+  readonly #options: QueryEvaluatorOptions;
   readonly #slices: TurnSlices;
   #isStopped = false;
 
-  constructor(options: QueryAnswersOptions) {
+  constructor(options: QueryEvaluatorOptions) {
     this.#options = options;
     this.#slices = new TurnSlices(options.clock);
   }
@@ -48,58 +48,65 @@ export class QueryAnswers {
   /** Fails the remaining queries as `notDone`. */
   stop(): void {
     this.#isStopped = true;
-    this.#slices.end();
+    this.#slices.flush();
   }
 
   /** Evaluates a query once `index` has been applied locally. */
-  from(index: number, { what, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
+  evaluateAt(index: number, { what, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
     const { actor, clock } = this.#options;
-    whenAppliedHere(index, { actor, clock, deadlineMs }, (refusal) => {
-      if (refusal === undefined) this.#evaluate(what.bytes, whenRoom, done);
-      else done({ type: 'notDone', reason: refusal });
+    whenAppliedLocally(index, { actor, clock, deadlineMs }, (rejection) => {
+      if (rejection === undefined) this.#evaluate(what.bytes, whenRoom, done);
+      else done({ type: 'notDone', reason: rejection });
     });
   }
 
   /** Evaluates a forwarded query. A result above the sender's limit is replaced by the index. */
-  answer(forwarded: Forwarded): void {
+  serveForwarded(forwarded: Forwarded): void {
     const { bytes, answerBytesMax = Number.POSITIVE_INFINITY } = forwarded;
-    this.#evaluate(bytes, whenRoomOf(forwarded), (answer) => {
-      const isLong = answer.type === 'done' && answer.bytes.length > answerBytesMax;
-      forwarded.answer(isLong ? leftOutAt(answer.index) : answer);
+    this.#evaluate(bytes, backpressureOf(forwarded), (response) => {
+      const isLarge = response.type === 'done' && response.bytes.length > answerBytesMax;
+      forwarded.answer(isLarge ? leftOutAt(response.index) : response);
     });
   }
 
   /** Evaluates a query when the time slice and backpressure allow, usually synchronously. */
-  #evaluate(query: Uint8Array, whenRoom: WhenRoom, answer: TakeAnswer): void {
+  #evaluate(query: Uint8Array, whenRoom: WhenRoom, respond: Respond): void {
     this.#slices.run(() => {
       let bytes = 0;
       whenRoom(() => {
-        const made = this.#valueOf(query);
-        if (made.type === 'done') bytes = made.bytes.length;
-        answer(made);
+        const response = this.#runQuery(query);
+        if (response.type === 'done') bytes = response.bytes.length;
+        respond(response);
       });
       return bytes;
     });
   }
 
-  #valueOf(query: Uint8Array): ForwardAnswer {
+  #runQuery(query: Uint8Array): ForwardAnswer {
     const { actor, encodeValue } = this.#options;
     if (this.#isStopped) return { type: 'notDone', reason: 'the server stopped' };
     try {
       const bytes = encodeValue(actor.stateMachine.query?.(query));
       return { type: 'done', index: actor.lastApplied, bytes };
     } catch (error) {
-      return { type: 'threw', message: textOf(error) };
+      return { type: 'threw', message: errorMessageOf(error) };
     }
   }
 }
 
 /** Returns a request's backpressure hook, or one that runs immediately if it has none. */
-export function whenRoomOf(asked: Forwarded): WhenRoom {
-  return asked.whenRoom === undefined ? (run) => run() : (run) => asked.whenRoom!(run);
+export function backpressureOf(request: Forwarded): WhenRoom {
+  return request.whenRoom === undefined ? (run) => run() : (run) => request.whenRoom!(run);
 }
 
 /** Returns the query with a size limit for its forwarded result. */
-export function briefly({ kind, bytes }: ForwardRequest): ForwardRequest {
-  return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes, answerBytesMax };
+export function withResultLimit({ kind, bytes }: ForwardRequest): ForwardRequest {
+  return {
+    kind,
+    sessionId: 0,
+    sequence: 0,
+    firstUnacknowledged: 0,
+    bytes,
+    answerBytesMax: forwardedResultBytesMax,
+  };
 }

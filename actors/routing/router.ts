@@ -14,10 +14,10 @@ import type { Cancel } from '../time/clock.js';
 import { tooNewAmong } from '../transport/requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
 import { ForwardedResults } from './forwardedResults.js';
-import { briefly, QueryAnswers, type WhenRoom, whenRoomOf } from './queryAnswers.js';
-import { needsNoLeader, ServerAnswers, type ServerAnswersOptions } from './serverAnswers.js';
+import { backpressureOf, QueryEvaluator, type WhenRoom, withResultLimit } from './queryAnswers.js';
+import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './serverAnswers.js';
 
-export interface RouterOptions extends Omit<ServerAnswersOptions, 'queries'> {
+export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {
   /**
    * Request timeout, in ms (default 5,000). A command that was sent ends as `unknown`, and any
    * other request as `notDone`.
@@ -25,28 +25,28 @@ export interface RouterOptions extends Omit<ServerAnswersOptions, 'queries'> {
   readonly timeoutMs?: number | undefined;
 }
 
-interface Request {
+interface RoutedRequest {
   readonly number: number;
   readonly what: ForwardRequest;
-  readonly done: (answer: ForwardAnswer) => void;
+  readonly done: (response: ForwardAnswer) => void;
   readonly whenRoom: WhenRoom;
   readonly deadlineMs: number;
   /** The reason for the latest rejection. */
-  refusal?: string;
+  lastRejection?: string;
 }
 
-const atOnce: WhenRoom = (run) => run();
+const noBackpressure: WhenRoom = (run) => run();
 
 /** The route to one leader in one term. */
 interface Route {
   readonly leaderId: ServerId;
   readonly term: number;
   readonly stream: ForwardStream | undefined;
-  readonly inFlight: Numbered<Request>;
+  readonly inFlight: Numbered<RoutedRequest>;
   /** Rejected requests. To preserve order, they are retried only once none are in flight. */
-  readonly refused: Request[];
+  readonly rejected: RoutedRequest[];
   /** Whether the route accepts no more requests. */
-  isOver: boolean;
+  isDraining: boolean;
   /** Cancels the timer that closes the stream after a leader change. */
   cancelClose: Cancel | undefined;
 }
@@ -63,12 +63,12 @@ const retryMs = 20;
 export class Router {
   readonly #options: RouterOptions;
   readonly #timeoutMs: number;
-  readonly #here: ServerAnswers;
-  readonly #answers: QueryAnswers;
+  readonly #localHandler: RequestHandler;
+  readonly #queries: QueryEvaluator;
   readonly #results: ForwardedResults;
   #route: Route | undefined;
-  #waiting: Request[] = [];
-  #number = 0;
+  #queue: RoutedRequest[] = [];
+  #lastRequestId = 0;
   #isPumping = false;
   #isStopped = false;
   #cancelSweep: Cancel | undefined;
@@ -78,14 +78,19 @@ export class Router {
     this.#options = options;
     this.#timeoutMs = options.timeoutMs ?? 5_000;
     const { actor, clock, encodeValue } = options;
-    this.#answers = new QueryAnswers({ actor, clock, encodeValue });
-    this.#here = new ServerAnswers({ ...options, queries: this.#answers });
+    this.#queries = new QueryEvaluator({ actor, clock, encodeValue });
+    this.#localHandler = new RequestHandler({ ...options, queries: this.#queries });
     this.#results = new ForwardedResults(actor, encodeValue);
-    options.actor.events$.subscribe(({ type }) => type === 'changed' && this.#followLeader());
-    options.transport.forwarded$.subscribe((forwarded) => this.#here.serve(forwarded));
-    options.transport.clients$.subscribe((asked) => {
-      if (needsNoLeader(asked)) this.#here.serve(asked);
-      else this.request(asked, (answer) => asked.answer(answer), whenRoomOf(asked));
+    options.actor.events$.subscribe(({ type }) => type === 'changed' && this.#onLeaderChange());
+    options.transport.forwarded$.subscribe((forwarded) => this.#localHandler.serve(forwarded));
+    options.transport.clients$.subscribe((clientRequest) => {
+      if (needsNoLeader(clientRequest)) this.#localHandler.serve(clientRequest);
+      else
+        this.request(
+          clientRequest,
+          (response) => clientRequest.answer(response),
+          backpressureOf(clientRequest),
+        );
     });
   }
 
@@ -93,11 +98,15 @@ export class Router {
    * Routes a request of any kind, and calls `done` once. A query's result is computed only when
    * `whenRoom` allows it; that wait has no deadline.
    */
-  request(what: ForwardRequest, done: (answer: ForwardAnswer) => void, whenRoom = atOnce): void {
-    if (needsNoLeader(what)) return this.#here.answer(what, done);
+  request(
+    payload: ForwardRequest,
+    done: (response: ForwardAnswer) => void,
+    whenRoom = noBackpressure,
+  ): void {
+    if (needsNoLeader(payload)) return this.#localHandler.handle(payload, done);
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
-    this.#waiting.push({ number: ++this.#number, what, done, whenRoom, deadlineMs });
+    this.#queue.push({ number: ++this.#lastRequestId, what: payload, done, whenRoom, deadlineMs });
     this.#cancelSweep ??= this.#options.clock.schedule(this.#timeoutMs, () => this.#sweep());
     this.#pump();
   }
@@ -107,23 +116,23 @@ export class Router {
     this.#isStopped = true;
     this.#cancelSweep?.();
     this.#cancelRetry?.();
-    this.#here.stop();
+    this.#localHandler.stop();
     const route = this.#route;
     if (route !== undefined) {
-      this.#takeBack(route);
-      route.isOver = true;
+      this.#requeueRejected(route);
+      route.isDraining = true;
       closeStream(route);
     }
-    this.#refuseWaiting();
-    this.#answers.stop();
+    this.#rejectQueued();
+    this.#queries.stop();
   }
 
-  #followLeader(): void {
+  #onLeaderChange(): void {
     const { leaderId, term } = this.#options.actor;
     const route = this.#route;
     const isDeposed = route !== undefined && (route.leaderId !== leaderId || route.term !== term);
     if (isDeposed) {
-      route.isOver = true;
+      route.isDraining = true;
       route.cancelClose ??= this.#options.clock.schedule(graceMs, () => route.stream?.close());
     }
     this.#pump();
@@ -134,48 +143,48 @@ export class Router {
     if (this.#isPumping) return;
     this.#isPumping = true;
     try {
-      while (!this.#isStopped && this.#sendWaiting());
+      while (!this.#isStopped && this.#sendQueued());
     } finally {
       this.#isPumping = false;
     }
-    if (this.#isStopped) this.#refuseWaiting();
+    if (this.#isStopped) this.#rejectQueued();
   }
 
   /**
    * Sends the queue if a leader is known and the previous route has drained. Returns whether to run
    * again.
    */
-  #sendWaiting(): boolean {
-    if (this.#route?.isOver && this.#route.inFlight.size === 0) this.#leave(this.#route);
+  #sendQueued(): boolean {
+    if (this.#route?.isDraining && this.#route.inFlight.size === 0) this.#dropRoute(this.#route);
     this.#route ??= this.#findRoute();
     const route = this.#route;
-    if (route === undefined || route.isOver) return false;
-    const requests = this.#waiting;
-    this.#waiting = [];
+    if (route === undefined || route.isDraining) return false;
+    const requests = this.#queue;
+    this.#queue = [];
     let sent = 0;
-    for (; sent < requests.length && !route.isOver; sent++) {
+    for (; sent < requests.length && !route.isDraining; sent++) {
       const request = requests[sent]!;
       route.inFlight.set(request.number, request);
       this.#send(route, request);
     }
-    if (sent < requests.length) this.#waiting = [...requests.slice(sent), ...this.#waiting];
-    return this.#waiting.length > 0;
+    if (sent < requests.length) this.#queue = [...requests.slice(sent), ...this.#queue];
+    return this.#queue.length > 0;
   }
 
-  #leave(route: Route): void {
+  #dropRoute(route: Route): void {
     closeStream(route);
-    this.#takeBack(route);
+    this.#requeueRejected(route);
     this.#route = undefined;
   }
 
   /** Returns a route's rejected requests to the queue, in their original order. */
-  #takeBack({ refused }: Route): void {
+  #requeueRejected({ rejected: refused }: Route): void {
     if (refused.length === 0) return;
-    this.#waiting = [...refused.splice(0), ...this.#waiting].sort((a, b) => a.number - b.number);
+    this.#queue = [...refused.splice(0), ...this.#queue].sort((a, b) => a.number - b.number);
   }
 
-  #refuseWaiting(): void {
-    for (const request of this.#waiting.splice(0)) {
+  #rejectQueued(): void {
+    for (const request of this.#queue.splice(0)) {
       request.done({ type: 'notDone', reason: 'the server stopped' });
     }
   }
@@ -190,73 +199,73 @@ export class Router {
       term,
       stream,
       inFlight: new Numbered(),
-      refused: [],
-      isOver: false,
+      rejected: [],
+      isDraining: false,
       cancelClose: undefined,
     };
   }
 
-  #send(route: Route, request: Request): void {
-    const answer = (a: ForwardAnswer) => this.#answered(route, request, a);
-    if (route.stream === undefined) return this.#here.answer(request.what, answer);
+  #send(route: Route, request: RoutedRequest): void {
+    const answer = (a: ForwardAnswer) => this.#onResponse(route, request, a);
+    if (route.stream === undefined) return this.#localHandler.handle(request.what, answer);
     const { what } = request;
     const { featureLevels } = this.#options.transport;
     const refusal = tooNewAmong(featureLevels, what.kind, (id) => id === route.leaderId);
     if (refusal !== undefined) answer(refusal);
-    else if (what.kind === 'query') route.stream.request(briefly(what), answer);
-    else route.stream.request(this.#results.marked(request.number, what), answer);
+    else if (what.kind === 'query') route.stream.request(withResultLimit(what), answer);
+    else route.stream.request(this.#results.tag(request.number, what), answer);
   }
 
-  #answered(route: Route, request: Request, answer: ForwardAnswer): void {
+  #onResponse(route: Route, request: RoutedRequest, respond: ForwardAnswer): void {
     if (route.inFlight.take(request.number) === undefined) return;
-    const isHarmless =
-      answer.type === 'notDone' || (answer.type === 'unknown' && request.what.kind === 'query');
-    const isLeftOut = answer.type === 'done' && answer.isLeftOut === true;
+    const isRetryable =
+      respond.type === 'notDone' || (respond.type === 'unknown' && request.what.kind === 'query');
+    const isLeftOut = respond.type === 'done' && respond.isLeftOut === true;
     if (!isLeftOut) this.#results.forget(request.number);
-    if (isLeftOut) this.#fromHere(answer.index, request);
-    else if (!isHarmless || this.#isStopped || this.#isLate(request)) request.done(answer);
-    else this.#refused(route, request, answer.reason);
-    if (route.isOver && route.inFlight.size === 0) this.#pump();
+    if (isLeftOut) this.#completeLocally(respond.index, request);
+    else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(respond);
+    else this.#onRejected(route, request, respond.reason);
+    if (route.isDraining && route.inFlight.size === 0) this.#pump();
   }
 
   /** Produces a result locally, after the leader returned only its index. */
-  #fromHere(index: number, request: Request): void {
+  #completeLocally(index: number, request: RoutedRequest): void {
     const { actor, clock } = this.#options;
     const { number, what, done, deadlineMs } = request;
-    if (what.kind === 'query') this.#answers.from(index, request);
-    else this.#results.take(index, number, { actor, clock, deadlineMs }, done);
+    if (what.kind === 'query') this.#queries.evaluateAt(index, request);
+    else this.#results.respondWhenApplied(index, number, { actor, clock, deadlineMs }, done);
   }
 
   /** Closes the route after a rejection, and schedules a retry ahead of all later requests. */
-  #refused(route: Route, request: Request, reason: string): void {
-    request.refusal = reason;
-    route.refused.push(request);
-    if (route.isOver) return;
-    route.isOver = true;
+  #onRejected(route: Route, request: RoutedRequest, reason: string): void {
+    request.lastRejection = reason;
+    route.rejected.push(request);
+    if (route.isDraining) return;
+    route.isDraining = true;
     this.#cancelRetry = this.#options.clock.schedule(retryMs, () => {
       this.#cancelRetry = undefined;
       this.#pump();
     });
   }
 
-  #isLate(request: Request): boolean {
+  #isExpired(request: RoutedRequest): boolean {
     return request.deadlineMs <= this.#options.clock.monotonicMs();
   }
 
   /** Fails the requests that have timed out, and schedules the next sweep. */
   #sweep(): void {
     const route = this.#route;
-    if (route !== undefined) this.#takeBack(route);
-    const unsent = this.#late(this.#waiting);
-    const unanswered = this.#late(route?.inFlight.all() ?? []);
-    this.#waiting.splice(0, unsent.length);
+    if (route !== undefined) this.#requeueRejected(route);
+    const unsent = this.#expiredPrefix(this.#queue);
+    const unanswered = this.#expiredPrefix(route?.inFlight.all() ?? []);
+    this.#queue.splice(0, unsent.length);
     for (const { number } of unanswered) {
       route!.inFlight.take(number);
       this.#results.forget(number);
     }
-    this.#sweepAgain();
-    for (const { done, refusal = 'no leader was found in time' } of unsent) {
-      done({ type: 'notDone', reason: refusal });
+    this.#scheduleSweep();
+    for (const { done, lastRejection: rejection = 'no leader was found in time' } of unsent) {
+      done({ type: 'notDone', reason: rejection });
     }
     const reason = `no answer within ${this.#timeoutMs} ms`;
     for (const { what, done } of unanswered) {
@@ -266,23 +275,23 @@ export class Router {
   }
 
   /** Returns the expired requests. They are a prefix, since deadlines only increase. */
-  #late(requests: Iterable<Request>): Request[] {
-    const late: Request[] = [];
+  #expiredPrefix(requests: Iterable<RoutedRequest>): RoutedRequest[] {
+    const expired: RoutedRequest[] = [];
     for (const request of requests) {
-      if (!this.#isLate(request)) break;
-      late.push(request);
+      if (!this.#isExpired(request)) break;
+      expired.push(request);
     }
-    return late;
+    return expired;
   }
 
-  #sweepAgain(): void {
+  #scheduleSweep(): void {
     const { clock } = this.#options;
     const [inFlight] = this.#route?.inFlight.all() ?? [];
-    const [waiting] = this.#waiting;
-    const never = Number.POSITIVE_INFINITY;
-    const nextMs = Math.min(inFlight?.deadlineMs ?? never, waiting?.deadlineMs ?? never);
+    const [waiting] = this.#queue;
+    const noDeadline = Number.POSITIVE_INFINITY;
+    const nextMs = Math.min(inFlight?.deadlineMs ?? noDeadline, waiting?.deadlineMs ?? noDeadline);
     this.#cancelSweep =
-      nextMs === never
+      nextMs === noDeadline
         ? undefined
         : clock.schedule(nextMs - clock.monotonicMs(), () => this.#sweep());
   }

@@ -3,7 +3,7 @@
  * leader. Any server serves watches and membership reports from its local state.
  */
 import type { EntryKind, Proposal } from '../../machines/entry.js';
-import { textOf } from '../applying/applier.js';
+import { errorMessageOf } from '../applying/applier.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
 import { decodeChange, encodeReport } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
@@ -17,10 +17,10 @@ import type {
   ForwardRequest,
   Transport,
 } from '../transport/transport.js';
-import { withoutLong } from './forwardedResults.js';
-import { answerBytesMax, type QueryAnswers } from './queryAnswers.js';
+import { omitLargeResult } from './forwardedResults.js';
+import { forwardedResultBytesMax, type QueryEvaluator } from './queryAnswers.js';
 
-export interface ServerAnswersOptions {
+export interface RequestHandlerOptions {
   readonly actor: ServerActor;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -28,16 +28,16 @@ export interface ServerAnswersOptions {
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly watches?: Partial<WatchLimits> | undefined;
   /** Evaluates queries once they are confirmed. */
-  readonly queries: QueryAnswers;
+  readonly queries: QueryEvaluator;
 }
 
-type TakeAnswer = (answer: ForwardAnswer) => void;
+type Respond = (response: ForwardAnswer) => void;
 
-export class ServerAnswers {
-  readonly #options: ServerAnswersOptions;
+export class RequestHandler {
+  readonly #options: RequestHandlerOptions;
   readonly #watches: Watches;
 
-  constructor(options: ServerAnswersOptions) {
+  constructor(options: RequestHandlerOptions) {
     this.#options = options;
     const { actor, clock, encodeValue, watches: limits } = options;
     const { stateMachine } = actor;
@@ -50,13 +50,13 @@ export class ServerAnswers {
   }
 
   /** Handles a request. For a query, it responds with only the read index, not the result. */
-  answer(what: ForwardRequest, answer: TakeAnswer): void {
-    const { kind } = what;
-    if (kind === 'watch') this.#watches.ask(what.bytes, answer);
-    else if (kind === 'query') this.#confirm(answer);
-    else if (kind === 'members') this.#members(what.sequence, answer);
-    else if (kind === 'changeMembers') this.#changeMembers(what.bytes, answer);
-    else this.#propose(kind, what, answer);
+  handle(request: ForwardRequest, respond: Respond): void {
+    const { kind } = request;
+    if (kind === 'watch') this.#watches.add(request.bytes, respond);
+    else if (kind === 'query') this.#confirmRead(respond);
+    else if (kind === 'members') this.#reportMembers(request.sequence, respond);
+    else if (kind === 'changeMembers') this.#changeMembers(request.bytes, respond);
+    else this.#propose(kind, request, respond);
   }
 
   /**
@@ -65,14 +65,15 @@ export class ServerAnswers {
    */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
-    if (needsNoLeader(forwarded)) return this.#untilGone(forwarded);
+    if (needsNoLeader(forwarded)) return this.#serveLongPoll(forwarded);
     if (forwarded.term === undefined || forwarded.term === actor.term) {
-      return this.answer(forwarded, (answer) => {
-        if (answer.type === 'done' && answer.isLeftOut) return queries.answer(forwarded);
-        const brief = withoutLong(forwarded, answer, answerBytesMax);
+      return this.handle(forwarded, (response) => {
+        if (response.type === 'done' && response.isLeftOut)
+          return queries.serveForwarded(forwarded);
+        const trimmed = omitLargeResult(forwarded, response, forwardedResultBytesMax);
         // The sender waits to apply the entry. A read round sends it the commit index at once.
-        if (brief !== answer) actor.read(() => {});
-        forwarded.answer(brief);
+        if (trimmed !== response) actor.read(() => {});
+        forwarded.answer(trimmed);
       });
     }
     const reason = `server ${actor.id} is in term ${actor.term}, not in ${forwarded.term}`;
@@ -80,64 +81,64 @@ export class ServerAnswers {
   }
 
   /** Serves a long-polling request, and cancels it if the client disconnects. */
-  #untilGone(asked: Forwarded): void {
-    const answer = (a: ForwardAnswer) => asked.answer(a);
+  #serveLongPoll(request: Forwarded): void {
+    const respond = (response: ForwardAnswer) => request.answer(response);
     const cancel =
-      asked.kind === 'watch'
-        ? this.#watches.ask(asked.bytes, answer)
-        : this.#members(asked.sequence, answer);
-    asked.whenGone(cancel);
+      request.kind === 'watch'
+        ? this.#watches.add(request.bytes, respond)
+        : this.#reportMembers(request.sequence, respond);
+    request.whenGone(cancel);
   }
 
   /** Responds with the membership as soon as its index differs from `knownIndex`. */
-  #members(knownIndex: number, answer: TakeAnswer): Cancel {
+  #reportMembers(knownIndex: number, respond: Respond): Cancel {
     const { actor } = this.#options;
-    const tell = (refusal?: string) => {
+    const sendReport = (rejection?: string) => {
       const report = actor.members();
-      if (refusal !== undefined || report === undefined)
-        answer({ type: 'notDone', reason: refusal ?? `server ${actor.id} does not run` });
-      else answer({ type: 'done', index: report.index, bytes: encodeReport(report) });
+      if (rejection !== undefined || report === undefined)
+        respond({ type: 'notDone', reason: rejection ?? `server ${actor.id} does not run` });
+      else respond({ type: 'done', index: report.index, bytes: encodeReport(report) });
     };
     if (knownIndex > 0 && actor.members()?.index === knownIndex)
-      return actor.whenMembersChange(knownIndex, tell);
-    tell();
+      return actor.whenMembersChange(knownIndex, sendReport);
+    sendReport();
     return () => {};
   }
 
   /** Responds as soon as the change has started. Callers follow its progress in the log. */
-  #changeMembers(bytes: Uint8Array, answer: TakeAnswer): void {
+  #changeMembers(bytes: Uint8Array, respond: Respond): void {
     const change = decodeChange(bytes);
-    if (typeof change === 'string') return answer({ type: 'threw', message: change });
-    this.#options.actor.changeMembers(change, (refusal, index = 0, isForLater = false) => {
-      if (refusal === undefined) answer({ type: 'done', index, bytes: none });
-      else if (isForLater) answer({ type: 'notDone', reason: refusal });
-      else answer({ type: 'threw', message: refusal });
+    if (typeof change === 'string') return respond({ type: 'threw', message: change });
+    this.#options.actor.changeMembers(change, (rejection, index = 0, isRetryable = false) => {
+      if (rejection === undefined) respond({ type: 'done', index, bytes: noBytes });
+      else if (isRetryable) respond({ type: 'notDone', reason: rejection });
+      else respond({ type: 'threw', message: rejection });
     });
   }
 
-  #propose(asked: EntryKind, what: Omit<Proposal, 'kind'>, answer: TakeAnswer): void {
-    const { sessionId, sequence, firstUnacknowledged, bytes } = what;
+  #propose(requestedKind: EntryKind, request: Omit<Proposal, 'kind'>, respond: Respond): void {
+    const { sessionId, sequence, firstUnacknowledged, bytes } = request;
     // The server picks the entry kind, since only the state machine knows if a command is newer.
     const isNewer =
-      asked === 'command' && this.#options.actor.stateMachine.isNewer?.(bytes) === true;
-    const kind = isNewer ? 'newerCommand' : asked;
+      requestedKind === 'command' && this.#options.actor.stateMachine.isNewer?.(bytes) === true;
+    const kind = isNewer ? 'newerCommand' : requestedKind;
     const proposed = { kind, sessionId, sequence, firstUnacknowledged, bytes };
-    const refusal = tooNewAmong(this.#options.transport.featureLevels, kind);
-    if (refusal !== undefined) return answer(refusal);
-    const place = this.#options.actor.propose(proposed, (outcome) => {
-      answer(this.#answerTo(kind, outcome));
+    const rejection = tooNewAmong(this.#options.transport.featureLevels, kind);
+    if (rejection !== undefined) return respond(rejection);
+    const position = this.#options.actor.propose(proposed, (outcome) => {
+      respond(this.#toResponse(kind, outcome));
     });
-    if ('refusal' in place) answer({ type: 'notDone', reason: place.reason });
+    if ('refusal' in position) respond({ type: 'notDone', reason: position.reason });
   }
 
-  #answerTo(kind: EntryKind, outcome: EntryOutcome): ForwardAnswer {
+  #toResponse(kind: EntryKind, outcome: EntryOutcome): ForwardAnswer {
     switch (outcome.type) {
       case 'done':
         if (kind === 'command' || kind === 'newerCommand')
-          return this.#answerOf(outcome.index, outcome.value);
-        return { type: 'done', index: outcome.index, bytes: none };
+          return this.#encodeResult(outcome.index, outcome.value);
+        return { type: 'done', index: outcome.index, bytes: noBytes };
       case 'threw':
-        return { type: 'threw', message: textOf(outcome.error) };
+        return { type: 'threw', message: errorMessageOf(outcome.error) };
       case 'answered': {
         const { threw, index, bytes } = outcome.answer;
         if (threw) return { type: 'threw', message: decoder.decode(bytes) };
@@ -149,21 +150,21 @@ export class ServerAnswers {
   }
 
   /** Encodes a command's result. The command has taken effect even if encoding fails. */
-  #answerOf(index: number, value: unknown): ForwardAnswer {
+  #encodeResult(index: number, value: unknown): ForwardAnswer {
     try {
       return { type: 'done', index, bytes: this.#options.encodeValue(value) };
     } catch (error) {
-      const reason = `applied at ${index}, but its result cannot be encoded: ${textOf(error)}`;
+      const reason = `applied at ${index}, but its result cannot be encoded: ${errorMessageOf(error)}`;
       return { type: 'unknown', reason };
     }
   }
 
   /** Confirms leadership, and responds with the index from which the query may be served. */
-  #confirm(answer: TakeAnswer): void {
+  #confirmRead(respond: Respond): void {
     const { actor } = this.#options;
-    actor.read((refusal) => {
-      if (refusal === undefined) answer(leftOutAt(actor.lastApplied));
-      else answer({ type: 'notDone', reason: refusal });
+    actor.read((rejection) => {
+      if (rejection === undefined) respond(leftOutAt(actor.lastApplied));
+      else respond({ type: 'notDone', reason: rejection });
     });
   }
 }
@@ -173,5 +174,5 @@ export function needsNoLeader({ kind }: ForwardRequest): boolean {
   return kind === 'watch' || kind === 'members';
 }
 
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 const decoder = new TextDecoder();

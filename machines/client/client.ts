@@ -19,9 +19,9 @@ import {
   type ClientEvent,
   type ClientEventOf,
   type ClientSettings,
-  newClient,
+  initialClientContext,
 } from './clientContext.js';
-import { closeNumber, keepWaiting } from './clientRequests.js';
+import { closeRequestId, keepWaiting } from './clientRequests.js';
 
 interface GuardArguments {
   readonly context: ClientContext;
@@ -29,10 +29,10 @@ interface GuardArguments {
 }
 
 /** Narrows a guard's event to the type of the transitions that use the guard. */
-function about<T extends ClientEvent['type']>(
-  holds: (client: ClientContext, event: ClientEventOf<T>) => boolean,
+function guardFor<T extends ClientEvent['type']>(
+  predicate: (client: ClientContext, event: ClientEventOf<T>) => boolean,
 ) {
-  return ({ context, event }: GuardArguments) => holds(context, event as ClientEventOf<T>);
+  return ({ context, event }: GuardArguments) => predicate(context, event as ClientEventOf<T>);
 }
 
 const clientSetup = setup({
@@ -42,17 +42,17 @@ const clientSetup = setup({
     input: {} as Partial<ClientSettings>,
   },
   guards: {
-    isOverloaded: about<'ask'>(calling.isOverloaded),
-    isQuery: about<'ask'>((_, event) => event.kind === 'query'),
-    maySend: about<'ask'>(calling.maySend),
+    isOverloaded: guardFor<'ask'>(calling.isOverloaded),
+    isQuery: guardFor<'ask'>((_, event) => event.kind === 'query'),
+    maySend: guardFor<'ask'>(calling.maySend),
     hasWaiting: ({ context }) => context.waiting.length > 0,
-    isOpened: about<'answered'>(sessions.isOpened),
-    isUnused: about<'ask'>(sessions.isUnused),
-    isExpired: about<'answered'>(sessions.isExpired),
-    isLate: about<'answered'>(calling.isLate),
-    isFinal: about<'answered'>(calling.isFinal),
-    isOfClose: about<'answered'>((_, event) => event.number === closeNumber),
-    isCloseOverdue: about<'wake'>(sessions.isCloseOverdue),
+    isOpened: guardFor<'answered'>(sessions.isOpened),
+    isUnused: guardFor<'ask'>(sessions.isUnused),
+    isExpired: guardFor<'answered'>(sessions.isExpired),
+    isLate: guardFor<'answered'>(calling.isLate),
+    isFinal: guardFor<'answered'>(calling.isFinal),
+    isOfClose: guardFor<'answered'>((_, event) => event.number === closeRequestId),
+    isCloseOverdue: guardFor<'wake'>(sessions.isCloseOverdue),
   },
   actions: {
     /** Receives the effects of every rule as parameters. The stepper overrides it. */
@@ -84,7 +84,7 @@ const clientSetup = setup({
 export const clientMachine = clientSetup.createMachine({
   id: 'client',
   initial: 'idle',
-  context: ({ input }) => newClient(input),
+  context: ({ input }) => initialClientContext(input),
   on: {
     ask: [
       { guard: 'isOverloaded', actions: 'refuseOverloaded' },

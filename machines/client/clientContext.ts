@@ -21,10 +21,14 @@ export type CallAnswer =
 /** The final outcome of a request. `notDone`: it never takes effect. `unknown`: it may. */
 export type CallOutcome =
   | Extract<CallAnswer, { type: 'done' | 'threw' }>
-  | { readonly type: 'notDone' | 'unknown'; readonly cause: CallCause; readonly reason: string };
+  | {
+      readonly type: 'notDone' | 'unknown';
+      readonly cause: CallFailureCause;
+      readonly reason: string;
+    };
 
 /** Why a request ended without a result. */
-export type CallCause = 'timeout' | 'aborted' | 'overloaded' | 'sessionExpired' | 'stopped';
+export type CallFailureCause = 'timeout' | 'aborted' | 'overloaded' | 'sessionExpired' | 'stopped';
 
 export interface ClientSettings {
   /** Maximum commands in flight (default 256). Must not exceed the session table's limit. */
@@ -136,13 +140,13 @@ export type ClientEffect =
   | { readonly type: 'stopped' };
 
 /** The result of a client rule: a context patch and the effects to perform. */
-export interface ClientStep {
+export interface ClientRuleResult {
   readonly patch: Partial<ClientContext>;
   readonly effects: readonly ClientEffect[];
 }
 
 /** Returns the initial context: no session and no requests. */
-export function newClient(settings: Partial<ClientSettings>): ClientContext {
+export function initialClientContext(settings: Partial<ClientSettings>): ClientContext {
   return {
     settings: { ...defaultClientSettings, ...settings },
     sessionId: 0,

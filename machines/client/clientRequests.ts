@@ -4,28 +4,28 @@
  */
 import type {
   Call,
-  CallCause,
+  CallFailureCause,
   CallKind,
   CallOutcome,
   ClientContext,
   ClientEffect,
   ClientEventOf,
   ClientRequest,
-  ClientStep,
+  ClientRuleResult,
 } from './clientContext.js';
 
 /** Ids of the internal requests that open and close the session. */
-export const openNumber = 0;
-export const closeNumber = -1;
+export const openRequestId = 0;
+export const closeRequestId = -1;
 
-const never = Number.POSITIVE_INFINITY;
+const infiniteMs = Number.POSITIVE_INFINITY;
 const noBytes = new Uint8Array(0);
 
 /** A rule result with no patch and no effects. */
-export const noStep: ClientStep = { patch: {}, effects: [] };
+export const noClientChange: ClientRuleResult = { patch: {}, effects: [] };
 
 /** Returns how many more commands fit in the session's in-flight window. */
-export function room(client: ClientContext): number {
+export function freeWindowSlots(client: ClientContext): number {
   return firstUnacknowledged(client) + client.settings.requestsInFlightMax - client.nextSequence;
 }
 
@@ -35,56 +35,62 @@ export function firstUnacknowledged({ inFlight, nextSequence }: ClientContext): 
 }
 
 /** Whether this is the first response to the request's latest attempt. */
-export function isCurrent(
+export function isForCurrentAttempt(
   client: ClientContext,
   { number, attempt }: ClientEventOf<'answered'>,
 ): boolean {
-  const request = requestOf(client, number);
+  const request = findInFlight(client, number);
   return request !== undefined && request.state === 'sent' && request.attempts === attempt;
 }
 
 /** Finds the in-flight request with the given id. */
-export function requestOf({ inFlight }: ClientContext, number: number): ClientRequest | undefined {
+export function findInFlight(
+  { inFlight }: ClientContext,
+  number: number,
+): ClientRequest | undefined {
   return inFlight.find((request) => request.number === number);
 }
 
 /** Creates an unsent request from an `ask` event. */
-export function asked({
+export function requestFromEvent({
   number,
   kind,
   bytes,
   timeoutMs,
   atMs,
 }: ClientEventOf<'ask'>): ClientRequest {
-  return { ...own(number, kind), bytes, timeoutMs, deadlineMs: atMs + timeoutMs };
+  return { ...internalRequest(number, kind), bytes, timeoutMs, deadlineMs: atMs + timeoutMs };
 }
 
 /** Returns the context with a new request's size added to `unansweredBytes`. */
-export function withBytes(client: ClientContext, { bytes }: ClientEventOf<'ask'>): ClientContext {
+export function withRequestBytes(
+  client: ClientContext,
+  { bytes }: ClientEventOf<'ask'>,
+): ClientContext {
   return { ...client, unansweredBytes: client.unansweredBytes + bytes.length };
 }
 
 /** Queues a command until a session is open and the window has space. */
-export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
-  const request = asked(event);
+export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
+  const request = requestFromEvent(event);
   return {
-    patch: { ...withBytes(client, event), waiting: [...client.waiting, request] },
+    patch: { ...withRequestBytes(client, event), waiting: [...client.waiting, request] },
     effects: [{ type: 'wakeBy', atMs: request.deadlineMs }],
   };
 }
 
 /** Creates a request with no payload and no deadline. */
-export function own(number: number, kind: CallKind): ClientRequest {
+export function internalRequest(number: number, kind: CallKind): ClientRequest {
   return {
     number,
     kind,
     bytes: noBytes,
-    timeoutMs: never,
-    deadlineMs: never,
+    timeoutMs: infiniteMs,
+    deadlineMs: infiniteMs,
     state: 'waiting',
     sequence: 0,
     attempts: 0,
-    dueMs: never,
+    dueMs: infiniteMs,
     isUncertain: false,
     reason: '',
   };
@@ -95,38 +101,41 @@ export function sendWaiting(
   client: ClientContext,
   atMs: number,
   effects: readonly ClientEffect[],
-): ClientStep {
-  const count = client.sessionId === 0 ? 0 : Math.min(client.waiting.length, room(client));
+): ClientRuleResult {
+  const count =
+    client.sessionId === 0 ? 0 : Math.min(client.waiting.length, freeWindowSlots(client));
   if (count === 0) return { patch: client, effects };
   const { nextSequence, waiting } = client;
-  const next = waiting.slice(0, count).map((r, at) => ({ ...r, sequence: nextSequence + at }));
-  const rest = {
+  const batch = waiting
+    .slice(0, count)
+    .map((r, offset) => ({ ...r, sequence: nextSequence + offset }));
+  const dequeued = {
     waiting: waiting.slice(count),
     nextSequence: nextSequence + count,
     usedMs: atMs,
   };
   // Computed before the batch is added, so that no command acknowledges another of its batch.
-  const first = firstUnacknowledged(client);
-  const step = sending({ ...client, ...rest }, next, atMs, first);
+  const lowestUnacknowledged = firstUnacknowledged(client);
+  const step = sendRequests({ ...client, ...dequeued }, batch, atMs, lowestUnacknowledged);
   return { patch: step.patch, effects: [...effects, ...step.effects] };
 }
 
 /** Sends `requests` for the first time. */
-export function sending(
+export function sendRequests(
   client: ClientContext,
   requests: readonly ClientRequest[],
   atMs: number,
-  first = firstUnacknowledged(client),
-): ClientStep {
-  const sent = requests.map((request) => attempted(client, request, atMs));
+  lowestUnacknowledged = firstUnacknowledged(client),
+): ClientRuleResult {
+  const sent = requests.map((request) => withNewAttempt(client, request, atMs));
   return {
     patch: { ...client, inFlight: [...client.inFlight, ...sent] },
-    effects: sent.flatMap((request) => sendEffects(client, request, first)),
+    effects: sent.flatMap((request) => sendEffects(client, request, lowestUnacknowledged)),
   };
 }
 
 /** Returns the request with one more attempt recorded. */
-export function attempted(
+export function withNewAttempt(
   client: ClientContext,
   request: ClientRequest,
   atMs: number,
@@ -144,14 +153,14 @@ export function attempted(
 export function sendEffects(
   { sessionId }: ClientContext,
   { number, kind, sequence, attempts, bytes, dueMs, deadlineMs }: ClientRequest,
-  first: number,
+  lowestUnacknowledged: number,
 ): readonly ClientEffect[] {
-  const isOfSession = kind === 'command' || kind === 'closeSession';
+  const usesSession = kind === 'command' || kind === 'closeSession';
   const call: Call = {
     kind,
-    sessionId: isOfSession ? sessionId : 0,
+    sessionId: usesSession ? sessionId : 0,
     sequence,
-    firstUnacknowledged: kind === 'command' ? first : 0,
+    firstUnacknowledged: kind === 'command' ? lowestUnacknowledged : 0,
     bytes,
   };
   return [
@@ -166,35 +175,42 @@ export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
 }
 
 /** Returns the outcome of an abandoned request. Only a command can end as `unknown`. */
-export function unanswered(request: ClientRequest, cause: CallCause, reason: string): CallOutcome {
+export function abandonedOutcome(
+  request: ClientRequest,
+  cause: CallFailureCause,
+  reason: string,
+): CallOutcome {
   const isUnknown = request.kind === 'command' && mayHaveEffect(request);
   return { type: isUnknown ? 'unknown' : 'notDone', cause, reason };
 }
 
 /** Returns the outcome of a request that was never sent. */
-export function notDone(cause: CallCause, reason: string): CallOutcome {
+export function notDoneOutcome(cause: CallFailureCause, reason: string): CallOutcome {
   return { type: 'notDone', cause, reason };
 }
 
 /** Returns the effect that reports an outcome to the caller. */
-export function settled(number: number, outcome: CallOutcome): ClientEffect {
+export function settleEffect(number: number, outcome: CallOutcome): ClientEffect {
   return { type: 'settle', number, outcome };
 }
 
 /** Returns the context with `requests` removed. */
-export function without(client: ClientContext, requests: readonly ClientRequest[]): ClientContext {
-  const gone = new Set(requests);
-  const stays = (request: ClientRequest) => !gone.has(request);
+export function withoutRequests(
+  client: ClientContext,
+  requests: readonly ClientRequest[],
+): ClientContext {
+  const removed = new Set(requests);
+  const isKept = (request: ClientRequest) => !removed.has(request);
   return {
     ...client,
-    waiting: client.waiting.filter(stays),
-    inFlight: client.inFlight.filter(stays),
+    waiting: client.waiting.filter(isKept),
+    inFlight: client.inFlight.filter(isKept),
     unansweredBytes: requests.reduce((sum, r) => sum - r.bytes.length, client.unansweredBytes),
   };
 }
 
 /** Removes one in-flight request: a fast path of `withoutRequests` for each response. */
-export function withoutSent(client: ClientContext, request: ClientRequest): ClientContext {
+export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,
     inFlight: client.inFlight.toSpliced(client.inFlight.indexOf(request), 1),

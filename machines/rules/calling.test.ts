@@ -8,7 +8,7 @@ import {
   refused,
   threw,
 } from '../../properties/support/clientStage.js';
-import { openNumber } from '../client/clientRequests.js';
+import { openRequestId } from '../client/clientRequests.js';
 
 describe('a command', () => {
   it('is answered with what came back, also where that is what the state machine threw', () => {
@@ -167,7 +167,7 @@ describe('a command', () => {
     const ask = { type: 'ask', number: 1, kind: 'command', bytes: noBytes, timeoutMs: 50 } as const;
     stepper.step({ ...ask, atMs: 0 });
     const answer = refused('notDone', 'it belongs to cluster "a"');
-    stepper.step({ type: 'answered', number: openNumber, attempt: 1, answer, atMs: 1 });
+    stepper.step({ type: 'answered', number: openRequestId, attempt: 1, answer, atMs: 1 });
     const effects = stepper.step({ type: 'wake', atMs: 50 });
     const outcome = {
       reason: 'no answer within 50 ms; the last answer was: it belongs to cluster "a"',

@@ -7,26 +7,26 @@ import type {
   ClientContext,
   ClientEventOf,
   ClientRequest,
-  ClientStep,
+  ClientRuleResult,
 } from '../client/clientContext.js';
 import {
-  asked,
-  attempted,
+  abandonedOutcome,
+  findInFlight,
   firstUnacknowledged,
-  isCurrent,
-  noStep,
-  notDone,
-  openNumber,
-  requestOf,
-  room,
+  freeWindowSlots,
+  isForCurrentAttempt,
+  noClientChange,
+  notDoneOutcome,
+  openRequestId,
+  requestFromEvent,
   sendEffects,
-  sending,
+  sendRequests,
   sendWaiting,
-  settled,
-  unanswered,
-  withBytes,
-  without,
-  withoutSent,
+  settleEffect,
+  withNewAttempt,
+  withoutInFlight,
+  withoutRequests,
+  withRequestBytes,
 } from '../client/clientRequests.js';
 
 // ---- guards
@@ -42,12 +42,12 @@ export function isOverloaded(client: ClientContext, { bytes }: ClientEventOf<'as
 /** Whether a command can be sent immediately: none is queued, and the window has space. */
 export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boolean {
   const isNext = event.kind === 'command' && client.waiting.length === 0;
-  return isNext && room(client) > 0;
+  return isNext && freeWindowSlots(client) > 0;
 }
 
 /** Whether a response is stale. A result is accepted from any attempt of a pending request. */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
-  return !isFinal(client, event) && !isCurrent(client, event);
+  return !isFinal(client, event) && !isForCurrentAttempt(client, event);
 }
 
 /** Whether the response carries the result of a caller's pending request. */
@@ -55,95 +55,107 @@ export function isFinal(
   client: ClientContext,
   { number, answer }: ClientEventOf<'answered'>,
 ): boolean {
-  const isAsked = number > 0 && requestOf(client, number) !== undefined;
-  return isAsked && (answer.type === 'done' || answer.type === 'threw');
+  const isPending = number > 0 && findInFlight(client, number) !== undefined;
+  return isPending && (answer.type === 'done' || answer.type === 'threw');
 }
 
 // ---- new requests
 
 /** Rejects a request because too many are outstanding. */
-export function refuseOverloaded(_: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
+export function refuseOverloaded(_: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   const reason = 'this client has too many outstanding requests';
-  return { patch: {}, effects: [settled(event.number, notDone('overloaded', reason))] };
+  return { patch: {}, effects: [settleEffect(event.number, notDoneOutcome('overloaded', reason))] };
 }
 
 /** Sends a query. Queries are idempotent, so they need no session. */
-export function sendQuery(client: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
-  return sending(withBytes(client, event), [asked(event)], event.atMs);
+export function sendQuery(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
+  return sendRequests(withRequestBytes(client, event), [requestFromEvent(event)], event.atMs);
 }
 
-export function sendCommand(client: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
-  return sendWaiting({ ...withBytes(client, event), waiting: [asked(event)] }, event.atMs, []);
+export function sendCommand(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
+  return sendWaiting(
+    { ...withRequestBytes(client, event), waiting: [requestFromEvent(event)] },
+    event.atMs,
+    [],
+  );
 }
 
 // ---- responses and timers
 
 /** Completes a request, and sends the queued commands that then fit in the window. */
-export function settle(client: ClientContext, event: ClientEventOf<'answered'>): ClientStep {
+export function settle(client: ClientContext, event: ClientEventOf<'answered'>): ClientRuleResult {
   const outcome = event.answer as CallOutcome;
-  const left = withoutSent(client, requestOf(client, event.number)!);
-  const used = { ...left, usedMs: event.atMs };
-  return sendWaiting(used, event.atMs, [settled(event.number, outcome)]);
+  const remaining = withoutInFlight(client, findInFlight(client, event.number)!);
+  const touched = { ...remaining, usedMs: event.atMs };
+  return sendWaiting(touched, event.atMs, [settleEffect(event.number, outcome)]);
 }
 
 /** Schedules a retry with exponential backoff after an attempt that brought no result. */
 export function restBeforeRetry(
   client: ClientContext,
   { number, answer, atMs }: ClientEventOf<'answered'>,
-): ClientStep {
-  const request = requestOf(client, number)!;
+): ClientRuleResult {
+  const request = findInFlight(client, number)!;
   const { retryMinMs, retryMaxMs } = client.settings;
-  const restMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(30, request.attempts - 1));
-  const resting: ClientRequest = {
+  const backoffMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(30, request.attempts - 1));
+  const backingOff: ClientRequest = {
     ...request,
     state: 'resting',
-    dueMs: atMs + restMs,
+    dueMs: atMs + backoffMs,
     isUncertain: request.isUncertain || answer.type !== 'notDone',
     reason: 'reason' in answer ? answer.reason : request.reason,
   };
   return {
-    patch: { inFlight: client.inFlight.map((r) => (r === request ? resting : r)) },
-    effects: [{ type: 'wakeBy', atMs: Math.min(resting.dueMs, resting.deadlineMs) }],
+    patch: { inFlight: client.inFlight.map((r) => (r === request ? backingOff : r)) },
+    effects: [{ type: 'wakeBy', atMs: Math.min(backingOff.dueMs, backingOff.deadlineMs) }],
   };
 }
 
 /** Cancels a request. A command that was sent and not rejected ends as `unknown`. */
-export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): ClientStep {
-  const isIt = ({ number }: ClientRequest) => number === event.number;
-  const request = client.inFlight.find(isIt) ?? client.waiting.find(isIt);
-  if (request === undefined) return noStep;
-  const outcome = unanswered(request, 'aborted', 'aborted by its caller');
-  return sendWaiting(without(client, [request]), event.atMs, [settled(event.number, outcome)]);
+export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): ClientRuleResult {
+  const isAborted = ({ number }: ClientRequest) => number === event.number;
+  const request = client.inFlight.find(isAborted) ?? client.waiting.find(isAborted);
+  if (request === undefined) return noClientChange;
+  const outcome = abandonedOutcome(request, 'aborted', 'aborted by its caller');
+  return sendWaiting(withoutRequests(client, [request]), event.atMs, [
+    settleEffect(event.number, outcome),
+  ]);
 }
 
 /** Fails the requests that are past their deadline, and resends those whose retry is due. */
-export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>): ClientStep {
-  const all = [...client.inFlight, ...client.waiting];
-  const late = all.filter(({ deadlineMs }) => deadlineMs <= atMs);
-  const left = without(client, late);
+export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>): ClientRuleResult {
+  const requests = [...client.inFlight, ...client.waiting];
+  const expired = requests.filter(({ deadlineMs }) => deadlineMs <= atMs);
+  const remaining = withoutRequests(client, expired);
   const isDue = ({ dueMs }: ClientRequest) => dueMs <= atMs;
-  const due = left.inFlight.filter(isDue).map((request) => attempted(client, request, atMs));
-  const again = new Map(due.map((request) => [request.number, request]));
-  const inFlight = left.inFlight.map((request) => again.get(request.number) ?? request);
-  const kept = { ...left, inFlight };
+  const retries = remaining.inFlight
+    .filter(isDue)
+    .map((request) => withNewAttempt(client, request, atMs));
+  const retriesById = new Map(retries.map((request) => [request.number, request]));
+  const inFlight = remaining.inFlight.map((request) => retriesById.get(request.number) ?? request);
+  const updated = { ...remaining, inFlight };
   const nextMs = Math.min(
     ...inFlight.map((request) => Math.min(request.dueMs, request.deadlineMs)),
-    ...left.waiting.map(({ deadlineMs }) => deadlineMs),
+    ...remaining.waiting.map(({ deadlineMs }) => deadlineMs),
   );
-  return sendWaiting(kept, atMs, [
-    ...late.map((request) => settled(request.number, timedOut(client, request))),
-    ...due.flatMap((request) => sendEffects(client, request, firstUnacknowledged(kept))),
+  return sendWaiting(updated, atMs, [
+    ...expired.map((request) => settleEffect(request.number, timedOut(client, request))),
+    ...retries.flatMap((request) => sendEffects(client, request, firstUnacknowledged(updated))),
     { type: 'wakeBy', atMs: nextMs },
   ]);
 }
 
 /** Returns a timeout outcome. An unsent request reports why opening the session failed. */
 function timedOut(client: ClientContext, request: ClientRequest): CallOutcome {
-  const reason = request.reason || requestOf(client, openNumber)?.reason || '';
-  const last = reason === '' ? '' : `; the last answer was: ${reason}`;
-  return unanswered(request, 'timeout', `no answer within ${request.timeoutMs} ms${last}`);
+  const reason = request.reason || findInFlight(client, openRequestId)?.reason || '';
+  const lastReasonText = reason === '' ? '' : `; the last answer was: ${reason}`;
+  return abandonedOutcome(
+    request,
+    'timeout',
+    `no answer within ${request.timeoutMs} ms${lastReasonText}`,
+  );
 }
 
-export function ignore(): ClientStep {
-  return noStep;
+export function ignore(): ClientRuleResult {
+  return noClientChange;
 }

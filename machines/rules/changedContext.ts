@@ -1,8 +1,8 @@
 /** Fast copy-with-patch for the server context, which every step performs. */
-import { changing } from '../changing.js';
+import { createPatcher } from '../changing.js';
 import type { ServerContext } from '../context.js';
 
-export const changedContext = changing<ServerContext>((context) => ({
+export const patchContext = createPatcher<ServerContext>((context) => ({
   id: context.id,
   settings: context.settings,
   currentTerm: context.currentTerm,

@@ -7,7 +7,7 @@ import { type Configuration, encodeConfiguration } from '../configuration.js';
 import type { EventOf, Outcome, ServerContext } from '../context.js';
 import { proposal, type ServerId } from '../entry.js';
 import { isQuorum } from '../quorum.js';
-import { append, stamp } from './leading.js';
+import { appendAndReplicate, toEntries } from './leading.js';
 
 type ChangeMembers = EventOf<'ChangeMembers'>;
 
@@ -29,13 +29,13 @@ export function objectionToChange(
   if (retired !== undefined) {
     return `${retired} was removed from this cluster, and ids cannot be reused; choose a new one`;
   }
-  if (!isAtRest(context) && !isTakenBack(context, wanted)) {
-    const to = c.wanted.length > 0 ? ` to ${c.wanted.join(', ')}` : '';
-    const newcomers = c.wanted.filter((id) => !votersOf(c).includes(id)).join(', ');
-    const remedy = newcomers === '' ? '' : `, or remove ${newcomers} to cancel it`;
-    return `a change${to} is under way; wait until it is done${remedy}`;
+  if (!isSettledAndCommitted(context) && !isCancellation(context, wanted)) {
+    const targetText = c.wanted.length > 0 ? ` to ${c.wanted.join(', ')}` : '';
+    const learners = c.wanted.filter((id) => !votersOf(c).includes(id)).join(', ');
+    const remedy = learners === '' ? '' : `, or remove ${learners} to cancel it`;
+    return `a change${targetText} is under way; wait until it is done${remedy}`;
   }
-  if (canConfirm(context, wanted, event.atMs)) return undefined;
+  if (isMajorityReachable(context, wanted, event.atMs)) return undefined;
   return `too few of ${wanted.join(', ')} answer to confirm the change`;
 }
 
@@ -46,7 +46,11 @@ export function mayChange(context: ServerContext, event: ChangeMembers): boolean
 /** Starts a change by appending its first configuration. */
 export function changeMembers(context: ServerContext, event: ChangeMembers): Outcome {
   const { wanted, known, founding, atMs } = event;
-  return write(context, changeTo(context.configuration, wanted, known, founding), atMs);
+  return appendConfiguration(
+    context,
+    changeTo(context.configuration, wanted, known, founding),
+    atMs,
+  );
 }
 
 /**
@@ -58,9 +62,10 @@ export function isChangeDue(context: ServerContext, event: { readonly atMs: numb
   const state = changeState(c);
   if (state === 'settled' || c.index > commitIndex) return false;
   if (state === 'joint') return true;
-  const newcomers = c.wanted.filter((id) => !votersOf(c).includes(id));
+  const learners = c.wanted.filter((id) => !votersOf(c).includes(id));
   return (
-    newcomers.every((id) => hasCaughtUp(context, id)) && canConfirm(context, c.wanted, event.atMs)
+    learners.every((id) => hasCaughtUp(context, id)) &&
+    isMajorityReachable(context, c.wanted, event.atMs)
   );
 }
 
@@ -69,22 +74,23 @@ export function continueChange(
   { atMs }: { readonly atMs: number },
 ): Outcome {
   const { configuration: c } = context;
-  return write(context, changeState(c) === 'joint' ? settled(c) : joint(c), atMs);
+  return appendConfiguration(context, changeState(c) === 'joint' ? settled(c) : joint(c), atMs);
 }
 
 /** Whether no change is in progress or uncommitted. Overlapping changes could split the quorum. */
-function isAtRest({ configuration: c, commitIndex }: ServerContext): boolean {
+function isSettledAndCommitted({ configuration: c, commitIndex }: ServerContext): boolean {
   return changeState(c) === 'settled' && c.index <= commitIndex;
 }
 
 /** Whether the request cancels a change in its learning phase by restoring the current voters. */
-function isTakenBack(
+function isCancellation(
   { configuration: c, commitIndex }: ServerContext,
   wanted: readonly ServerId[],
 ) {
   const voters = votersOf(c);
-  const isSame = wanted.length === voters.length && wanted.every((id) => voters.includes(id));
-  return changeState(c) === 'learning' && c.index <= commitIndex && isSame;
+  const isCurrentVoters =
+    wanted.length === voters.length && wanted.every((id) => voters.includes(id));
+  return changeState(c) === 'learning' && c.index <= commitIndex && isCurrentVoters;
 }
 
 /** Whether the committed entries that a learner lacks fit in one message. */
@@ -92,23 +98,27 @@ function hasCaughtUp({ log, commitIndex, leadership, settings }: ServerContext, 
   const { state, matchIndex } = leadership!.progress[id]!;
   if (state !== 'replicating') return false;
   const { entriesPerMessageMax, bytesPerMessageMax } = settings;
-  const lacking = log.slice(matchIndex + 1, entriesPerMessageMax, bytesPerMessageMax);
-  return (lacking.at(-1)?.index ?? matchIndex) >= commitIndex;
+  const missing = log.slice(matchIndex + 1, entriesPerMessageMax, bytesPerMessageMax);
+  return (missing.at(-1)?.index ?? matchIndex) >= commitIndex;
 }
 
 /**
  * Whether a majority of `wanted` has responded recently. A server without progress yet counts as
  * reachable: the proposer of the change must check it.
  */
-function canConfirm(context: ServerContext, wanted: readonly ServerId[], atMs: number): boolean {
+function isMajorityReachable(
+  context: ServerContext,
+  wanted: readonly ServerId[],
+  atMs: number,
+): boolean {
   const { id, leadership, settings } = context;
   const sinceMs = atMs - settings.electionTimeoutMaxMs;
-  const answers = (other: ServerId) =>
+  const isReachable = (other: ServerId) =>
     other === id || (leadership!.progress[other]?.contactMs ?? atMs) > sinceMs;
-  return isQuorum([wanted], answers);
+  return isQuorum([wanted], isReachable);
 }
 
-function write(context: ServerContext, next: Configuration, atMs: number): Outcome {
+function appendConfiguration(context: ServerContext, next: Configuration, atMs: number): Outcome {
   const entry = proposal('configuration', encodeConfiguration(next));
-  return append(context, stamp(context, [entry], 0), atMs);
+  return appendAndReplicate(context, toEntries(context, [entry], 0), atMs);
 }

@@ -9,8 +9,8 @@ import type { ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
 import type { Message } from '../messages.js';
 import { isLost, isQuorum } from '../quorum.js';
-import { answer, persistVote, savedBy, send } from './persistence.js';
-import { electionMs, leaderTimer, outcomeTimer, retryTimer } from './timeouts.js';
+import { persistVote, savedIndexPatch, send, sendAfterWrite } from './persistence.js';
+import { electionResultTimer, estimatedElectionMs, followerTimer, retryTimer } from './timeouts.js';
 
 // ---- candidate side
 
@@ -27,7 +27,7 @@ export function startPreVote(context: ServerContext, { atMs }: { readonly atMs: 
   };
   return {
     patch: { leaderId: undefined, votesGranted: [id], votesRefused: [], askingSinceMs },
-    effects: [retryTimer(context), ...toOthers(context, request, context.voteNumber)],
+    effects: [retryTimer(context), ...broadcast(context, request, context.voteNumber)],
   };
 }
 
@@ -69,8 +69,8 @@ export function startElection(
     },
     effects: [
       write,
-      outcomeTimer({ ...context, campaigns, pace }),
-      ...toOthers(context, request, write.number),
+      electionResultTimer({ ...context, campaigns, pace }),
+      ...broadcast(context, request, write.number),
     ],
   };
 }
@@ -83,17 +83,17 @@ function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: nu
 
 /** Counts the candidate's own vote, once it is durable. */
 export function countOwnVote(context: ServerContext, event: EventOf<'persisted'>): Outcome {
-  const votesGranted = withOne(context.votesGranted, context.id);
-  return { patch: { ...savedBy(context, event), votesGranted }, effects: [] };
+  const votesGranted = withId(context.votesGranted, context.id);
+  return { patch: { ...savedIndexPatch(context, event), votesGranted }, effects: [] };
 }
 
 /** Counts a granted vote. Duplicates have no effect (raft.tla HandleRequestVoteResponse). */
 export function countVote(context: ServerContext, event: Message): Outcome {
-  return { patch: { votesGranted: withOne(context.votesGranted, event.from) }, effects: [] };
+  return { patch: { votesGranted: withId(context.votesGranted, event.from) }, effects: [] };
 }
 
 export function countRefusal(context: ServerContext, event: Message): Outcome {
-  return { patch: { votesRefused: withOne(context.votesRefused, event.from) }, effects: [] };
+  return { patch: { votesRefused: withId(context.votesRefused, event.from) }, effects: [] };
 }
 
 export function hasMajority({ configuration, votesGranted }: ServerContext): boolean {
@@ -133,7 +133,10 @@ export function grantVote(context: ServerContext, event: EventOf<'RequestVoteReq
   if (context.votedFor === event.from) {
     return {
       patch: {},
-      effects: [vote(context, event.from, true, context.writeNumber), outcomeTimer(context)],
+      effects: [
+        voteResponse(context, event.from, true, context.writeNumber),
+        electionResultTimer(context),
+      ],
     };
   }
   invariant(context.votedFor === undefined, 'Election Safety', 'a second vote in one term');
@@ -145,12 +148,16 @@ export function grantVote(context: ServerContext, event: EventOf<'RequestVoteReq
       writeNumber: write.number,
       voteNumber: write.number,
     },
-    effects: [write, vote(context, event.from, true, write.number), outcomeTimer(context)],
+    effects: [
+      write,
+      voteResponse(context, event.from, true, write.number),
+      electionResultTimer(context),
+    ],
   };
 }
 
 export function refuseVote(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
-  return { patch: {}, effects: [vote(context, event.from, false, context.writeNumber)] };
+  return { patch: {}, effects: [voteResponse(context, event.from, false, context.writeNumber)] };
 }
 
 /**
@@ -158,9 +165,9 @@ export function refuseVote(context: ServerContext, event: EventOf<'RequestVoteRe
  * server's own campaign: see `shouldYield`.
  */
 export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): Outcome {
-  const answered = preVote(context, event, true);
-  if (!shouldYield(context)) return { patch: {}, effects: [answered] };
-  return { patch: { hasYielded: true }, effects: [answered, outcomeTimer(context)] };
+  const response = preVoteResponse(context, event, true);
+  if (!shouldYield(context)) return { patch: {}, effects: [response] };
+  return { patch: { hasYielded: true }, effects: [response, electionResultTimer(context)] };
 }
 
 /**
@@ -171,11 +178,11 @@ export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequ
 function shouldYield(context: ServerContext): boolean {
   const { leadership, askingSinceMs, hasYielded, settings } = context;
   if (leadership !== undefined || askingSinceMs !== undefined || hasYielded) return false;
-  return electionMs(context) > settings.retryMinMs;
+  return estimatedElectionMs(context) > settings.retryMinMs;
 }
 
 export function refusePreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): Outcome {
-  return { patch: {}, effects: [preVote(context, event, false)] };
+  return { patch: {}, effects: [preVoteResponse(context, event, false)] };
 }
 
 /**
@@ -183,12 +190,12 @@ export function refusePreVote(context: ServerContext, event: EventOf<'PreVoteReq
  * as scaled by measured latencies (thesis §4.2.3).
  */
 export function hearsFromLeader(context: ServerContext, event: { readonly atMs: number }): boolean {
-  return event.atMs - context.leaderContactMs < leaderTimer(context).minMs;
+  return event.atMs - context.leaderContactMs < followerTimer(context).minMs;
 }
 
 /** Whether a quorum has responded to this leader within the minimum election timeout. */
 export function hearsFromQuorum(context: ServerContext, event: { readonly atMs: number }): boolean {
-  return isHeardSince(context, event.atMs - context.settings.electionTimeoutMinMs);
+  return hasQuorumRespondedSince(context, event.atMs - context.settings.electionTimeoutMinMs);
 }
 
 /**
@@ -196,7 +203,7 @@ export function hearsFromQuorum(context: ServerContext, event: { readonly atMs: 
  * exist (thesis §6.2).
  */
 export function hasLostQuorum(context: ServerContext, event: { readonly atMs: number }): boolean {
-  return !isHeardSince(context, event.atMs - leaderTimer(context).maxMs);
+  return !hasQuorumRespondedSince(context, event.atMs - followerTimer(context).maxMs);
 }
 
 /**
@@ -205,14 +212,14 @@ export function hasLostQuorum(context: ServerContext, event: { readonly atMs: nu
  */
 const bytesPerMs = 10_000;
 
-function isHeardSince(context: ServerContext, sinceMs: number): boolean {
+function hasQuorumRespondedSince(context: ServerContext, sinceMs: number): boolean {
   const { id, configuration, leadership, settings } = context;
-  const slowness = leaderTimer(context).minMs / settings.electionTimeoutMinMs;
-  const answers = (other: ServerId) => {
+  const slowness = followerTimer(context).minMs / settings.electionTimeoutMinMs;
+  const hasResponded = (other: ServerId) => {
     const { contactMs = sinceMs, bytesInFlight = 0 } = leadership?.progress[other] ?? {};
     return contactMs + Math.floor((slowness * bytesInFlight) / bytesPerMs) > sinceMs;
   };
-  return isQuorum(configuration.voters, (other) => other === id || answers(other));
+  return isQuorum(configuration.voters, (other) => other === id || hasResponded(other));
 }
 
 /**
@@ -226,31 +233,40 @@ export function mayCampaign({ id, configuration, commitIndex, disk }: ServerCont
   return disk === 'ok' && (isVoter || (retired.includes(id) && index > commitIndex));
 }
 
-function vote(context: ServerContext, to: ServerId, voteGranted: boolean, awaits: number): Send {
+function voteResponse(
+  context: ServerContext,
+  to: ServerId,
+  voteGranted: boolean,
+  awaits: number,
+): Send {
   const { id, currentTerm: term } = context;
-  return answer(to, { type: 'RequestVoteResponse', from: id, atMs: 0, term, voteGranted }, awaits);
+  return sendAfterWrite(
+    to,
+    { type: 'RequestVoteResponse', from: id, atMs: 0, term, voteGranted },
+    awaits,
+  );
 }
 
-function preVote(
+function preVoteResponse(
   context: ServerContext,
-  to: EventOf<'PreVoteRequest'>,
+  request: EventOf<'PreVoteRequest'>,
   voteGranted: boolean,
 ): Send {
-  return send(context, to.from, {
+  return send(context, request.from, {
     type: 'PreVoteResponse',
     from: context.id,
     atMs: 0,
     term: context.currentTerm,
-    forTerm: to.term,
+    forTerm: request.term,
     voteGranted,
   });
 }
 
-function toOthers({ id, configuration }: ServerContext, message: Message, awaits: number): Send[] {
+function broadcast({ id, configuration }: ServerContext, message: Message, awaits: number): Send[] {
   const others = serversOf(configuration).filter((other) => other !== id);
   return others.map((to) => ({ type: 'send', to, message: { ...message }, awaits }));
 }
 
-function withOne(ids: readonly ServerId[], id: ServerId): readonly ServerId[] {
+function withId(ids: readonly ServerId[], id: ServerId): readonly ServerId[] {
   return ids.includes(id) ? ids : [...ids, id];
 }

@@ -4,8 +4,8 @@ import type { Effect, Persist, Send } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
 import { assertOneLeader, assertSameEntry } from './forgetting.js';
-import { answer, persistEntries } from './persistence.js';
-import { leaderTimer, silenceMs } from './timeouts.js';
+import { persistEntries, sendAfterWrite } from './persistence.js';
+import { followerTimer, longestSilenceMs } from './timeouts.js';
 
 type Request = EventOf<'AppendEntriesRequest'>;
 
@@ -19,14 +19,14 @@ export function logOk({ log }: ServerContext, event: Request): boolean {
 /** AppendEntries 1: rejects a stale leader's request and reports the current term. */
 export function rejectAppend(context: ServerContext, event: Request): Outcome {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
-  return { patch: {}, effects: [refusal(context, event)] };
+  return { patch: {}, effects: [rejectionResponse(context, event)] };
 }
 
 /** AppendEntries 2: rejects the request, with the conflicting term as a hint (§5.3). */
 export function askForEarlierEntries(context: ServerContext, event: Request): Outcome {
   return {
-    patch: hearLeader(context, event),
-    effects: [refusal(context, event), leaderTimer(context)],
+    patch: recordLeaderContact(context, event),
+    effects: [rejectionResponse(context, event), followerTimer(context)],
   };
 }
 
@@ -38,17 +38,22 @@ export function askForEarlierEntries(context: ServerContext, event: Request): Ou
 export function acceptEntries(context: ServerContext, event: Request): Outcome {
   const matchIndex = event.prevLogIndex + event.entries.length;
   const effects: Effect[] = [];
-  const patch = hearLeader(context, event);
-  const fresh = withoutKnown(context, event.entries);
-  if (fresh.length > 0) effects.push(appendFresh(context, fresh, patch));
+  const patch = recordLeaderContact(context, event);
+  const newEntries = skipExistingEntries(context, event.entries);
+  if (newEntries.length > 0) effects.push(appendNewEntries(context, newEntries, patch));
   const { configuration = context.configuration, writeNumber = context.writeNumber } = patch;
   const { pace = context.pace } = patch;
   const isHeartbeat = event.entries.length === 0;
   effects.push(
     isHeartbeat
-      ? acceptance(context, event, Math.min(context.savedIndex, matchIndex), configuration.index)
-      : acceptance(context, event, matchIndex, configuration.index, writeNumber),
-    leaderTimer({ settings: context.settings, pace }),
+      ? successResponse(
+          context,
+          event,
+          Math.min(context.savedIndex, matchIndex),
+          configuration.index,
+        )
+      : successResponse(context, event, matchIndex, configuration.index, writeNumber),
+    followerTimer({ settings: context.settings, pace }),
   );
 
   const commitIndex = Math.min(event.leaderCommit, matchIndex); // (AppendEntries 5)
@@ -60,37 +65,41 @@ export function acceptEntries(context: ServerContext, event: Request): Outcome {
 }
 
 /** A mutable context patch, built up in several steps. */
-type Patch = { -readonly [K in keyof ServerContext]?: ServerContext[K] };
+type ContextPatch = { -readonly [K in keyof ServerContext]?: ServerContext[K] };
 
 /** Appends new entries, truncating any conflicting suffix first. */
-function appendFresh(context: ServerContext, fresh: readonly Entry[], patch: Patch): Persist {
+function appendNewEntries(
+  context: ServerContext,
+  newEntries: readonly Entry[],
+  patch: ContextPatch,
+): Persist {
   const { log, savedIndex } = context;
-  const first = fresh[0]!.index;
+  const first = newEntries[0]!.index;
   invariant(
     first > context.commitIndex,
     'Leader Completeness',
     `entry ${first} would be overwritten`,
   );
-  patch.log = log.truncate(first).append(fresh);
-  const write = persistEntries(context, fresh);
+  patch.log = log.truncate(first).append(newEntries);
+  const write = persistEntries(context, newEntries);
   patch.writeNumber = write.number;
   if (first <= log.lastIndex) {
     patch.savedIndex = Math.min(savedIndex, first - 1);
     patch.savedSince = write.number;
   }
-  if (first <= context.configuration.index || fresh.some((e) => e.kind === 'configuration')) {
+  if (first <= context.configuration.index || newEntries.some((e) => e.kind === 'configuration')) {
     patch.configuration = latestConfiguration(patch.log, context.snapshot);
   }
   return write;
 }
 
 /** Skips the leading entries that the log already has with the same term (AppendEntries 3, 4). */
-function withoutKnown({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
+function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
   const start = entries.findIndex((entry) => {
     if (entry.index <= log.base.index) return false;
-    const ours = log.entryAt(entry.index);
-    if (ours?.term !== entry.term) return true;
-    assertSameEntry(ours, entry);
+    const existing = log.entryAt(entry.index);
+    if (existing?.term !== entry.term) return true;
+    assertSameEntry(existing, entry);
     return false;
   });
   if (start < 0) return [];
@@ -99,14 +108,14 @@ function withoutKnown({ log }: ServerContext, entries: readonly Entry[]): readon
 
 /** With a full disk: records the contact with the leader, but drops the entries and the reply. */
 export function hearLeaderOnly(context: ServerContext, event: Request): Outcome {
-  return { patch: hearLeader(context, event), effects: [leaderTimer(context)] };
+  return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
 
 /** Treats a fragment of a large message from the leader as a heartbeat. */
 export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): Outcome {
-  const patch = hearLeader(context, event);
+  const patch = recordLeaderContact(context, event);
   const { pace = context.pace } = patch;
-  return { patch, effects: [leaderTimer({ settings: context.settings, pace })] };
+  return { patch, effects: [followerTimer({ settings: context.settings, pace })] };
 }
 
 /**
@@ -116,27 +125,27 @@ export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): 
 export function waitNoLonger(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
   const { settings, leaderContactMs } = context;
   const pace = { ...context.pace, crowdMs: 0, silenceMs: 0 };
-  const timer = leaderTimer({ settings, pace });
-  const left = (ms: number) => Math.max(0, ms - Math.floor(atMs - leaderContactMs));
+  const timer = followerTimer({ settings, pace });
+  const remainingMs = (ms: number) => Math.max(0, ms - Math.floor(atMs - leaderContactMs));
   return {
     patch: { leaderId: undefined, pace },
-    effects: [{ ...timer, minMs: left(timer.minMs), maxMs: left(timer.maxMs) }],
+    effects: [{ ...timer, minMs: remainingMs(timer.minMs), maxMs: remainingMs(timer.maxMs) }],
   };
 }
 
 /** Returns the patch that records a message from the current term's leader. */
-export function hearLeader(
+export function recordLeaderContact(
   context: ServerContext,
   event: { readonly from: ServerId; readonly atMs: number },
-): Patch {
+): ContextPatch {
   const { leaderId, currentTerm, pace } = context;
   assertOneLeader(leaderId, event.from, currentTerm);
-  const heard = { leaderId: event.from, leaderContactMs: event.atMs };
-  const silentMs = silenceMs(context, event.atMs);
-  const isSame = leaderId !== undefined && silentMs === pace.silenceMs;
-  if (isSame) return heard;
+  const contact = { leaderId: event.from, leaderContactMs: event.atMs };
+  const silentMs = longestSilenceMs(context, event.atMs);
+  const isUnchanged = leaderId !== undefined && silentMs === pace.silenceMs;
+  if (isUnchanged) return contact;
   return {
-    ...heard,
+    ...contact,
     leaderContactTerm: currentTerm,
     campaigns: 0,
     hasYielded: false,
@@ -144,14 +153,14 @@ export function hearLeader(
   };
 }
 
-function acceptance(
+function successResponse(
   context: ServerContext,
   event: Request,
   matchIndex: number,
   configurationIndex: number,
   awaits = context.voteNumber,
 ): Send {
-  return answer(
+  return sendAfterWrite(
     event.from,
     {
       type: 'AppendEntriesResponse',
@@ -174,10 +183,10 @@ function acceptance(
  * Builds a rejection. It acknowledges no entries, so it does not wait for pending entry writes.
  * Otherwise a heartbeat that overtook entries would get no response during a slow write.
  */
-function refusal(context: ServerContext, event: Request): Send {
+function rejectionResponse(context: ServerContext, event: Request): Send {
   const { log } = context;
-  const isShort = event.prevLogIndex > log.lastIndex;
-  return answer(
+  const isLogTooShort = event.prevLogIndex > log.lastIndex;
+  return sendAfterWrite(
     event.from,
     {
       type: 'AppendEntriesResponse',
@@ -186,8 +195,8 @@ function refusal(context: ServerContext, event: Request): Send {
       term: context.currentTerm,
       success: false,
       matchIndex: event.prevLogIndex,
-      conflictTerm: isShort ? 0 : (log.termAt(event.prevLogIndex) ?? 0),
-      conflictIndex: isShort ? log.lastIndex + 1 : log.firstIndexOfTermAt(event.prevLogIndex),
+      conflictTerm: isLogTooShort ? 0 : (log.termAt(event.prevLogIndex) ?? 0),
+      conflictIndex: isLogTooShort ? log.lastIndex + 1 : log.firstIndexOfTermAt(event.prevLogIndex),
       round: event.round,
       sentMs: event.sentMs,
       configurationIndex: context.configuration.index,

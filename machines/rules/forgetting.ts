@@ -13,11 +13,15 @@ const remedy =
   'restore the folders of all servers from one backup';
 
 /** Asserts Election Safety: a term has at most one leader (Figure 3). */
-export function assertOneLeader(known: ServerId | undefined, from: ServerId, term: number): void {
+export function assertOneLeader(
+  knownLeader: ServerId | undefined,
+  from: ServerId,
+  term: number,
+): void {
   invariant(
-    known === undefined || known === from,
+    knownLeader === undefined || knownLeader === from,
     'Election Safety',
-    `${known} and ${from} lead term ${term}: ${remedy}`,
+    `${knownLeader} and ${from} lead term ${term}: ${remedy}`,
   );
 }
 
@@ -25,14 +29,14 @@ export function assertOneLeader(known: ServerId | undefined, from: ServerId, ter
  * Asserts that two entries with the same index and term are equal. Comparing payloads is skipped,
  * because two leaders are very unlikely to produce the same header.
  */
-export function assertSameEntry(ours: Entry, theirs: Entry): void {
+export function assertSameEntry(local: Entry, received: Entry): void {
   const isSame =
-    ours.stampMs === theirs.stampMs &&
-    ours.kind === theirs.kind &&
-    ours.sessionId === theirs.sessionId &&
-    ours.sequence === theirs.sequence &&
-    ours.bytes.length === theirs.bytes.length;
-  const { index, term } = ours;
+    local.stampMs === received.stampMs &&
+    local.kind === received.kind &&
+    local.sessionId === received.sessionId &&
+    local.sequence === received.sequence &&
+    local.bytes.length === received.bytes.length;
+  const { index, term } = local;
   invariant(
     isSame,
     'Log Matching',
@@ -44,8 +48,11 @@ export function assertSameEntry(ours: Entry, theirs: Entry): void {
  * Whether a follower's log ends before an index that it acknowledged in this term. Only a request
  * sent after the acknowledgement arrived can prove this.
  */
-export function hasForgotten(progress: Progress, refusal: AppendEntriesResponse): boolean {
-  const { conflictTerm, conflictIndex, sentMs } = refusal;
-  const isShort = conflictTerm === 0 && conflictIndex <= progress.matchIndex;
-  return isShort && sentMs > progress.movedMs;
+export function hasLostAcknowledgedEntries(
+  progress: Progress,
+  rejection: AppendEntriesResponse,
+): boolean {
+  const { conflictTerm, conflictIndex, sentMs } = rejection;
+  const isLogTooShort = conflictTerm === 0 && conflictIndex <= progress.matchIndex;
+  return isLogTooShort && sentMs > progress.movedMs;
 }

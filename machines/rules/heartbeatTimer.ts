@@ -3,21 +3,21 @@
  */
 import type { ServerContext } from '../context.js';
 import type { Effect, SetTimer } from '../effects.js';
-import { changedLeadership, type Leadership } from '../leadership.js';
+import { type Leadership, patchLeadership } from '../leadership.js';
 
 export function heartbeatTimer({ settings }: ServerContext, ms = settings.heartbeatMs): SetTimer {
   return { type: 'setTimer', timer: 'heartbeat', minMs: ms, maxMs: ms };
 }
 
 /** Schedules an early heartbeat to announce a new commit index, unless one is scheduled. */
-export function withNotice(
+export function scheduleCommitNotice(
   context: ServerContext,
   leadership: Leadership,
   effects: Effect[],
 ): Leadership {
   if (leadership.isNoticeDue) return leadership;
   effects.push(heartbeatTimer(context, context.settings.commitNoticeMs));
-  return changedLeadership(leadership, { isNoticeDue: true });
+  return patchLeadership(leadership, { isNoticeDue: true });
 }
 
 /**
@@ -25,7 +25,7 @@ export function withNotice(
  * The heartbeat never moves past its regular time, which is also the quorum check. In thrifty mode
  * the timer restarts at `commitNoticeMs`, which bounds the delay for the deferred followers.
  */
-export function withoutNotice(
+export function cancelCommitNotice(
   context: ServerContext,
   leadership: Leadership,
   nowMs: number,
@@ -33,11 +33,11 @@ export function withoutNotice(
 ): Leadership {
   const { log, settings } = context;
   const { isNoticeDue, beatMs, progress, spared } = leadership;
-  const leftMs = Math.floor(beatMs + settings.heartbeatMs - nowMs);
-  if (!isNoticeDue || leftMs <= settings.commitNoticeMs) return leadership;
+  const remainingMs = Math.floor(beatMs + settings.heartbeatMs - nowMs);
+  if (!isNoticeDue || remainingMs <= settings.commitNoticeMs) return leadership;
   for (const id in progress) {
     if (progress[id]!.nextIndex <= log.lastIndex && !spared.includes(id)) return leadership;
   }
-  effects.push(heartbeatTimer(context, spared.length > 0 ? settings.commitNoticeMs : leftMs));
-  return changedLeadership(leadership, { isNoticeDue: false });
+  effects.push(heartbeatTimer(context, spared.length > 0 ? settings.commitNoticeMs : remainingMs));
+  return patchLeadership(leadership, { isNoticeDue: false });
 }

@@ -6,25 +6,25 @@ import { type EventOf, latestConfiguration, type Outcome, type ServerContext } f
 import type { Effect } from '../effects.js';
 import { type Entry, type Proposal, proposal, type ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
-import { changedLeadership, type Leadership, progressWith } from '../leadership.js';
+import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
 import type { Log } from '../log.js';
 import {
   accepted,
-  changedProgress,
   isCurrentRefusal,
   type Progress,
+  patchProgress,
   refused,
   unknownProgress,
 } from '../progress.js';
 import { quorumValue } from '../quorum.js';
-import { changedContext } from './changedContext.js';
-import { hasForgotten } from './forgetting.js';
-import { heartbeatTimer, withNotice, withoutNotice } from './heartbeatTimer.js';
-import { persistEntries, savedBy } from './persistence.js';
-import { confirmedReads } from './reading.js';
-import { heartbeat, resendChunk } from './sending.js';
-import { sendThriftily, spareNobody, spareUnneeded } from './thrift.js';
-import { tellTimeoutNow, toldSuccessor } from './transfer.js';
+import { patchContext } from './changedContext.js';
+import { hasLostAcknowledgedEntries } from './forgetting.js';
+import { cancelCommitNotice, heartbeatTimer, scheduleCommitNotice } from './heartbeatTimer.js';
+import { persistEntries, savedIndexPatch } from './persistence.js';
+import { confirmPendingReads } from './reading.js';
+import { heartbeatEffect, resendChunk } from './sending.js';
+import { deferUnneededFollowers, flushDeferredFollowers, sendUnlessDeferred } from './thrift.js';
+import { sendTimeoutNowIfCaughtUp, tellTimeoutNow } from './transfer.js';
 
 /**
  * Initializes the leader state and appends a no-op, which commits all earlier entries with it
@@ -33,11 +33,11 @@ import { tellTimeoutNow, toldSuccessor } from './transfer.js';
 export function becomeLeader(context: ServerContext, event: { readonly atMs: number }): Outcome {
   const { id, log } = context;
   const { atMs } = event;
-  const office: Leadership = {
+  const initialLeadership: Leadership = {
     noOpIndex: log.lastIndex + 1,
     noOpWrite: context.writeNumber + 1,
     durableIndex: 0,
-    progress: progressOf(context, {}, log.lastIndex + 1, atMs),
+    progress: progressForMembers(context, {}, log.lastIndex + 1, atMs),
     round: 0,
     reads: [],
     beatMs: atMs,
@@ -46,8 +46,12 @@ export function becomeLeader(context: ServerContext, event: { readonly atMs: num
     transfer: undefined,
     hasToldTimeoutNow: false,
   };
-  const noOp = stamp(context, [proposal('noOp')], 0);
-  const { patch, effects } = append({ ...context, leadership: office }, noOp, atMs);
+  const noOp = toEntries(context, [proposal('noOp')], 0);
+  const { patch, effects } = appendAndReplicate(
+    { ...context, leadership: initialLeadership },
+    noOp,
+    atMs,
+  );
   return {
     patch: { ...patch, leaderId: id, installation: undefined },
     effects: [...effects, { type: 'clearTimer', timer: 'election' }, heartbeatTimer(context)],
@@ -68,7 +72,7 @@ export function leaveOffice(): Outcome {
  */
 export function clientRequest(context: ServerContext, event: EventOf<'ClientRequest'>): Outcome {
   if (event.proposals.length === 0) return { patch: {}, effects: [] };
-  return append(context, stamp(context, event.proposals, event.wallMs), event.atMs);
+  return appendAndReplicate(context, toEntries(context, event.proposals, event.wallMs), event.atMs);
 }
 
 /** Sends every follower a heartbeat with the commit index and the latest read round (§5.2). */
@@ -79,13 +83,13 @@ export function sendHeartbeats(
   let leadership = context.leadership!;
   const effects: Effect[] = [];
   for (const to of Object.keys(leadership.progress)) {
-    effects.push(heartbeat(context, to, atMs));
+    effects.push(heartbeatEffect(context, to, atMs));
     leadership = resendChunk(context, leadership, to, atMs, effects);
   }
-  leadership = spareNobody(context, leadership, effects, atMs);
+  leadership = flushDeferredFollowers(context, leadership, effects, atMs);
   if (leadership.transfer?.isTold) effects.push(tellTimeoutNow(context, leadership.transfer.to));
   effects.push(heartbeatTimer(context));
-  leadership = changedLeadership(leadership, { beatMs: atMs, isNoticeDue: false });
+  leadership = patchLeadership(leadership, { beatMs: atMs, isNoticeDue: false });
   return { patch: { leadership }, effects };
 }
 
@@ -95,7 +99,7 @@ export function sendHeartbeats(
  */
 export function showLife(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
   const followers = Object.keys(context.leadership!.progress);
-  return { patch: {}, effects: followers.map((to) => heartbeat(context, to, atMs)) };
+  return { patch: {}, effects: followers.map((to) => heartbeatEffect(context, to, atMs)) };
 }
 
 /** Forgets the leader's id after losing contact with a quorum (thesis §6.2). */
@@ -111,7 +115,12 @@ export function recordMatch(
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return { patch: {}, effects: [] };
   invariant(event.matchIndex <= context.log.lastIndex, 'Log Matching', `${event.from} is ahead`);
-  return afterAnswer(context, event, event.round, accepted(progress, event.matchIndex, event.atMs));
+  return handleResponse(
+    context,
+    event,
+    event.round,
+    accepted(progress, event.matchIndex, event.atMs),
+  );
 }
 
 /**
@@ -122,12 +131,14 @@ export function backTrack(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
 ): Outcome {
-  const known = context.leadership!.progress[event.from];
-  if (known === undefined) return { patch: {}, effects: [] };
-  const progress = hasForgotten(known, event) ? { ...known, matchIndex: 0 } : known;
+  const recorded = context.leadership!.progress[event.from];
+  if (recorded === undefined) return { patch: {}, effects: [] };
+  const progress = hasLostAcknowledgedEntries(recorded, event)
+    ? { ...recorded, matchIndex: 0 }
+    : recorded;
   const isCurrent = isCurrentRefusal(progress, event.matchIndex);
-  const next = isCurrent ? refused(progress, meetingPoint(context.log, event)) : progress;
-  return afterAnswer(context, withoutTime(event), progress.round, next);
+  const next = isCurrent ? refused(progress, nextProbeIndex(context.log, event)) : progress;
+  return handleResponse(context, withoutSendTime(event), progress.round, next);
 }
 
 /**
@@ -138,11 +149,11 @@ export function backTrack(
 export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted'>): Outcome {
   const before = context.leadership!;
   const durableIndex = Math.max(before.durableIndex, event.lastIndex);
-  let leadership = changedLeadership(before, { durableIndex });
-  const waiting: Effect[] = [];
-  if (before.reads.length > 0) leadership = confirmedReads(context, leadership, waiting);
-  const { patch, effects } = advanceCommitIndex(context, leadership, waiting);
-  return { patch: Object.assign(patch, savedBy(context, event)), effects };
+  let leadership = patchLeadership(before, { durableIndex });
+  const readEffects: Effect[] = [];
+  if (before.reads.length > 0) leadership = confirmPendingReads(context, leadership, readEffects);
+  const { patch, effects } = advanceCommitIndex(context, leadership, readEffects);
+  return { patch: Object.assign(patch, savedIndexPatch(context, event)), effects };
 }
 
 /**
@@ -156,20 +167,24 @@ function advanceCommitIndex(
 ): Outcome {
   const { id, log, currentTerm } = context;
   const { durableIndex, progress } = leadership;
-  const agreed = quorumValue(context.configuration.voters, (server) =>
+  const quorumIndex = quorumValue(context.configuration.voters, (server) =>
     server === id ? durableIndex : (progress[server]?.matchIndex ?? 0),
   );
-  if (agreed <= context.commitIndex || log.termAt(agreed) !== currentTerm) {
+  if (quorumIndex <= context.commitIndex || log.termAt(quorumIndex) !== currentTerm) {
     return { patch: { leadership }, effects };
   }
-  invariant(agreed <= log.lastIndex, 'Leader Append-Only', 'the quorum index is past the log');
-  effects.push({ type: 'apply', commitIndex: agreed });
-  const noticed = withNotice(context, spareUnneeded(context, leadership, agreed), effects);
-  return { patch: { leadership: noticed, commitIndex: agreed }, effects };
+  invariant(quorumIndex <= log.lastIndex, 'Leader Append-Only', 'the quorum index is past the log');
+  effects.push({ type: 'apply', commitIndex: quorumIndex });
+  const withNoticeScheduled = scheduleCommitNotice(
+    context,
+    deferUnneededFollowers(context, leadership, quorumIndex),
+    effects,
+  );
+  return { patch: { leadership: withNoticeScheduled, commitIndex: quorumIndex }, effects };
 }
 
 /** Sender and timing of a response. `sentMs` is the send time of its request. */
-interface Answer {
+interface ResponseTiming {
   readonly from: ServerId;
   readonly atMs: number;
   readonly sentMs: number;
@@ -179,7 +194,10 @@ interface Answer {
  * Discards a response's send time, so that it shows liveness but extends no lease. A rejection in
  * the current term may respond to a request that this server sent in an older term.
  */
-export function withoutTime({ from, atMs }: Pick<Answer, 'from' | 'atMs'>): Answer {
+export function withoutSendTime({
+  from,
+  atMs,
+}: Pick<ResponseTiming, 'from' | 'atMs'>): ResponseTiming {
   return { from, atMs, sentMs: Number.NEGATIVE_INFINITY };
 }
 
@@ -187,26 +205,27 @@ export function withoutTime({ from, atMs }: Pick<Answer, 'from' | 'atMs'>): Answ
  * Common handling of a current-term response: updates the follower's progress, sends more entries,
  * confirms reads, continues a leadership transfer and advances the commit index.
  */
-export function afterAnswer(
+export function handleResponse(
   context: ServerContext,
-  answer: Answer,
+  response: ResponseTiming,
   round: number,
   progress: Progress,
   effects: Effect[] = [],
 ): Outcome {
-  const { from, atMs, sentMs } = answer;
-  const office = context.leadership!;
-  const heard = changedProgress(progress, {
+  const { from, atMs, sentMs } = response;
+  const previous = context.leadership!;
+  const updated = patchProgress(progress, {
     contactMs: atMs,
     answeredSentMs: Math.max(progress.answeredSentMs, sentMs),
     round: Math.max(progress.round, round),
   });
-  const next = sendThriftily(context, from, heard, effects, atMs);
-  let leadership = changedLeadership(office, {
-    progress: progressWith(office.progress, from, next),
+  const next = sendUnlessDeferred(context, from, updated, effects, atMs);
+  let leadership = patchLeadership(previous, {
+    progress: progressWith(previous.progress, from, next),
   });
-  if (office.reads.length > 0) leadership = confirmedReads(context, leadership, effects);
-  if (office.transfer !== undefined) leadership = toldSuccessor(context, leadership, effects);
+  if (previous.reads.length > 0) leadership = confirmPendingReads(context, leadership, effects);
+  if (previous.transfer !== undefined)
+    leadership = sendTimeoutNowIfCaughtUp(context, leadership, effects);
   return advanceCommitIndex(context, leadership, effects);
 }
 
@@ -214,14 +233,14 @@ export function afterAnswer(
  * Returns the next index to probe (§5.3): just after the leader's last entry of the conflicting
  * term, or the follower's first index of that term if the leader has none.
  */
-function meetingPoint(log: Log, event: EventOf<'AppendEntriesResponse'>): number {
+function nextProbeIndex(log: Log, event: EventOf<'AppendEntriesResponse'>): number {
   if (event.conflictTerm === 0) return event.conflictIndex;
   const last = log.lastIndexUpToTerm(event.matchIndex, event.conflictTerm);
   return log.termAt(last) === event.conflictTerm ? last + 1 : event.conflictIndex;
 }
 
 /** Turns proposals into entries by assigning index, term and a non-decreasing log time. */
-export function stamp(
+export function toEntries(
   context: ServerContext,
   proposals: readonly Proposal[],
   wallMs: number,
@@ -242,37 +261,44 @@ export function stamp(
 }
 
 /** Appends entries to the leader's log, and sends them as far as flow control allows. */
-export function append(context: ServerContext, entries: readonly Entry[], atMs: number): Outcome {
+export function appendAndReplicate(
+  context: ServerContext,
+  entries: readonly Entry[],
+  atMs: number,
+): Outcome {
   const log = context.log.append(entries);
-  const office = context.leadership!;
-  const isChange = entries.some((entry) => entry.kind === 'configuration');
-  const configuration = isChange
+  const previous = context.leadership!;
+  const changesMembers = entries.some((entry) => entry.kind === 'configuration');
+  const configuration = changesMembers
     ? latestConfiguration(log, context.snapshot)
     : context.configuration;
-  const after = changedContext(context, { log, configuration });
-  const before = isChange
-    ? progressOf(after, office.progress, log.lastIndex, atMs)
-    : office.progress;
+  const nextContext = patchContext(context, { log, configuration });
+  const before = changesMembers
+    ? progressForMembers(nextContext, previous.progress, log.lastIndex, atMs)
+    : previous.progress;
   const effects: Effect[] = [];
   const progress: Record<ServerId, Progress> = {};
-  for (const id in before) progress[id] = sendThriftily(after, id, before[id]!, effects, atMs);
+  for (const id in before)
+    progress[id] = sendUnlessDeferred(nextContext, id, before[id]!, effects, atMs);
   const write = persistEntries(context, entries);
   effects.push(write);
-  const sending = changedLeadership(office, { progress });
+  const withProgress = patchLeadership(previous, { progress });
   // Heartbeats advance a membership change, so keep an early one scheduled.
-  const leadership = isChange ? sending : withoutNotice(after, sending, atMs, effects);
+  const leadership = changesMembers
+    ? withProgress
+    : cancelCommitNotice(nextContext, withProgress, atMs, effects);
   return { patch: { log, configuration, writeNumber: write.number, leadership }, effects };
 }
 
 /** Returns the progress map for the current members, with initial progress for new ones (§6). */
-function progressOf(
+function progressForMembers(
   { id, configuration }: ServerContext,
-  known: Leadership['progress'],
+  existing: Leadership['progress'],
   nextIndex: number,
   nowMs: number,
 ): Leadership['progress'] {
   const others = serversOf(configuration).filter((other) => other !== id);
   return Object.fromEntries(
-    others.map((other) => [other, known[other] ?? unknownProgress(nextIndex, nowMs)]),
+    others.map((other) => [other, existing[other] ?? unknownProgress(nextIndex, nowMs)]),
   );
 }

@@ -53,14 +53,17 @@ export function persistBase(context: ServerContext, base: LogBase): Persist {
 }
 
 /** Returns the patch that advances `savedIndex` for a durable write, unless it was truncated. */
-export function savedBy(context: ServerContext, event: EventOf<'persisted'>): Outcome['patch'] {
+export function savedIndexPatch(
+  context: ServerContext,
+  event: EventOf<'persisted'>,
+): Outcome['patch'] {
   const { savedIndex, savedSince } = context;
-  const isNews = event.number >= savedSince && event.lastIndex > savedIndex;
-  return isNews ? { savedIndex: event.lastIndex } : {};
+  const advances = event.number >= savedSince && event.lastIndex > savedIndex;
+  return advances ? { savedIndex: event.lastIndex } : {};
 }
 
 export function noteSaved(context: ServerContext, event: EventOf<'persisted'>): Outcome {
-  return { patch: savedBy(context, event), effects: [] };
+  return { patch: savedIndexPatch(context, event), effects: [] };
 }
 
 /** Sends a message once the current term and vote are durable. */
@@ -69,6 +72,6 @@ export function send(context: ServerContext, to: ServerId, message: Message): Se
 }
 
 /** Sends a message once write number `awaits` is durable. */
-export function answer(to: ServerId, message: Message, awaits: number): Send {
+export function sendAfterWrite(to: ServerId, message: Message, awaits: number): Send {
   return { type: 'send', to, message, awaits };
 }

@@ -1,11 +1,11 @@
 /** Linearizable reads without a log entry: ReadIndex and leader leases (§8, thesis §6.4). */
 import type { EventOf, Outcome, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
-import { changedLeadership, type Leadership } from '../leadership.js';
+import { type Leadership, patchLeadership } from '../leadership.js';
 import { quorumValue } from '../quorum.js';
-import { changedContext } from './changedContext.js';
-import { heartbeat } from './sending.js';
-import { spareNobody } from './thrift.js';
+import { patchContext } from './changedContext.js';
+import { heartbeatEffect } from './sending.js';
+import { flushDeferredFollowers } from './thrift.js';
 
 /**
  * Records the read index and starts a heartbeat round to confirm leadership. Until this term's
@@ -16,12 +16,14 @@ export function startReadRound(context: ServerContext, event: EventOf<'ReadReque
   const readIndex = Math.max(context.commitIndex, before.noOpIndex);
   const round = before.round + 1;
   const reads = [...before.reads, { batch: event.batch, round, readIndex }];
-  const leadership = changedLeadership(before, { round, reads });
-  const asking = changedContext(context, { leadership });
-  const effects = Object.keys(leadership.progress).map((to) => heartbeat(asking, to, event.atMs));
+  const leadership = patchLeadership(before, { round, reads });
+  const nextContext = patchContext(context, { leadership });
+  const effects = Object.keys(leadership.progress).map((to) =>
+    heartbeatEffect(nextContext, to, event.atMs),
+  );
   // Flush deferred entries: a follower may need them to serve this read.
-  const told = spareNobody(asking, leadership, effects, event.atMs);
-  return { patch: { leadership: confirmedReads(context, told, effects) }, effects };
+  const flushed = flushDeferredFollowers(nextContext, leadership, effects, event.atMs);
+  return { patch: { leadership: confirmPendingReads(context, flushed, effects) }, effects };
 }
 
 /**
@@ -36,10 +38,10 @@ export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>
   if (context.commitIndex < noOpIndex) return false;
   const { electionTimeoutMinMs, clockDriftPercentMax } = settings;
   const leaseMs = electionTimeoutMinMs * (1 - clockDriftPercentMax / 100);
-  const since = quorumValue(configuration.voters, (server) =>
+  const leaseStartMs = quorumValue(configuration.voters, (server) =>
     server === id ? event.atMs : (progress[server]?.answeredSentMs ?? Number.NEGATIVE_INFINITY),
   );
-  return event.atMs < since + leaseMs;
+  return event.atMs < leaseStartMs + leaseMs;
 }
 
 /** Confirms reads at the current commit index. Under a lease no other leader can exist. */
@@ -51,19 +53,19 @@ export function confirmByLease(
 }
 
 /** Confirms the pending reads whose round a quorum has acknowledged. */
-export function confirmedReads(
+export function confirmPendingReads(
   { id, configuration }: ServerContext,
   leadership: Leadership,
   effects: Effect[],
 ): Leadership {
   const { progress, round } = leadership;
-  const answered = quorumValue(configuration.voters, (server) =>
+  const acknowledgedRound = quorumValue(configuration.voters, (server) =>
     server === id ? round : (progress[server]?.round ?? 0),
   );
-  const waiting = leadership.reads.filter((read) => read.round > answered);
-  if (waiting.length === leadership.reads.length) return leadership;
-  for (const { batch, round: asked, readIndex } of leadership.reads) {
-    if (asked <= answered) effects.push({ type: 'confirmReads', batch, readIndex });
+  const unconfirmed = leadership.reads.filter((read) => read.round > acknowledgedRound);
+  if (unconfirmed.length === leadership.reads.length) return leadership;
+  for (const { batch, round: readRound, readIndex } of leadership.reads) {
+    if (readRound <= acknowledgedRound) effects.push({ type: 'confirmReads', batch, readIndex });
   }
-  return changedLeadership(leadership, { reads: waiting });
+  return patchLeadership(leadership, { reads: unconfirmed });
 }

@@ -19,7 +19,7 @@ export function sendEntries(
 ): Progress {
   const { log, settings, snapshot } = context;
   if (before.nextIndex <= log.base.index && before.state !== 'snapshotting') {
-    effects.push(chunk(context, to, snapshot.base, 0, nowMs));
+    effects.push(sendChunkEffect(context, to, snapshot.base, 0, nowMs));
     return compacted(before, snapshot.base, nowMs);
   }
   let progress = before;
@@ -42,16 +42,16 @@ export function sendEntries(
  * Builds an empty AppendEntries, which carries the commit index and the read round, and detects
  * lost messages. During a snapshot transfer its `prevLogIndex` is 0.
  */
-export function heartbeat(context: ServerContext, to: ServerId, nowMs: number): Effect {
+export function heartbeatEffect(context: ServerContext, to: ServerId, nowMs: number): Effect {
   const progress = context.leadership!.progress[to]!;
   const index = heartbeatIndex(progress, nowMs, context.settings);
   // The index may have been compacted. Index 0 matches every log.
-  const isKnown = context.log.termAt(index) !== undefined;
-  return appendEntries(context, to, isKnown ? index : 0, [], nowMs);
+  const isInLog = context.log.termAt(index) !== undefined;
+  return appendEntries(context, to, isInLog ? index : 0, [], nowMs);
 }
 
 /** Builds the effect that sends the snapshot chunk at `offset` (§7). */
-export function chunk(
+export function sendChunkEffect(
   context: ServerContext,
   to: ServerId,
   base: ServerContext['snapshot']['base'],
@@ -68,7 +68,7 @@ export function chunk(
       term: context.currentTerm,
       base,
       offset,
-      bytes: none,
+      bytes: noBytes,
       isLast: false,
       sentMs: Math.floor(nowMs),
     },
@@ -87,7 +87,7 @@ export function resendChunk(
   const { installing } = progress;
   if (installing === undefined) return leadership;
   if (nowMs - installing.sentMs < context.settings.electionTimeoutMaxMs) return leadership;
-  effects.push(chunk(context, to, installing.base, installing.offset, nowMs));
+  effects.push(sendChunkEffect(context, to, installing.base, installing.offset, nowMs));
   const next = chunkSent(progress, installing.offset, nowMs);
   return { ...leadership, progress: { ...leadership.progress, [to]: next } };
 }
@@ -113,4 +113,4 @@ function appendEntries(
   });
 }
 
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);

@@ -6,61 +6,64 @@ import type {
   CallOutcome,
   ClientContext,
   ClientEventOf,
-  ClientStep,
+  ClientRuleResult,
 } from '../client/clientContext.js';
 import {
-  closeNumber,
-  isCurrent,
+  abandonedOutcome,
+  closeRequestId,
+  findInFlight,
+  internalRequest,
+  isForCurrentAttempt,
   keepWaiting,
   mayHaveEffect,
-  notDone,
-  openNumber,
-  own,
-  requestOf,
-  sending,
+  notDoneOutcome,
+  openRequestId,
+  sendRequests,
   sendWaiting,
-  settled,
-  unanswered,
-  without,
+  settleEffect,
+  withoutRequests,
 } from '../client/clientRequests.js';
 
 // ---- guards
 
 export function isOpened(_: ClientContext, { number, answer }: ClientEventOf<'answered'>) {
-  return number === openNumber && answer.type === 'done';
+  return number === openRequestId && answer.type === 'done';
 }
 
 /** Whether the servers report that the session has expired. */
 export function isExpired(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
-  const isOfSession = requestOf(client, event.number)?.kind === 'command';
-  return isOfSession && event.answer.type === 'expired' && isCurrent(client, event);
+  const isCommand = findInFlight(client, event.number)?.kind === 'command';
+  return isCommand && event.answer.type === 'expired' && isForCurrentAttempt(client, event);
 }
 
 /** Whether the session has been idle for so long that it may have expired. */
 export function isUnused(client: ClientContext, { kind, atMs }: ClientEventOf<'ask'>): boolean {
-  const isUsed = client.inFlight.some((request) => request.kind === 'command');
+  const hasCommandInFlight = client.inFlight.some((request) => request.kind === 'command');
   const unusedMs = atMs - client.usedMs;
-  return kind === 'command' && !isUsed && unusedMs > client.settings.sessionUnusedMs;
+  return kind === 'command' && !hasCommandInFlight && unusedMs > client.settings.sessionUnusedMs;
 }
 
 /** Whether the request to close the session has timed out. */
 export function isCloseOverdue(client: ClientContext, { atMs }: ClientEventOf<'wake'>): boolean {
-  const request = requestOf(client, closeNumber);
+  const request = findInFlight(client, closeRequestId);
   return request !== undefined && request.dueMs <= atMs;
 }
 
 // ---- session lifecycle
 
-export function openSession(client: ClientContext, { atMs }: { atMs: number }): ClientStep {
-  return sending(client, [own(openNumber, 'openSession')], atMs);
+export function openSession(client: ClientContext, { atMs }: { atMs: number }): ClientRuleResult {
+  return sendRequests(client, [internalRequest(openRequestId, 'openSession')], atMs);
 }
 
 /** Stores the new session's id and sends the queued commands. */
-export function adoptSession(client: ClientContext, event: ClientEventOf<'answered'>): ClientStep {
+export function adoptSession(
+  client: ClientContext,
+  event: ClientEventOf<'answered'>,
+): ClientRuleResult {
   const sessionId = (event.answer as Extract<CallOutcome, { type: 'done' }>).index;
-  const opened = client.inFlight.filter(({ number }) => number === openNumber);
+  const openRequests = client.inFlight.filter(({ number }) => number === openRequestId);
   const adopted = {
-    ...without(client, opened),
+    ...withoutRequests(client, openRequests),
     sessionId,
     nextSequence: 1,
     usedMs: event.atMs,
@@ -75,22 +78,22 @@ export function adoptSession(client: ClientContext, event: ClientEventOf<'answer
 export function loseSession(
   client: ClientContext,
   { answer }: ClientEventOf<'answered'>,
-): ClientStep {
+): ClientRuleResult {
   const commands = client.inFlight.filter(({ kind }) => kind === 'command');
-  const lost = commands.filter(mayHaveEffect);
-  const harmless = commands.filter((request) => !mayHaveEffect(request));
-  const left = without(client, lost);
-  const unsent = harmless.map((r) => ({ ...r, state: 'waiting' as const, sequence: 0 }));
+  const uncertain = commands.filter(mayHaveEffect);
+  const notApplied = commands.filter((request) => !mayHaveEffect(request));
+  const remaining = withoutRequests(client, uncertain);
+  const requeued = notApplied.map((r) => ({ ...r, state: 'waiting' as const, sequence: 0 }));
   const reason = 'reason' in answer ? answer.reason : '';
   const outcome = { type: 'unknown', cause: 'sessionExpired', reason } as const;
   return {
     patch: {
-      ...left,
+      ...remaining,
       sessionId: 0,
-      waiting: [...unsent, ...client.waiting],
-      inFlight: left.inFlight.filter(({ kind }) => kind !== 'command'),
+      waiting: [...requeued, ...client.waiting],
+      inFlight: remaining.inFlight.filter(({ kind }) => kind !== 'command'),
     },
-    effects: lost.map(({ number }) => settled(number, outcome)),
+    effects: uncertain.map(({ number }) => settleEffect(number, outcome)),
   };
 }
 
@@ -98,31 +101,31 @@ export function loseSession(
  * Abandons an idle session and queues the command for a new one. If the old session had expired,
  * the command would end as `unknown`. The servers expire the old session on their own.
  */
-export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
+export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   return keepWaiting({ ...client, sessionId: 0 }, event);
 }
 
 /** Sends the request that closes the session. */
-export function closeSession(client: ClientContext, { atMs }: { atMs: number }): ClientStep {
-  return sending(client, [own(closeNumber, 'closeSession')], atMs);
+export function closeSession(client: ClientContext, { atMs }: { atMs: number }): ClientRuleResult {
+  return sendRequests(client, [internalRequest(closeRequestId, 'closeSession')], atMs);
 }
 
 /** Fails every outstanding request because the client is stopping. */
-export function settleAll(client: ClientContext): ClientStep {
-  const all = [...client.inFlight, ...client.waiting].filter(({ number }) => number > 0);
+export function settleAll(client: ClientContext): ClientRuleResult {
+  const callerRequests = [...client.inFlight, ...client.waiting].filter(({ number }) => number > 0);
   return {
     patch: { waiting: [], inFlight: [], unansweredBytes: 0 },
-    effects: all.map((request) =>
-      settled(request.number, unanswered(request, 'stopped', 'the client was stopped')),
+    effects: callerRequests.map((request) =>
+      settleEffect(request.number, abandonedOutcome(request, 'stopped', 'the client was stopped')),
     ),
   };
 }
 
-export function end(): ClientStep {
+export function end(): ClientRuleResult {
   return { patch: { sessionId: 0, inFlight: [] }, effects: [{ type: 'stopped' }] };
 }
 
-export function refuseStopped(_: ClientContext, event: ClientEventOf<'ask'>): ClientStep {
-  const outcome = notDone('stopped', 'the client was stopped');
-  return { patch: {}, effects: [settled(event.number, outcome)] };
+export function refuseStopped(_: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
+  const outcome = notDoneOutcome('stopped', 'the client was stopped');
+  return { patch: {}, effects: [settleEffect(event.number, outcome)] };
 }

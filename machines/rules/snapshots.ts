@@ -6,13 +6,13 @@ import * as installation from '../installation.js';
 import type { Leadership } from '../leadership.js';
 import { Log, type LogBase } from '../log.js';
 import { accepted, chunkSent } from '../progress.js';
-import { hearLeader } from './following.js';
+import { recordLeaderContact } from './following.js';
 import { assertOneLeader } from './forgetting.js';
-import { afterAnswer, withoutTime } from './leading.js';
-import { answer, persistBase } from './persistence.js';
-import { chunk, sendEntries } from './sending.js';
-import { nothingHappens } from './terms.js';
-import { leaderTimer } from './timeouts.js';
+import { handleResponse, withoutSendTime } from './leading.js';
+import { persistBase, sendAfterWrite } from './persistence.js';
+import { sendChunkEffect, sendEntries } from './sending.js';
+import { noChange } from './terms.js';
+import { followerTimer } from './timeouts.js';
 
 type Request = EventOf<'InstallSnapshotRequest'>;
 type Response = EventOf<'InstallSnapshotResponse'>;
@@ -25,11 +25,11 @@ type Response = EventOf<'InstallSnapshotResponse'>;
  */
 export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken'>): Outcome {
   const { snapshot } = event;
-  if (snapshot.base.index <= context.snapshot.base.index) return nothingHappens;
-  const log = context.log.compact(baseIndex(context, snapshot.base.index));
+  if (snapshot.base.index <= context.snapshot.base.index) return noChange;
+  const log = context.log.compact(compactionIndex(context, snapshot.base.index));
   const effects: Effect[] = [{ type: 'compact', index: log.base.index }];
-  const after = { ...context, log, snapshot };
-  const leadership = withSnapshots(after, event.atMs, effects);
+  const nextContext = { ...context, log, snapshot };
+  const leadership = startSnapshotTransfers(nextContext, event.atMs, effects);
   return { patch: { log, snapshot, leadership }, effects };
 }
 
@@ -37,7 +37,10 @@ export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken
  * Returns the index to compact up to. Keeps the trailing entries, and the entries after the
  * previous snapshot if that one is still being sent.
  */
-function baseIndex({ log, leadership, settings, snapshot }: ServerContext, index: number): number {
+function compactionIndex(
+  { log, leadership, settings, snapshot }: ServerContext,
+  index: number,
+): number {
   const { trailingEntriesMax, trailingBytesMax } = settings;
   let base = index;
   let bytes = 0;
@@ -46,23 +49,23 @@ function baseIndex({ log, leadership, settings, snapshot }: ServerContext, index
     if (bytes > trailingBytesMax) break;
   }
   for (const { installing } of Object.values(leadership?.progress ?? {})) {
-    const sending = installing?.base.index ?? index;
-    if (sending >= snapshot.base.index) base = Math.min(base, sending);
+    const sendingIndex = installing?.base.index ?? index;
+    if (sendingIndex >= snapshot.base.index) base = Math.min(base, sendingIndex);
   }
   return base;
 }
 
 /** Starts a snapshot transfer to each follower that needs compacted entries. */
-function withSnapshots(
+function startSnapshotTransfers(
   context: ServerContext,
   nowMs: number,
   effects: Effect[],
 ): Leadership | undefined {
   const { leadership, log } = context;
   if (leadership === undefined) return undefined;
-  const progress = Object.entries(leadership.progress).map(([to, known]) => {
-    const isBehind = known.nextIndex <= log.base.index;
-    return [to, isBehind ? sendEntries(context, to, known, effects, nowMs) : known] as const;
+  const progress = Object.entries(leadership.progress).map(([to, follower]) => {
+    const isBehind = follower.nextIndex <= log.base.index;
+    return [to, isBehind ? sendEntries(context, to, follower, effects, nowMs) : follower] as const;
   });
   return { ...leadership, progress: Object.fromEntries(progress) };
 }
@@ -72,11 +75,11 @@ function withSnapshots(
 /** Resumes replication to a follower that has everything the snapshot covers. */
 export function recordInstall(context: ServerContext, event: Response): Outcome {
   const progress = context.leadership!.progress[event.from];
-  if (progress === undefined) return nothingHappens;
+  if (progress === undefined) return noChange;
   // A response that waited for a disk write carries no send time.
-  const answer = event.sentMs === 0 ? withoutTime(event) : event;
+  const timing = event.sentMs === 0 ? withoutSendTime(event) : event;
   const { round } = progress;
-  return afterAnswer(context, answer, round, accepted(progress, event.baseIndex, event.atMs));
+  return handleResponse(context, timing, round, accepted(progress, event.baseIndex, event.atMs));
 }
 
 /**
@@ -85,17 +88,17 @@ export function recordInstall(context: ServerContext, event: Response): Outcome 
  */
 export function sendNextChunk(context: ServerContext, event: Response): Outcome {
   const progress = context.leadership!.progress[event.from];
-  if (progress === undefined) return nothingHappens;
+  if (progress === undefined) return noChange;
   const { installing } = progress;
-  const isAnother =
+  const wantsOtherChunk =
     installing !== undefined &&
     installing.base.index === event.baseIndex &&
     installing.offset !== event.offset;
-  const answer = withoutTime(event);
-  if (!isAnother) return afterAnswer(context, answer, progress.round, progress);
-  const effects = [chunk(context, event.from, installing.base, event.offset, event.atMs)];
+  const timing = withoutSendTime(event);
+  if (!wantsOtherChunk) return handleResponse(context, timing, progress.round, progress);
+  const effects = [sendChunkEffect(context, event.from, installing.base, event.offset, event.atMs)];
   const next = chunkSent(progress, event.offset, event.atMs);
-  return afterAnswer(context, answer, progress.round, next, effects);
+  return handleResponse(context, timing, progress.round, next, effects);
 }
 
 // ---- follower side
@@ -103,7 +106,7 @@ export function sendNextChunk(context: ServerContext, event: Response): Outcome 
 /** Figure 13, step 1: rejects a stale leader's request and reports the current term. */
 export function rejectSnapshot(context: ServerContext, event: Request): Outcome {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
-  return { patch: {}, effects: [response(context, event, 0, false)] };
+  return { patch: {}, effects: [immediateResponse(context, event, 0, false)] };
 }
 
 /** Whether this server has already committed everything that the snapshot covers. */
@@ -112,7 +115,7 @@ export function isCovered({ commitIndex }: ServerContext, event: Request): boole
 }
 
 export function acknowledgeSnapshot(context: ServerContext, event: Request): Outcome {
-  return heard(context, event, [response(context, event, 0, true)]);
+  return withLeaderContact(context, event, [immediateResponse(context, event, 0, true)]);
 }
 
 export function isWantedChunk(context: ServerContext, event: Request): boolean {
@@ -122,7 +125,7 @@ export function isWantedChunk(context: ServerContext, event: Request): boolean {
 /** Figure 13, steps 2 and 3: writes the chunk. The response follows on `chunkStored`. */
 export function takeChunk(context: ServerContext, event: Request): Outcome {
   const { base, offset, bytes, isLast } = event;
-  const { patch, effects } = heard(context, event, [
+  const { patch, effects } = withLeaderContact(context, event, [
     { type: 'storeChunk', base, offset, bytes, isLast },
   ]);
   return { patch: { ...patch, installation: installation.chunkTaken(event) }, effects };
@@ -130,9 +133,9 @@ export function takeChunk(context: ServerContext, event: Request): Outcome {
 
 /** Responds to an unexpected chunk with the expected offset, unless a write is in progress. */
 export function askForChunk(context: ServerContext, event: Request): Outcome {
-  const offset = installation.wantedOffset(context.installation, event);
-  if (offset === undefined) return heard(context, event, []);
-  return heard(context, event, [response(context, event, offset, false)]);
+  const offset = installation.expectedOffset(context.installation, event);
+  if (offset === undefined) return withLeaderContact(context, event, []);
+  return withLeaderContact(context, event, [immediateResponse(context, event, offset, false)]);
 }
 
 /** Whether the event refers to the chunk being written. */
@@ -144,7 +147,7 @@ export function isStoringChunk(context: ServerContext, event: EventOf<'chunkStor
 export function acknowledgeChunk(context: ServerContext): Outcome {
   const next = installation.chunkStored(context.installation!);
   const { leaderId, base, offset } = next;
-  const effects = [stored(context, leaderId, base, offset, false, context.voteNumber)];
+  const effects = [deferredResponse(context, leaderId, base, offset, false, context.voteNumber)];
   return { patch: { installation: next }, effects };
 }
 
@@ -157,12 +160,12 @@ export function installSnapshot(context: ServerContext, event: EventOf<'snapshot
   const { snapshot } = event;
   const { base } = snapshot;
   const { writeNumber } = context;
-  const isThis = installation.isAtDisk(context.installation, base);
-  const patch: { -readonly [K in keyof ServerContext]?: ServerContext[K] } = isThis
+  const isCurrentSnapshot = installation.isAtDisk(context.installation, base);
+  const patch: { -readonly [K in keyof ServerContext]?: ServerContext[K] } = isCurrentSnapshot
     ? { installation: undefined }
     : {};
   if (base.index <= context.commitIndex) {
-    return { patch, effects: installed(context, base, writeNumber) };
+    return { patch, effects: installedResponse(context, base, writeNumber) };
   }
   const keepsSuffix = context.log.termAt(base.index) === base.term;
   const log = keepsSuffix ? context.log.compact(base.index) : Log.empty(base);
@@ -172,12 +175,18 @@ export function installSnapshot(context: ServerContext, event: EventOf<'snapshot
   patch.configuration = latestConfiguration(log, snapshot);
   const effects: Effect[] = [{ type: 'restore', base }];
   if (keepsSuffix) {
-    effects.push(...installed(context, base, writeNumber), { type: 'compact', index: base.index });
+    effects.push(...installedResponse(context, base, writeNumber), {
+      type: 'compact',
+      index: base.index,
+    });
     return { patch, effects };
   }
   const write = persistBase(context, base);
   effects.unshift(write);
-  effects.push(...installed(context, base, write.number), { type: 'compact', index: base.index });
+  effects.push(...installedResponse(context, base, write.number), {
+    type: 'compact',
+    index: base.index,
+  });
   const { number } = write;
   return { patch: { ...patch, writeNumber: number, savedIndex: 0, savedSince: number }, effects };
 }
@@ -187,33 +196,36 @@ export function abandonInstallation(
   context: ServerContext,
   event: EventOf<'snapshotFailed'>,
 ): Outcome {
-  const isThis = installation.isAtDisk(context.installation, event.base);
-  return isThis ? { patch: { installation: undefined }, effects: [] } : nothingHappens;
+  const isCurrentSnapshot = installation.isAtDisk(context.installation, event.base);
+  return isCurrentSnapshot ? { patch: { installation: undefined }, effects: [] } : noChange;
 }
 
 /** Records the contact with the leader and restarts the election timer. */
-function heard(context: ServerContext, event: Request, effects: Effect[]): Outcome {
-  return { patch: hearLeader(context, event), effects: [...effects, leaderTimer(context)] };
+function withLeaderContact(context: ServerContext, event: Request, effects: Effect[]): Outcome {
+  return {
+    patch: recordLeaderContact(context, event),
+    effects: [...effects, followerTimer(context)],
+  };
 }
 
-function installed(context: ServerContext, base: LogBase, awaits: number): Effect[] {
+function installedResponse(context: ServerContext, base: LogBase, awaits: number): Effect[] {
   const { installation: receiving } = context;
   if (!installation.isAtDisk(receiving, base)) return [];
-  return [stored(context, receiving.leaderId, base, receiving.offset, true, awaits)];
+  return [deferredResponse(context, receiving.leaderId, base, receiving.offset, true, awaits)];
 }
 
 /** Builds an immediate response, which echoes the request's send time. */
-function response(
+function immediateResponse(
   context: ServerContext,
   { from, base, sentMs }: Request,
   offset: number,
   isInstalled: boolean,
 ): Effect {
-  return installAnswer(context, from, { base, offset, isInstalled, sentMs }, context.writeNumber);
+  return buildResponse(context, from, { base, offset, isInstalled, sentMs }, context.writeNumber);
 }
 
 /** Builds a response that follows a disk write. It carries no send time. */
-function stored(
+function deferredResponse(
   context: ServerContext,
   to: ServerId,
   base: LogBase,
@@ -221,14 +233,21 @@ function stored(
   isInstalled: boolean,
   awaits: number,
 ): Effect {
-  return installAnswer(context, to, { base, offset, isInstalled, sentMs: 0 }, awaits);
+  return buildResponse(context, to, { base, offset, isInstalled, sentMs: 0 }, awaits);
 }
 
-type Said = Pick<Response, 'offset' | 'isInstalled' | 'sentMs'> & { readonly base: LogBase };
+type ResponseFields = Pick<Response, 'offset' | 'isInstalled' | 'sentMs'> & {
+  readonly base: LogBase;
+};
 
-function installAnswer(context: ServerContext, to: ServerId, said: Said, awaits: number): Effect {
+function buildResponse(
+  context: ServerContext,
+  to: ServerId,
+  fields: ResponseFields,
+  awaits: number,
+): Effect {
   const { id: from, currentTerm: term } = context;
-  const { base, ...rest } = said;
+  const { base, ...rest } = fields;
   const type = 'InstallSnapshotResponse';
-  return answer(to, { type, from, atMs: 0, term, baseIndex: base.index, ...rest }, awaits);
+  return sendAfterWrite(to, { type, from, atMs: 0, term, baseIndex: base.index, ...rest }, awaits);
 }

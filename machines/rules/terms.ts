@@ -4,7 +4,7 @@ import { invariant } from '../invariant.js';
 import type { Message } from '../messages.js';
 import { isQuorum } from '../quorum.js';
 import { persistVote } from './persistence.js';
-import { leaderTimer, outcomeTimer } from './timeouts.js';
+import { electionResultTimer, followerTimer } from './timeouts.js';
 
 /**
  * Adopts a message's newer term, and clears the vote and the known leader (raft.tla UpdateTerm).
@@ -30,16 +30,16 @@ export function updateTerm(context: ServerContext, event: Message): Outcome {
  */
 export function restartElectionTimer(context: ServerContext): Outcome {
   const { id, configuration, disk, leaderId, votedFor } = context;
-  const isAlone = disk === 'ok' && isQuorum(configuration.voters, (voter) => voter === id);
+  const isSoleVoter = disk === 'ok' && isQuorum(configuration.voters, (voter) => voter === id);
   const hasVoted = leaderId === undefined && votedFor !== undefined;
-  const timer = hasVoted ? outcomeTimer(context) : leaderTimer(context);
-  const effects = [isAlone ? { ...timer, minMs: 0, maxMs: 0 } : timer];
+  const timer = hasVoted ? electionResultTimer(context) : followerTimer(context);
+  const effects = [isSoleVoter ? { ...timer, minMs: 0, maxMs: 0 } : timer];
   return { patch: { askingSinceMs: undefined }, effects };
 }
 
 /** Drops a stale or disruptive message (raft.tla DropStaleResponse). */
 export function ignore(_context: ServerContext, _event: EventOf<Message['type']>): Outcome {
-  return nothingHappens;
+  return noChange;
 }
 
 /** Records the disk's health. */
@@ -53,4 +53,4 @@ export function notePace({ pace }: ServerContext, event: EventOf<'paceMeasured'>
   return { patch: { pace: { ...pace, syncMs, pauseMs, crowdMs } }, effects: [] };
 }
 
-export const nothingHappens: Outcome = { patch: {}, effects: [] };
+export const noChange: Outcome = { patch: {}, effects: [] };

@@ -10,16 +10,16 @@
 import type { ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
-import { changedLeadership, type Leadership, progressWith } from '../leadership.js';
+import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
 import type { Progress } from '../progress.js';
 import { sendEntries } from './sending.js';
 
 /** A deferred follower is sent its backlog once it reaches either of these sizes. */
-const worthEntries = 256;
-const worthBytes = 32 * 1024;
+const batchEntriesMin = 256;
+const batchBytesMin = 32 * 1024;
 
 /** Defers the followers that were not needed to commit `index`. */
-export function spareUnneeded(
+export function deferUnneededFollowers(
   { settings }: ServerContext,
   leadership: Leadership,
   index: number,
@@ -27,11 +27,11 @@ export function spareUnneeded(
   const { progress, spared, transfer } = leadership;
   if (settings.thrifty !== true || spared.length > 0 || transfer !== undefined) return leadership;
   const unneeded = Object.keys(progress).filter((id) => progress[id]!.matchIndex < index);
-  return changedLeadership(leadership, { spared: unneeded });
+  return patchLeadership(leadership, { spared: unneeded });
 }
 
 /** Like `sendEntries`, but holds back a deferred follower's entries until a batch is full. */
-export function sendThriftily(
+export function sendUnlessDeferred(
   context: ServerContext,
   to: ServerId,
   progress: Progress,
@@ -43,13 +43,13 @@ export function sendThriftily(
   const mayWait =
     leadership!.spared.includes(to) &&
     state === 'replicating' &&
-    log.lastIndex + 1 - nextIndex < worthEntries &&
-    log.bytesFrom(nextIndex) < worthBytes;
+    log.lastIndex + 1 - nextIndex < batchEntriesMin &&
+    log.bytesFrom(nextIndex) < batchBytesMin;
   return mayWait ? progress : sendEntries(context, to, progress, effects, nowMs);
 }
 
 /** Sends the deferred followers their backlog and clears the list until the next commit. */
-export function spareNobody(
+export function flushDeferredFollowers(
   context: ServerContext,
   leadership: Leadership,
   effects: Effect[],
@@ -60,5 +60,5 @@ export function spareNobody(
   for (const to of Object.keys(progress).filter((id) => leadership.spared.includes(id))) {
     progress = progressWith(progress, to, sendEntries(context, to, progress[to]!, effects, nowMs));
   }
-  return changedLeadership(leadership, { progress, spared: [] });
+  return patchLeadership(leadership, { progress, spared: [] });
 }

@@ -9,13 +9,13 @@ import type { ServerContext } from '../context.js';
 import type { SetTimer } from '../effects.js';
 
 /** The inputs from which a timeout is computed. */
-type Waiting = Pick<ServerContext, 'settings' | 'pace'>;
+type TimeoutInputs = Pick<ServerContext, 'settings' | 'pace'>;
 
 /** The maximum factor by which measurements may scale a configured timeout. */
 const slownessMax = 10;
 
 /** Returns the election timer of a follower, which allows for late heartbeats on a busy host. */
-export function leaderTimer({ settings, pace }: Waiting): SetTimer {
+export function followerTimer({ settings, pace }: TimeoutInputs): SetTimer {
   const { pauseMs, crowdMs, silenceMs } = pace;
   const heartbeatMs = settings.heartbeatMs + pauseMs;
   return electionTimer({ settings }, Math.max(heartbeatMs, crowdMs, silenceMs));
@@ -26,24 +26,24 @@ export function leaderTimer({ settings, pace }: Waiting): SetTimer {
  * `nowMs`. The value is capped at the maximum election timeout, since a longer gap may be a
  * partition, and decays by 1 ms for every 8 ms.
  */
-export function silenceMs(context: ServerContext, nowMs: number): number {
+export function longestSilenceMs(context: ServerContext, nowMs: number): number {
   const { pace, settings, leaderContactMs, leaderContactTerm, currentTerm } = context;
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = settings;
   const gapMs = nowMs - leaderContactMs;
-  const isShort = gapMs <= electionTimeoutMinMs / 2;
-  if (isShort && pace.silenceMs === 0) return 0;
-  const leftMs = Math.max(0, pace.silenceMs - gapMs / 8);
-  if (isShort || leaderContactTerm !== currentTerm) return leftMs;
-  return Math.max(Math.min(gapMs, electionTimeoutMaxMs), leftMs);
+  const isShortGap = gapMs <= electionTimeoutMinMs / 2;
+  if (isShortGap && pace.silenceMs === 0) return 0;
+  const decayedMs = Math.max(0, pace.silenceMs - gapMs / 8);
+  if (isShortGap || leaderContactTerm !== currentTerm) return decayedMs;
+  return Math.max(Math.min(gapMs, electionTimeoutMaxMs), decayedMs);
 }
 
 /**
  * Returns the election timer of a candidate or voter that awaits the election's result. It doubles
  * with each failed election, up to four times, since peers' disks may be slower than this one.
  */
-export function outcomeTimer(context: ServerContext): SetTimer {
-  const doubled = 2 ** Math.min(2, Math.max(0, context.campaigns - 1));
-  return electionTimer(context, electionMs(context) * doubled, doubled);
+export function electionResultTimer(context: ServerContext): SetTimer {
+  const backoffFactor = 2 ** Math.min(2, Math.max(0, context.campaigns - 1));
+  return electionTimer(context, estimatedElectionMs(context) * backoffFactor, backoffFactor);
 }
 
 /** Returns the short timer for retrying a lost election or pre-vote. */
@@ -56,13 +56,13 @@ export function retryTimer({ settings }: ServerContext): SetTimer {
  * Estimates the duration of an election: one round trip, plus an fsync and event-loop lag on both
  * the candidate and the voter.
  */
-export function electionMs({ pace }: ServerContext): number {
+export function estimatedElectionMs({ pace }: ServerContext): number {
   return 2 * (pace.syncMs + pace.pauseMs) + pace.roundTripMs;
 }
 
 /** Returns a timer of at least twice `expectedMs`, scaled by `slownessMin` to `slownessMax`. */
 function electionTimer(
-  { settings }: Pick<Waiting, 'settings'>,
+  { settings }: Pick<TimeoutInputs, 'settings'>,
   expectedMs: number,
   slownessMin = 1,
 ): SetTimer {

@@ -5,17 +5,17 @@ import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
 import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
-import { spareNobody } from './thrift.js';
+import { flushDeferredFollowers } from './thrift.js';
 
 /** Whether a transfer target exists: the requested voter, or else any responsive voter. */
 export function mayTransfer(context: ServerContext, event: EventOf<'TransferLeadership'>): boolean {
-  return successor(context, event) !== undefined;
+  return transferTarget(context, event) !== undefined;
 }
 
 /** Whether to transfer leadership because the disk is unhealthy or the server was removed (§6). */
 export function shouldHandOver(context: ServerContext, event: EventOf<'timer.heartbeat'>): boolean {
-  const isUnfit = context.disk !== 'ok' || isRemoved(context);
-  return isUnfit && successor(context, event) !== undefined;
+  const cannotLead = context.disk !== 'ok' || isRemoved(context);
+  return cannotLead && transferTarget(context, event) !== undefined;
 }
 
 /**
@@ -26,11 +26,11 @@ export function startTransfer(
   context: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,
 ): Outcome {
-  const to = successor(context, event)!;
+  const to = transferTarget(context, event)!;
   const transfer = { to, sinceMs: event.atMs, isTold: false };
   const effects: Effect[] = [];
-  const office = spareNobody(context, context.leadership!, effects, event.atMs);
-  const leadership = toldSuccessor(context, { ...office, transfer }, effects);
+  const flushed = flushDeferredFollowers(context, context.leadership!, effects, event.atMs);
+  const leadership = sendTimeoutNowIfCaughtUp(context, { ...flushed, transfer }, effects);
   return { patch: { leadership }, effects };
 }
 
@@ -53,7 +53,7 @@ export function endTransfer({ leadership }: ServerContext): Outcome {
 }
 
 /** Sends TimeoutNow, once, as soon as the target durably holds the whole log. */
-export function toldSuccessor(
+export function sendTimeoutNowIfCaughtUp(
   context: ServerContext,
   leadership: Leadership,
   effects: Effect[],
@@ -71,20 +71,20 @@ export function tellTimeoutNow(context: ServerContext, to: ServerId): Effect {
 }
 
 /** Returns the requested voter, or else the responsive voter with the highest `matchIndex`. */
-function successor(
+function transferTarget(
   { id, configuration, leadership, settings }: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,
 ): ServerId | undefined {
   const isVoter = (server: ServerId) => configuration.voters.some((half) => half.includes(server));
   const others = serversOf(configuration).filter((server) => server !== id && isVoter(server));
-  const named = event.type === 'TransferLeadership' ? event.to : undefined;
-  if (named !== undefined) return others.find((server) => server === named);
+  const requested = event.type === 'TransferLeadership' ? event.to : undefined;
+  if (requested !== undefined) return others.find((server) => server === requested);
   const { progress } = leadership!;
-  const answers = others.filter((server) => {
+  const responsive = others.filter((server) => {
     const silentMs = event.atMs - (progress[server]?.contactMs ?? Number.NEGATIVE_INFINITY);
     return silentMs < settings.electionTimeoutMinMs;
   });
-  return answers.reduce<ServerId | undefined>(
+  return responsive.reduce<ServerId | undefined>(
     (best, server) =>
       best !== undefined && progress[best]!.matchIndex >= progress[server]!.matchIndex
         ? best
