@@ -1,7 +1,4 @@
-/**
- * Tests of a whole cluster in one process, as its users write programs against it, on the clock of
- * this machine.
- */
+/** Tests an in-process cluster through its public API, in real time. */
 import { describe, expect, it } from 'vitest';
 import { patienceMs } from '../properties/support/eventually.js';
 import { fromReducer } from './applying/fromReducer.js';
@@ -14,7 +11,7 @@ const counter = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-/** A counter that does not count backwards. */
+/** A counter that throws on negative increments. */
 const upwards = fromReducer({
   initial: 0,
   apply(total, add: number) {
@@ -23,7 +20,7 @@ const upwards = fromReducer({
   },
 });
 
-/** By default a request may take five seconds. */
+/** Longer than the default timeout of five seconds, for busy machines. */
 const patient = { timeoutMs: patienceMs };
 
 type Counter = Cluster<number, number, void, number>;
@@ -33,7 +30,7 @@ function startCounter(servers = 3): Promise<Counter> {
 }
 
 describe('the program of the README', () => {
-  it('counts on when the leader stops', async () => {
+  it('keeps counting after the leader stops', async () => {
     const cluster = await startCounter();
     try {
       expect(await cluster.execute(41, patient)).toBe(41);
@@ -49,7 +46,7 @@ describe('the program of the README', () => {
 });
 
 describe('a cluster', () => {
-  it('does what it is told once, also what its leader was told while it stopped', async () => {
+  it('applies each command once, even if the leader stops meanwhile', async () => {
     await using cluster = await startCounter();
     const results: number[] = [];
     const told = Array.from({ length: 100 }, async () => {
@@ -61,7 +58,7 @@ describe('a cluster', () => {
     expect(await cluster.query(undefined, patient)).toBe(100);
   });
 
-  it('is stopped at the end of its block', async () => {
+  it('stops at the end of an `await using` block', async () => {
     let outside: Counter;
     {
       await using cluster = await startCounter(1);
@@ -75,14 +72,14 @@ describe('a cluster', () => {
     await outside.stop();
   });
 
-  it('takes commands and queries at each of its servers', async () => {
+  it('accepts commands and queries at every server', async () => {
     await using cluster = await startCounter();
     for (const server of cluster.servers.values()) await server.execute(1, patient);
     for (const server of cluster.servers.values())
       expect(await server.query(undefined, patient)).toBe(3);
   });
 
-  it('applies many commands at once, each once, and in the order of each server', async () => {
+  it('applies concurrent commands once each, in submission order', async () => {
     await using cluster = await startCounter();
     const counts = Array.from({ length: 200 }, () => 1);
     const [first] = cluster.servers.values();
@@ -90,7 +87,7 @@ describe('a cluster', () => {
     expect(totals).toEqual(counts.map((_, i) => i + 1));
   });
 
-  it('answers what the state machine threw, and counts on', async () => {
+  it('rejects with the state machine’s error, and keeps running', async () => {
     await using cluster = await createCluster({ servers: 3, stateMachine: upwards });
     for (const server of cluster.servers.values()) {
       await expect(server.execute(-1, patient)).rejects.toMatchObject({
@@ -101,7 +98,7 @@ describe('a cluster', () => {
     expect(await cluster.execute(1, patient)).toBe(1);
   });
 
-  it('goes on watching where the server that was asked stops, until all have', async () => {
+  it('moves a watch to another server when one stops, until all have stopped', async () => {
     const told = new Map<string, (total: number) => void>();
     let asked = 0;
     const cluster = await createCluster<number, number, void, number>({
@@ -130,7 +127,7 @@ describe('a cluster', () => {
     expect(told.size).toBe(0);
   });
 
-  it('refuses a command that is too large, at once', async () => {
+  it('rejects an oversized command', async () => {
     const texts = fromReducer({
       initial: 0,
       apply: (total, text: string) => ({ state: total + text.length, result: text.length }),
@@ -144,7 +141,7 @@ describe('a cluster', () => {
     expect(await cluster.execute(text.slice(2), patient)).toBe(text.length - 2);
   });
 
-  it('tells what befalls it, until it is stopped', async () => {
+  it('emits events until it stops', async () => {
     const cluster = await startCounter();
     const first = cluster.leader()!.id;
     const leaders = new Set<string>();
@@ -165,7 +162,7 @@ describe('a cluster', () => {
     expect(seen.filter(({ type }) => type === 'failed')).toEqual([]);
   });
 
-  it('tells what it applies, and ends the loop of whoever does not listen', async () => {
+  it('emits applied entries, and fails the iterator of a slow consumer', async () => {
     await using cluster = await startCounter(1);
     const [server] = cluster.servers.values();
     const slow = server!.applied$[Symbol.asyncIterator]();
@@ -179,7 +176,7 @@ describe('a cluster', () => {
     await expect(slow.next()).rejects.toMatchObject({ code: 'RAFT_SLOW_CONSUMER' });
   });
 
-  it('has a state for each server, also where the reducer changes it in place', async () => {
+  it('gives each server its own state, even if the reducer mutates it', async () => {
     const list = fromReducer({
       initial: { items: [] as number[] },
       apply(state, item: number) {
@@ -191,13 +188,13 @@ describe('a cluster', () => {
     for (const count of [1, 2, 3]) expect(await cluster.execute(0, patient)).toBe(count);
   });
 
-  it('refuses one state machine for all of its servers', async () => {
+  it('rejects a factory that returns the same state machine twice', async () => {
     const machine = counter('s1');
     const options = { servers: 3, stateMachine: () => machine };
     await expect(createCluster(options)).rejects.toThrow('make a new one each time');
   });
 
-  it('has one to seven servers', async () => {
+  it('accepts one to seven servers', async () => {
     for (const servers of [0, 8, 1.5, Number.NaN]) {
       await expect(startCounter(servers)).rejects.toThrow('from 1 to 7');
     }
@@ -206,8 +203,8 @@ describe('a cluster', () => {
   });
 });
 
-describe('members of a cluster', () => {
-  it('can all be replaced, one by one, while commands go on', async () => {
+describe('a cluster’s members', () => {
+  it('can all be replaced, one by one, while commands continue', async () => {
     await using cluster = await startCounter();
     let isChanging = true;
     let count = 0;
@@ -224,7 +221,7 @@ describe('members of a cluster', () => {
       expect(await server.query(undefined, patient)).toBe(count);
   });
 
-  it('stay as they are where a change is refused, and nothing is left of newcomers', async () => {
+  it('are unchanged after a rejected change, and its new servers are discarded', async () => {
     await using cluster = await startCounter();
     const refused = { code: 'RAFT_CHANGE_REFUSED', outcome: 'notDone' };
     for (const change of [{ add: ['s4'], remove: ['s9'] }, { add: ['s1'] }, {}])
@@ -232,7 +229,7 @@ describe('members of a cluster', () => {
     expect([...cluster.servers.keys()]).toEqual(['s1', 's2', 's3']);
     await cluster.changeMembers({ add: ['s4'] });
     await cluster.changeMembers({ remove: ['s4'] });
-    await expect(cluster.changeMembers({ add: ['s4'] })).rejects.toThrow('an id is used once');
+    await expect(cluster.changeMembers({ add: ['s4'] })).rejects.toThrow('ids cannot be reused');
     expect([...cluster.servers.keys()]).toEqual(['s1', 's2', 's3']);
   });
 });

@@ -1,4 +1,4 @@
-/** Tests of what comes before the first start of a server: its store learns whose it is. */
+/** Tests the initialization of a store before a server's first start. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { foundServer, joinServer } from './foundServer.js';
@@ -8,7 +8,7 @@ import { memoryStore } from './store/memoryStore.js';
 const main = { id: 'd', cluster: 'main' };
 const wrong = (message: string) => ({ code: 'RAFT_WRONG_CLUSTER', outcome: 'notDone', message });
 
-/** An empty store, and what it holds after it was prepared. */
+/** Returns an empty store, with helpers to await its initialization and read it back. */
 function emptyStore() {
   const clock = new ManualClock();
   const store = memoryStore({ defer: (run) => clock.defer(run) });
@@ -20,8 +20,8 @@ function emptyStore() {
   return { store, settled, recovered };
 }
 
-describe('a newcomer', () => {
-  it('knows who it is, and has no log, no term and no founding of its own', async () => {
+describe('a joining server’s store', () => {
+  it('has an identity, but no log, term or bootstrap fingerprint', async () => {
     const { store, settled, recovered } = emptyStore();
     await settled(joinServer({ ...main, store }));
     const { identity, currentTerm, entries } = await recovered();
@@ -33,7 +33,7 @@ describe('a newcomer', () => {
     expect({ currentTerm, entries }).toEqual({ currentTerm: 0, entries: [] });
   });
 
-  it('is prepared once, and the same again changes nothing', async () => {
+  it('can be initialized again only for the same server', async () => {
     const { store, settled, recovered } = emptyStore();
     await settled(joinServer({ ...main, store }));
     await settled(joinServer({ ...main, store }));
@@ -41,16 +41,16 @@ describe('a newcomer', () => {
     store.close(() => {});
     await expect(settled(joinServer({ ...main, id: 'e', store }))).rejects.toMatchObject(
       wrong(
-        'the store holds server d of cluster main, a newcomer; choose another one for e of main',
+        'the store holds server d of cluster main, a joining server; choose another one for e of main',
       ),
     );
     await expect(settled(joinServer({ ...main, cluster: 'c', store }))).rejects.toMatchObject(
-      wrong('the store holds server d of cluster main, a newcomer; choose another one for d of c'),
+      wrong('the store holds server d of cluster main, a joining server; choose another one for d of c'),
     );
     expect((await recovered()).identity).toEqual(identity);
   });
 
-  it('is no founder, and a founder is no newcomer', async () => {
+  it('cannot be bootstrapped, nor can a bootstrapped store join', async () => {
     const servers = { d: 'd', e: 'e' };
     const founder = emptyStore();
     await founder.settled(foundServer({ ...main, servers, store: founder.store }));

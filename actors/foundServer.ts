@@ -80,5 +80,5 @@ function describeOwner({ identity, currentTerm }: Recovered): string {
   const { clusterId, serverId, founding } = identity!;
   const server = `server ${serverId} of cluster ${clusterId}`;
   if (founding !== undefined) return `${server}, with ${founding}`;
-  return currentTerm === 0 ? `${server}, a newcomer` : server;
+  return currentTerm === 0 ? `${server}, a joining server` : server;
 }

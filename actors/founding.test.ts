@@ -1,4 +1,4 @@
-/** Tests of founding: it happens once, and every server begins with the same entry. */
+/** Tests that bootstrap happens once, and gives every server the same first entry. */
 import { describe, expect, it } from 'vitest';
 import { configuration, decodeConfiguration } from '../machines/configuration.js';
 import { noSnapshot } from '../machines/context.js';
@@ -26,7 +26,7 @@ function opened(store: LogStore): Recovered {
   return found!;
 }
 
-/** A founded store, and how founding it ended. */
+/** Bootstraps a store, and returns it with the callback's results. */
 function foundStore(serverId: string, addresses: Record<string, string> = servers) {
   const clock = new ManualClock();
   const store = memoryStore({ defer: (run) => clock.defer(run) });
@@ -38,26 +38,26 @@ function foundStore(serverId: string, addresses: Record<string, string> = server
   return { store, endings, founding };
 }
 
-describe('founding', () => {
-  it('writes who the server is, and a first entry that is older than every leader', () => {
+describe('bootstrap', () => {
+  it('writes the server’s identity and a first entry in term 1', () => {
     const { store, endings } = foundStore('b');
     expect(endings).toEqual([undefined]);
     const { identity, currentTerm, votedFor, entries } = opened(store);
     expect(identity).toMatchObject({ clusterId: 'proof', serverId: 'b' });
     expect(identity!.storeId).toMatch(/^[0-9a-f]{24}$/);
-    // A first leader is elected in a later term than the entry's, so that the entry is nobody's.
+    // The first leader is elected in term 2, so no leader owns this entry.
     expect({ currentTerm, votedFor }).toEqual({ currentTerm: 1, votedFor: undefined });
     expect(entries).toMatchObject([{ index: 1, term: 1, kind: 'configuration', stampMs: 0 }]);
   });
 
-  it('gives every server the same first entry, however its addresses are ordered', () => {
+  it('gives every server the same first entry, regardless of address order', () => {
     const { c, a, b } = servers;
     expect(firstEntry({ c, a, b })).toEqual(firstEntry(servers));
     const entriesOf = (id: string) => opened(foundStore(id).store).entries;
     expect(entriesOf('a')).toEqual(entriesOf('c'));
   });
 
-  it('makes everybody a voter, at the addresses that were given', () => {
+  it('makes every server a voter at its given address', () => {
     const { index, bytes } = firstEntry(servers);
     const { members, outgoing, voters } = decodeConfiguration(index, bytes);
     expect(members.map(({ id, address, role }) => [id, address, role])).toEqual([
@@ -69,14 +69,14 @@ describe('founding', () => {
     expect(voters).toEqual([['a', 'b', 'c']]);
   });
 
-  it('gives each store a name of its own, by which an emptied folder is noticed', () => {
+  it('gives each store a unique id, so that a wiped folder can be detected', () => {
     const names = new Set(
       ['a', 'b', 'a'].map((id) => opened(foundStore(id).store).identity!.storeId),
     );
     expect(names.size).toBe(3);
   });
 
-  it('answers why it cannot be, when the store was founded before', () => {
+  it('fails if the store is already bootstrapped', () => {
     const { store, founding } = foundStore('a');
     const { storeId } = opened(store).identity!;
     const errors: (Error | undefined)[] = [];
@@ -86,11 +86,11 @@ describe('founding', () => {
   });
 });
 
-describe('the founding of a store', () => {
+describe('a store’s bootstrap fingerprint', () => {
   const founding = (recovered: Recovered) =>
     recoveredFingerprint(recovered, recoveredConfiguration(recovered, noSnapshot));
 
-  it('is who was founded together, the same on each server, wherever they are', () => {
+  it('lists the initial members, regardless of their addresses', () => {
     const moved = { c: 'c:1', b: 'b:1', a: 'a:1' };
     const names = [foundStore('a'), foundStore('b', moved)].map(({ store }) =>
       founding(opened(store)),
@@ -99,7 +99,7 @@ describe('the founding of a store', () => {
     expect(founding(opened(foundStore('a', { a: 'a:1' }).store))).toBe('a');
   });
 
-  it('is found in the log or in the snapshot of a store that does not name it', () => {
+  it('is derived from the log or snapshot if the identity lacks it', () => {
     const recovered = opened(foundStore('a').store);
     const old = { ...recovered, identity: { ...recovered.identity!, founding: undefined } };
     expect(founding(old)).toBe('a,b,c');
@@ -108,7 +108,7 @@ describe('the founding of a store', () => {
     expect(recoveredConfiguration({ ...old, entries: [] }, snapshot)).toBe(latest);
   });
 
-  it('stays what it was once members have changed', () => {
+  it('is unchanged by membership changes', () => {
     const { identity } = opened(foundStore('a').store);
     const old = {
       ...opened(foundStore('a').store),
@@ -118,7 +118,7 @@ describe('the founding of a store', () => {
     expect(recoveredFingerprint(old, later)).toBe('a,b,c');
   });
 
-  it('is one for each set of names, and short', () => {
+  it('is unique for each set of ids, and bounded in length', () => {
     const sets = [['a,b'], ['a', 'b'], ['a%2Cb'], ['a'], []];
     expect(new Set(sets.map(bootstrapFingerprint)).size).toBe(sets.length);
     const many = Array.from({ length: 100 }, (_, i) => `server-${'x'.repeat(40)}-${i}`);
@@ -127,8 +127,8 @@ describe('the founding of a store', () => {
   });
 });
 
-describe('a random name', () => {
-  it('is 96 bits of chance, whatever chance says', () => {
+describe('a random store id', () => {
+  it('is 96 random bits in hexadecimal', () => {
     const always = (number: number) => ({ integer: () => number });
     expect(randomName(always(0))).toBe('0'.repeat(24));
     expect(randomName(always(2 ** 24 - 1))).toBe('f'.repeat(24));

@@ -1,4 +1,4 @@
-/** Servers that call themselves one cluster, and were founded as two: neither harms the other. */
+/** Two separately bootstrapped clusters with the same name must not harm each other. */
 import { expect, it } from 'vitest';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { fromReducer } from './applying/fromReducer.js';
@@ -16,7 +16,7 @@ const counter = fromReducer({
 
 const everybody = { a: 'a', b: 'b', c: 'c' };
 
-it('keep what they have, though one is started as a member of the other', async () => {
+it('both clusters keep their data if a server of one is started as a member of the other', async () => {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { RaftError } from './raftError.js';
 
 describe('RaftError', () => {
-  it('says what went wrong to programs and to people, and whether it is safe to try again', () => {
+  it('is an Error with a code, an outcome, a leader and a cause', () => {
     const cause = new Error('EIO');
     const error = new RaftError('RAFT_STORE_FAILED', 'unknown', 'the disk failed', {
       leaderId: 'b',
@@ -14,7 +14,7 @@ describe('RaftError', () => {
     expect(error.cause).toBe(cause);
   });
 
-  it('names no leader and no cause where there is none', () => {
+  it('has no leader and no cause by default', () => {
     const error = new RaftError('RAFT_TIMEOUT', 'notDone', 'late');
     expect(error.leaderId).toBeUndefined();
     expect('cause' in error).toBe(false);

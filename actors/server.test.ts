@@ -1,4 +1,4 @@
-/** Tests of the server as users hold it: typed commands in, promises out. */
+/** Tests the public server API. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { WatchedStore } from '../properties/support/watchedStore.js';
@@ -27,7 +27,7 @@ const counter = fromReducer({
 
 type Options = ServerOptions<Command, unknown, void, number>;
 
-/** A server that is a cluster of its own, over a clock that is wound while somebody waits. */
+/** Bootstraps a single-server cluster on a manual clock. */
 async function founded(options: Partial<Options> = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
@@ -42,7 +42,7 @@ async function founded(options: Partial<Options> = {}) {
   return { clock, store, founding, server, wait };
 }
 
-/** The same, once it leads. */
+/** Like `bootstrapped`, but also starts the server and waits until it leads. */
 async function leading(options: Partial<Options> = {}) {
   const all = await founded(options);
   await all.wait(all.server.start());
@@ -55,7 +55,7 @@ function foundingOf(clock: ManualClock, founding: Parameters<typeof foundServer>
   return waitFor(clock, foundServer(founding));
 }
 
-/** Winds the clock until the promise is settled. */
+/** Advances the clock until the promise settles. */
 async function waitFor<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
   const settled: true[] = [];
   const settle = () => void settled.push(true);
@@ -67,15 +67,15 @@ async function waitFor<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
   return promise;
 }
 
-/** Proposes, where a leader is. */
+/** Proposes a command, and throws unless the server leads. */
 function place<R>(server: Server<Command, R, void, number>, command: Command) {
   const proposed = server.propose(command);
   if (!proposed.isLeader) throw new Error('it does not lead');
   return proposed;
 }
 
-describe('founding', () => {
-  it('happens once, and the same again changes nothing', async () => {
+describe('bootstrap', () => {
+  it('is idempotent, and rejects another cluster’s store', async () => {
     const { clock, founding, store } = await founded();
     expect(store.closed).toBe(1);
     await foundingOf(clock, founding);
@@ -84,7 +84,7 @@ describe('founding', () => {
     expect(store.closed).toBe(3);
   });
 
-  it('is missed by a server that starts without it', async () => {
+  it('is required before a server can start', async () => {
     const clock = new ManualClock();
     const store = memoryStore({ defer: (run) => clock.defer(run) });
     const { server } = await founded({ store, clock });
@@ -95,7 +95,7 @@ describe('founding', () => {
 });
 
 describe('a command', () => {
-  it('is executed, and answered with its result', async () => {
+  it('resolves with its result', async () => {
     const { server, wait } = await leading();
     expect(await wait(server.execute(41))).toBe(41);
     expect(await wait(server.execute(1))).toBe(42);
@@ -103,20 +103,20 @@ describe('a command', () => {
     expect(await wait(server.execute({ makes: 'nothing' }))).toBeUndefined();
   });
 
-  it('waits until somebody leads', async () => {
+  it('waits for a leader', async () => {
     const { server, wait } = await founded();
     const early = server.execute(1);
     await wait(server.start());
     expect(await wait(early)).toBe(1);
   });
 
-  it('is not done when nobody leads in time', async () => {
+  it('times out as notDone if there is no leader', async () => {
     const { server, wait } = await founded({ timeoutMs: 100 });
     const error = { name: 'RaftError', code: 'RAFT_TIMEOUT', outcome: 'notDone' };
     await expect(wait(server.execute(1))).rejects.toMatchObject(error);
   });
 
-  it('that is too large is refused before it is sent', async () => {
+  it('is rejected before sending if it is too large', async () => {
     const { server, wait } = await leading({ commandBytesMax: 10 });
     const { lastIndex } = server.status();
     const tooLarge = '12345678901';
@@ -127,7 +127,7 @@ describe('a command', () => {
     expect(server.status().lastIndex).toBe(lastIndex);
   });
 
-  it('that the state machine throws at is answered with what it threw', async () => {
+  it('rejects with the state machine’s error', async () => {
     const { server, wait } = await leading();
     await expect(wait(server.execute('one'))).rejects.toMatchObject({
       code: 'RAFT_APPLY_THREW',
@@ -139,7 +139,7 @@ describe('a command', () => {
     expect(await wait(server.query())).toBe(0);
   });
 
-  it('whose result cannot be written down has its effect, and harms nobody', async () => {
+  it('takes effect even if its result cannot be encoded', async () => {
     const { server, wait } = await leading();
     const ended = wait(server.execute({ makes: 'bigint' }));
     await expect(ended).rejects.toMatchObject({ code: 'RAFT_APPLY_THREW', outcome: 'done' });
@@ -147,7 +147,7 @@ describe('a command', () => {
     expect(await wait(server.query())).toBe(1);
   });
 
-  it('whose answer cannot be read harms nobody either', async () => {
+  it('rejects if its result cannot be decoded, without affecting later commands', async () => {
     const codec: Codec = {
       encode: (value) => jsonCodec.encode(value),
       decode(bytes) {
@@ -164,7 +164,7 @@ describe('a command', () => {
 });
 
 describe('a proposal', () => {
-  it('says at once where it is, and settles', async () => {
+  it('returns its index synchronously, and settles later', async () => {
     const { server, wait } = await leading();
     const first = place(server, 1);
     const second = place(server, 2);
@@ -173,13 +173,13 @@ describe('a proposal', () => {
     expect(await wait(first.outcome)).toEqual({ type: 'done', index: 3, value: 1 });
   });
 
-  it('is not taken by a server that does not lead, which says what it knows', async () => {
+  it('returns the term and the known leader on a follower', async () => {
     const { server, wait } = await founded({ servers: { a: 'a', b: 'b' } });
     await wait(server.start());
     expect(server.propose(1)).toEqual({ isLeader: false, term: 1, leaderId: undefined });
   });
 
-  it('is refused with an error by a leader that has too much to do', async () => {
+  it('throws if the leader is overloaded', async () => {
     const limits = { commandBytesMax: 20, settings: { uncommittedBytesMax: 20 } };
     const { server, wait, store } = await leading(limits);
     const { outcome } = place(server, '0123456789abcdefgh'); // 20 bytes with its quotes
@@ -191,7 +191,7 @@ describe('a proposal', () => {
     expect(() => server.propose(1)).toThrow(expect.objectContaining(error));
   });
 
-  it('never rejects, not even when its server stops', async () => {
+  it('resolves as unknown when the server stops', async () => {
     const { server, wait } = await leading();
     const { outcome } = place(server, 1);
     await wait(server.stop());
@@ -201,7 +201,7 @@ describe('a proposal', () => {
 });
 
 describe('a server', () => {
-  it('is not made with limits that contradict each other: both are named', async () => {
+  it('rejects contradictory limits, and names both', async () => {
     const limits = { commandBytesMax: 21, settings: { uncommittedBytesMax: 20 } };
     await expect(founded(limits)).rejects.toThrow(
       expect.objectContaining({
@@ -211,10 +211,10 @@ describe('a server', () => {
     );
   });
 
-  it('is stopped once, however often it is asked to', async () => {
+  it('stops once, however often stop is called', async () => {
     const { server, wait, store, clock } = await leading();
     await wait(Promise.all([server.stop(), server.stop(), server[Symbol.asyncDispose]()]));
-    expect(store.closed).toBe(2); // the first time by its founding
+    expect(store.closed).toBe(2); // the bootstrap closed it first
     expect([clock.timers, clock.deferred]).toEqual([0, 0]);
     expect(server.status().role).toBe('stopped');
     await expect(server.execute(1)).rejects.toMatchObject({
@@ -223,7 +223,7 @@ describe('a server', () => {
     });
   });
 
-  it('tells its state as it is to whoever asks for no more than that', async () => {
+  it('serves local reads, even after it has stopped', async () => {
     const { server, wait } = await leading();
     await wait(server.execute(41));
     expect(await server.query(undefined, { consistency: 'local' })).toBe(41);
@@ -232,7 +232,7 @@ describe('a server', () => {
     await expect(wait(server.query())).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
-  it('tells what befalls it, until it stops', async () => {
+  it('emits events until it stops', async () => {
     const { server, wait } = await founded();
     const events: RaftEvent[] = [];
     const told = (async () => {
@@ -248,7 +248,7 @@ describe('a server', () => {
     expect(names).toEqual(['electionStarted', 'candidate', 'electionWon', 'leader', 'stopped']);
   });
 
-  it('tells what it applied, until it stops', async () => {
+  it('emits applied entries until it stops', async () => {
     const { server, wait } = await founded();
     const applied: unknown[][] = [];
     const told = (async () => {
@@ -267,7 +267,7 @@ describe('a server', () => {
     ]);
   });
 
-  it('that fails says so, and answers what is asked of it at once', async () => {
+  it('emits its failure, and then rejects requests immediately', async () => {
     const { server, wait, store, clock } = await leading();
     const events: RaftEvent[] = [];
     server.events$.subscribe((event) => events.push(event));

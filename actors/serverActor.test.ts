@@ -1,6 +1,4 @@
-/**
- * Tests of the server actor: how it starts, where proposals end up, and what it tells of itself.
- */
+/** Tests the server actor's startup, proposals, and observable streams and status. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../machines/configuration.js';
@@ -12,7 +10,7 @@ import { memoryStore } from './store/memoryStore.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 import type { Transport } from './transport/transport.js';
 
-/** A stage whose actor recovers from these bytes in place of a configuration. */
+/** Returns a stage whose store has these bytes as its configuration entry. */
 function withFirstEntry(bytes: Uint8Array): ActorStage {
   const stage = new ActorStage();
   const identity = { clusterId, serverId: 'S1', storeId: 'store' };
@@ -21,15 +19,15 @@ function withFirstEntry(bytes: Uint8Array): ActorStage {
   return stage;
 }
 
-/** A transport whose port somebody else has. */
+/** Returns a transport that fails to open because its port is in use. */
 function takenTransport(): Transport {
   const transport = memoryNetwork({ defer: (run) => run() }).transport('S1');
   transport.open = (_options, done) => done(new Error('the port is taken'));
   return transport;
 }
 
-describe('starting', () => {
-  it('begins as a follower, with the term, the vote and the log that the store held', () => {
+describe('startup', () => {
+  it('recovers term, vote and log, and starts as a follower', () => {
     const before = new ActorStage().asServing();
     before.proposes(7);
     before.clock.settle();
@@ -43,19 +41,19 @@ describe('starting', () => {
     expect(s1.log.entryAt(3)!.bytes).toEqual(Uint8Array.of(7));
   });
 
-  it('is preceded by no timer, no write and no message', () => {
+  it('is preceded by no timers, writes or messages', () => {
     const s1 = new ActorStage().founded();
     s1.clock.advance(10_000);
     expect([s1.clock.timers, s1.store.writes.length, s1.sent.length]).toEqual([0, 0, 0]);
   });
 
-  it('is refused by a store that was never founded', () => {
+  it('fails on a store that was never bootstrapped', () => {
     const s1 = new ActorStage().starts();
     expect(s1.started).toMatchObject([{ code: 'RAFT_NOT_FOUNDED' }]);
-    expect(s1.started[0]!.message).toContain('found its cluster first');
+    expect(s1.started[0]!.message).toContain('call bootstrapServer');
   });
 
-  it('is refused by the store of another cluster, and of another server', () => {
+  it('fails on the store of another cluster or server', () => {
     for (const founded of [{ cluster: 'another' }, { id: 'S9' }]) {
       const s1 = new ActorStage().founded(founded).starts();
       expect(s1.started).toMatchObject([{ code: 'RAFT_WRONG_CLUSTER' }]);
@@ -65,7 +63,7 @@ describe('starting', () => {
     }
   });
 
-  it('is refused when the store cannot be opened, and when the transport cannot', () => {
+  it('fails if the store or the transport cannot be opened', () => {
     const broken: LogStore = {
       ...memoryStore({ defer: (run) => run() }),
       open: (done) => done(new Error('no such folder'), undefined as never),
@@ -80,7 +78,7 @@ describe('starting', () => {
     expect(again.clock.timers).toBe(0);
   });
 
-  it('is refused when what the store held makes no sense, and leaves nothing behind', () => {
+  it('fails cleanly on an unreadable configuration', () => {
     const s1 = withFirstEntry(new TextEncoder().encode('{')).starts();
     expect(s1.started).toHaveLength(1);
     expect(s1.started[0]).toBeInstanceOf(Error);
@@ -90,10 +88,10 @@ describe('starting', () => {
     expect(withFirstEntry(empty).starts().started).toEqual([undefined]);
   });
 
-  it('lets messages that come meanwhile wait until it has recovered', () => {
+  it('queues messages that arrive during recovery', () => {
     const s1 = new ActorStage().founded();
     const heartbeat = appendEntries({ term: 4, prevIndex: 1, prevTerm: 1, terms: [4], commit: 2 });
-    s1.hears(heartbeat); // nobody is there yet
+    s1.hears(heartbeat); // dropped: the server is not listening yet
     s1.actor.start((error) => s1.started.push(error));
     s1.tell(heartbeat);
     s1.clock.settle();
@@ -101,7 +99,7 @@ describe('starting', () => {
     expect(s1.status).toMatchObject({ term: 4, leaderId: 'S2', commitIndex: 2, lastApplied: 2 });
   });
 
-  it('remembers by which stores it has met the others', () => {
+  it('records the store ids of its peers', () => {
     const s1 = new ActorStage().asServing();
     expect(s1.store.remembered).toEqual([
       ['S2', 'S2'],
@@ -109,7 +107,7 @@ describe('starting', () => {
     ]);
   });
 
-  it('begins a term of its own when nobody is heard', () => {
+  it('leads to an election if no leader is heard', () => {
     const s1 = new ActorStage().asFollower();
     s1.clock.advance(199);
     expect(s1.sent).toEqual([]);
@@ -120,10 +118,10 @@ describe('starting', () => {
 });
 
 describe('a follower', () => {
-  it('answers only once its disk has what the answer claims', () => {
+  it('acknowledges entries only once they are durable', () => {
     const s1 = new ActorStage().asFollower();
     s1.tell(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms: [2, 2] }));
-    s1.clock.turn(); // the message arrives, and the write goes out
+    s1.clock.turn(); // the message arrives and the write starts
     expect(s1.status.lastIndex).toBe(3);
     expect(s1.actor.durableWrite).toBe(0);
     expect(s1.sent).toEqual([]);
@@ -132,7 +130,7 @@ describe('a follower', () => {
     expect(s1.sentOf('AppendEntriesResponse')).toMatchObject([{ success: true, matchIndex: 3 }]);
   });
 
-  it('hears its leader while it applies what it has missed, slice by slice', () => {
+  it('keeps handling messages while it applies a backlog in slices', () => {
     const s1 = new ActorStage({ settings: { electionTimeoutMinMs: 200 } }).asFollower();
     const terms = Array<number>(12_287).fill(2);
     s1.hears(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms }));
@@ -153,7 +151,7 @@ describe('a follower', () => {
 });
 
 describe('a proposal', () => {
-  it('is taken by a leader only', () => {
+  it('is accepted only by a leader', () => {
     const s1 = new ActorStage().asFollower();
     expect(s1.proposes(1)).toBeUndefined();
     s1.clock.advance(200);
@@ -162,7 +160,7 @@ describe('a proposal', () => {
     expect(s1.asLeader().proposes(1)).toMatchObject({ index: 3, term: 2 });
   });
 
-  it('says at once where it is, and is done there once it is applied', () => {
+  it('returns its position immediately, and is done once applied', () => {
     const s1 = new ActorStage({
       stateMachine: stateMachineOf({ apply: (bytes) => bytes[0]! * 2 }),
     }).asServing();
@@ -175,7 +173,7 @@ describe('a proposal', () => {
     expect(s1.log.entryAt(3)).toMatchObject({ term: 2, bytes: Uint8Array.of(21) });
   });
 
-  it('and all others of its turn make one write and one message', () => {
+  it('shares one write and one message with the others of its tick', () => {
     const s1 = new ActorStage().asServing();
     const writes = s1.store.writes.length;
     const messages = s1.sentOf('AppendEntriesRequest').length;
@@ -190,7 +188,7 @@ describe('a proposal', () => {
     );
   });
 
-  it('has its place also when it is made while another is applied', () => {
+  it('gets the right index when made during an apply', () => {
     const s1 = new ActorStage().asServing();
     const places: (number | undefined)[] = [];
     s1.actor.applied$.subscribe(({ entry: { bytes } }) => {
@@ -203,7 +201,7 @@ describe('a proposal', () => {
     expect([3, 4, 5, 6].map((index) => s1.log.entryAt(index)!.bytes[0])).toEqual([1, 4, 2, 3]);
   });
 
-  it('has its place also when it is made as soon as the server leads', () => {
+  it('gets the right index when made right after the election', () => {
     const s1 = new ActorStage();
     const places: (number | undefined)[] = [];
     s1.actor.events$.subscribe(({ type }) => {
@@ -214,7 +212,7 @@ describe('a proposal', () => {
     expect(s1.log.slice(2, 9).map(({ kind }) => kind)).toEqual(['noOp', 'command']);
   });
 
-  it('is not taken in the very step that deposes the leader', () => {
+  it('is rejected during the step that deposes the leader', () => {
     const s1 = new ActorStage().asServing();
     const taken: unknown[] = [];
     s1.actor.steps$.subscribe(({ after }) => {
@@ -225,7 +223,7 @@ describe('a proposal', () => {
     expect(new Set(taken)).toEqual(new Set([undefined]));
   });
 
-  it('is not done when the next leader puts another entry in its place', () => {
+  it('is notDone if the next leader overwrites its entry', () => {
     const s1 = new ActorStage().asServing();
     const [kept, lost] = [s1.proposes(1)!, s1.proposes(2)!];
     s1.clock.settle();
@@ -235,7 +233,7 @@ describe('a proposal', () => {
     expect(lost.endings).toMatchObject([{ type: 'notDone' }]);
   });
 
-  it('outlives the office of its leader, and is unknown at its deadline', () => {
+  it('stays pending after losing leadership, and is unknown at its deadline', () => {
     const s1 = new ActorStage({ proposalTimeoutMs: 700 }).asServing();
     const one = s1.proposes(1)!;
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
@@ -246,7 +244,7 @@ describe('a proposal', () => {
     expect(one.endings).toMatchObject([{ type: 'unknown' }]);
   });
 
-  it('tells its proposer what the state machine threw, and that it was applied', () => {
+  it('reports the state machine’s error with the applied index', () => {
     const error = new Error('no such account');
     const stateMachine = stateMachineOf({
       apply: () => {
@@ -261,7 +259,7 @@ describe('a proposal', () => {
     expect(s1.status).toMatchObject({ role: 'leader', lastApplied: 3 });
   });
 
-  it('ends as what stands at its place says, whatever happens', () => {
+  it('ends according to the entry at its index, under random events', () => {
     const happening = fc.oneof(
       fc.constant('propose'),
       fc.constant('turn'),
@@ -296,7 +294,7 @@ describe('a proposal', () => {
         s1.asLeader().isReplicated();
         s1.isReplicated();
         for (const [number, { index, term, endings }] of taken.entries()) {
-          if (endings.length === 0) continue; // proposed while the last ones were applied
+          if (endings.length === 0) continue; // proposed during the final apply
           const isThere = s1.log.termAt(index) === term;
           expect(endings).toMatchObject([{ type: isThere ? 'done' : 'notDone' }]);
           if (isThere) expect(s1.log.entryAt(index)!.bytes[0]).toBe(number);
@@ -308,8 +306,8 @@ describe('a proposal', () => {
   });
 });
 
-describe('what a server tells of itself', () => {
-  it('is every change of its role, its term and its leader, once', () => {
+describe('a server reports', () => {
+  it('each change of role, term or leader once', () => {
     const s1 = new ActorStage();
     const changes: unknown[][] = [];
     s1.actor.events$.subscribe((event) => {
@@ -326,7 +324,7 @@ describe('what a server tells of itself', () => {
     changes.length = 0;
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
-    s1.hears(appendEntries({ term: 5, prevIndex: 2, prevTerm: 2 })); // re-elected, unseen
+    s1.hears(appendEntries({ term: 5, prevIndex: 2, prevTerm: 2 })); // re-elected in between
     s1.hears(appendEntries({ from: 'S3', term: 6, prevIndex: 2, prevTerm: 2 }));
     s1.actor.stop(() => {});
     expect(changes).toEqual([
@@ -337,7 +335,7 @@ describe('what a server tells of itself', () => {
     ]);
   });
 
-  it('is every step of its machine, with what was before it and what is to be done', () => {
+  it('each step with its snapshots and effects', () => {
     const s1 = new ActorStage().founded();
     const steps: [string | undefined, number, number, number][] = [];
     s1.actor.steps$.subscribe(({ event, before, after, effects }) => {
@@ -347,14 +345,14 @@ describe('what a server tells of itself', () => {
     s1.starts();
     expect(steps).toEqual([[undefined, 0, 1, 1]]);
     s1.hears(requestVote({ term: 4 }));
-    // The new term and the vote are two writes; the answer, and the timer anew.
+    // The effects are two writes (term and vote), the response and the timer restart.
     expect(steps.slice(1)).toMatchObject([
       ['RequestVoteRequest', 1, 4, expect.any(Number)],
       ['persisted', 4, 4, 0],
     ]);
   });
 
-  it('is every entry that it applied, with the answer of the state machine', () => {
+  it('each applied entry with its result', () => {
     const stateMachine = stateMachineOf({ apply: ([byte]) => `got ${byte}` });
     const s1 = new ActorStage({ stateMachine }).founded();
     const applied: unknown[][] = [];
@@ -371,7 +369,7 @@ describe('what a server tells of itself', () => {
     ]);
   });
 
-  it('is where it stands, in figures', () => {
+  it('its current status', () => {
     const s1 = new ActorStage();
     s1.asServing().proposes(1);
     s1.clock.settle();
@@ -385,7 +383,7 @@ describe('what a server tells of itself', () => {
       lastIndex: 3,
       baseIndex: 0,
       snapshotIndex: 0,
-      logTimeMs: 0, // of a no-op at the beginning of a log that knows no time yet
+      logTimeMs: 0, // no-ops do not advance log time
       sessions: 0,
       disk: 'ok',
       transferTo: undefined,

@@ -1,12 +1,12 @@
-/** Tests of a server whose wall clock is wrong. */
+/** Tests a server whose wall clock is wrong. */
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
 import { ActorStage } from '../properties/support/actorStage.js';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { appendEntries } from '../properties/support/script.js';
 
-describe('the wall clock of a server', () => {
-  it('is told of when it jumps, and no stamp follows', () => {
+describe('a server’s wall clock', () => {
+  it('emits an event when it jumps, and log time ignores the jump', () => {
     const s1 = new ActorStage().asServing();
     const { logTimeMs } = s1.status;
     s1.clock.wallAheadMs = 1e12;
@@ -18,7 +18,7 @@ describe('the wall clock of a server', () => {
     expect(s1.status.logTimeMs - logTimeMs).toBeLessThan(1_000);
   });
 
-  it('gives no wrong time to the log, which goes on where the last leader was', () => {
+  it('is ignored when far ahead: log time continues from the previous leader’s', () => {
     const clock = new ManualClock();
     clock.wallAheadMs = 1e12;
     const s1 = new ActorStage({ clock }).asFollower();

@@ -1,7 +1,4 @@
-/**
- * Tests of several server actors together, over a memory network and write-ahead logs on disks that
- * can crash.
- */
+/** Tests three server actors with an in-memory network and write-ahead logs on simulated disks. */
 import { describe, expect, it } from 'vitest';
 import { proposal, type ServerId } from '../machines/entry.js';
 import { clusterId, stateMachineOf } from '../properties/support/actorStage.js';
@@ -16,11 +13,11 @@ import { memoryNetwork } from './transport/memoryTransport.js';
 
 const servers = { S1: 'S1', S2: 'S2', S3: 'S3' };
 
-/** One server: its disk outlives the actors that are started on it. */
+/** A host whose disk survives restarts of its actor. */
 class Machine {
   readonly id: ServerId;
   readonly disk: SectorDisk;
-  /** The bytes of the commands that the present actor has applied. */
+  /** The command bytes that the current actor has applied. */
   applied: number[] = [];
   actor!: ServerActor;
   readonly #cluster: Cluster;
@@ -76,7 +73,7 @@ class Cluster {
     return leaders.toSorted((a, b) => b.actor.status().term - a.actor.status().term)[0];
   }
 
-  /** Lets time pass until a server leads and has committed an entry of its term. */
+  /** Advances time until a leader has applied an entry of its term. */
   elected(): Machine {
     for (let ms = 0; ms < 5_000; ms++) {
       this.clock.advance(1);
@@ -97,7 +94,7 @@ class Cluster {
 }
 
 describe('three servers', () => {
-  it('elect one of them, and apply what it is asked, everywhere and in one order', () => {
+  it('elect a leader, and apply its commands in the same order', () => {
     const cluster = new Cluster();
     cluster.elected();
     const endings = [1, 2, 3].map((byte) => cluster.propose(byte));
@@ -109,7 +106,7 @@ describe('three servers', () => {
     expect(new Set(cluster.machines.map(({ actor }) => actor.status().leaderId)).size).toBe(1);
   });
 
-  it('go on without their leader, and lose nothing that it acknowledged', () => {
+  it('survive the loss of the leader without losing acknowledged commands', () => {
     const cluster = new Cluster();
     const first = cluster.elected();
     const kept = cluster.propose(1);
@@ -128,7 +125,7 @@ describe('three servers', () => {
     expect(first.applied).toEqual([1, 2]);
   });
 
-  it('settle what a deposed leader was asked, once it hears of the others again', () => {
+  it('settle a deposed leader’s proposals after a partition heals', () => {
     const cluster = new Cluster();
     const first = cluster.elected();
     for (const { id } of cluster.machines) {
@@ -156,7 +153,7 @@ describe('three servers', () => {
     for (const { applied } of cluster.machines) expect(applied).toEqual([2]);
   });
 
-  it('keep what was acknowledged when all of them crash, and nobody promised more', () => {
+  it('keep acknowledged commands, and only those, when all crash', () => {
     const cluster = new Cluster();
     cluster.elected();
     const acknowledged = cluster.propose(1);
@@ -176,7 +173,7 @@ describe('three servers', () => {
     expect(promised).toMatchObject([{ type: 'unknown' }]);
   });
 
-  it('leave nothing behind when they are stopped', () => {
+  it('leave no timers after stopping', () => {
     const cluster = new Cluster();
     cluster.elected();
     cluster.propose(1);

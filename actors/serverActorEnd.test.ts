@@ -1,4 +1,4 @@
-/** Tests of how a server actor ends: nothing stays behind, and nobody is left without an answer. */
+/** Tests that a server actor that stops or fails releases everything and settles all requests. */
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { InvariantBroken } from '../machines/invariant.js';
@@ -6,7 +6,7 @@ import { ActorStage, stateMachineOf } from '../properties/support/actorStage.js'
 import { appendEntries, requestVote } from '../properties/support/script.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
-/** How often it was said that the server has stopped. */
+/** Stops the server, and counts the calls of its stop callback. */
 function stop(s1: ActorStage): { count: number } {
   const told = { count: 0 };
   s1.actor.stop(() => told.count++);
@@ -17,7 +17,7 @@ function isObserved(stream: unknown): boolean {
   return (stream as Subject<unknown>).observed;
 }
 
-/** A leader that has been asked for everything, and has answered nothing. */
+/** Returns a leader with pending reads and proposals at every stage. */
 function busy(stage = new ActorStage()) {
   const s1 = stage.asServing();
   const asked = [s1.reads()];
@@ -25,12 +25,12 @@ function busy(stage = new ActorStage()) {
   asked.push(s1.reads());
   const proposed = [s1.proposes(1)!, s1.proposes(2)!];
   s1.clock.settle();
-  proposed.push(s1.proposes(3)!); // not even in the log
+  proposed.push(s1.proposes(3)!); // not yet appended
   return { s1, asked, proposed };
 }
 
-describe('a server that is stopped', () => {
-  it('leaves no timer, closes its store once, and says so', () => {
+describe('a stopped server', () => {
+  it('leaves no timer, closes its store once, and calls back', () => {
     const s1 = new ActorStage().asServing();
     const told = stop(s1);
     s1.clock.settle();
@@ -39,21 +39,21 @@ describe('a server that is stopped', () => {
     expect(s1.status.role).toBe('stopped');
   });
 
-  it('leaves no timer of what is due some day', () => {
+  it('cancels the timer for a future tick', () => {
     const stateMachine = stateMachineOf({ dueMs: () => 1e9 });
     const s1 = new ActorStage({ stateMachine }).asServing();
     stop(s1);
     expect(s1.clock.timers).toBe(0);
   });
 
-  it('leaves no timer either when its store has no room while it closes', () => {
+  it('starts no timer if its store reports a full disk while closing', () => {
     const s1 = new ActorStage().asServing();
     stop(s1);
     s1.store.tellRoom(false);
     expect([s1.clock.timers, s1.eventsOf('diskChanged')]).toEqual([0, []]);
   });
 
-  it('listens to nobody any more', () => {
+  it('unsubscribes from its transport', () => {
     const transport = memoryNetwork({ defer: (run) => run() }).transport('S1');
     const s1 = new ActorStage({ voters: ['S1'], transport }).asServing();
     const isHeard = () => [transport.messages$, transport.notices$].map((one) => isObserved(one));
@@ -62,7 +62,7 @@ describe('a server that is stopped', () => {
     expect(isHeard()).toEqual([false, false]);
   });
 
-  it('may be stopped again, by anyone at any time, and answers each', () => {
+  it('calls back once for each repeated stop', () => {
     const s1 = new ActorStage().asServing();
     const told = [stop(s1), stop(s1)];
     s1.clock.settle();
@@ -72,7 +72,7 @@ describe('a server that is stopped', () => {
     expect(s1.failures).toEqual([]);
   });
 
-  it('leaves nobody without an answer, and answers each once', () => {
+  it('settles each pending request once', () => {
     const { s1, asked, proposed } = busy();
     stop(s1);
     const answers = () => [asked, proposed.map(({ endings }) => endings.map(({ type }) => type))];
@@ -85,7 +85,7 @@ describe('a server that is stopped', () => {
     expect(answers()).toEqual(expected);
   });
 
-  it('takes nothing more', () => {
+  it('accepts no more requests or messages', () => {
     const s1 = new ActorStage().asServing();
     stop(s1);
     expect(s1.proposes(1)).toBeUndefined();
@@ -97,7 +97,7 @@ describe('a server that is stopped', () => {
     expect(s1.clock.timers).toBe(0);
   });
 
-  it('may be stopped while it applies, and leaves no timer even then', () => {
+  it('leaves no timer if it was stopped during an apply', () => {
     const s1 = new ActorStage().asServing();
     s1.actor.applied$.subscribe(() => stop(s1));
     s1.proposes(1);
@@ -107,7 +107,7 @@ describe('a server that is stopped', () => {
     expect(s1.clock.timers).toBe(0);
   });
 
-  it('ends its streams, so that whoever iterates over them comes to an end', () => {
+  it('completes its streams', () => {
     const s1 = new ActorStage().asServing();
     const ended: string[] = [];
     const ends = (name: string) => ({ complete: () => void ended.push(name) });
@@ -119,7 +119,7 @@ describe('a server that is stopped', () => {
     expect(ended).toEqual(['steps$', 'applied$', 'events$']);
   });
 
-  it('before it was started does not start any more', () => {
+  it('cannot be started afterwards', () => {
     const s1 = new ActorStage().founded();
     const told = stop(s1);
     s1.clock.settle();
@@ -129,7 +129,7 @@ describe('a server that is stopped', () => {
     expect([s1.status.role, s1.clock.timers]).toEqual(['stopped', 0]);
   });
 
-  it('while it starts does not start any more', () => {
+  it('aborts a startup in progress', () => {
     const s1 = new ActorStage().founded();
     s1.actor.start((error) => s1.started.push(error));
     const told = stop(s1);
@@ -141,7 +141,7 @@ describe('a server that is stopped', () => {
 });
 
 describe('a server whose store fails', () => {
-  it('stops, says why once, and leaves nobody without an answer', () => {
+  it('stops, emits the error once, and settles all requests', () => {
     const { s1, asked, proposed } = busy();
     s1.store.fail('the disk failed');
     s1.store.fail('the disk failed again');
@@ -155,7 +155,7 @@ describe('a server whose store fails', () => {
     expect([s1.clock.timers, s1.store.closed]).toEqual([0, 1]);
   });
 
-  it('sends nothing any more, not even what was waiting for the disk', () => {
+  it('sends no more messages, even those that waited for a write', () => {
     const s1 = new ActorStage().asFollower();
     s1.tell(requestVote({ term: 2 }));
     s1.clock.turn();
@@ -164,7 +164,7 @@ describe('a server whose store fails', () => {
     expect(s1.sent).toEqual([]);
   });
 
-  it('may be stopped as well', () => {
+  it('can still be stopped', () => {
     const s1 = new ActorStage().asServing();
     s1.store.fail('the disk failed');
     const told = stop(s1);
@@ -173,7 +173,7 @@ describe('a server whose store fails', () => {
     expect(s1.failures).toHaveLength(1);
   });
 
-  it('inside the very call that writes leaves no timer behind', () => {
+  it('leaves no timer if the failure is synchronous', () => {
     const s1 = new ActorStage().asFollower();
     s1.store.append = () => s1.store.fail('the disk failed');
     s1.hears(requestVote({ term: 2 }));
@@ -181,7 +181,7 @@ describe('a server whose store fails', () => {
     expect([s1.clock.timers, s1.sent.length]).toEqual([0, 0]);
   });
 
-  it('tells of it before its streams end', () => {
+  it('emits the error before its streams complete', () => {
     const s1 = new ActorStage().asServing();
     const told: string[] = [];
     s1.actor.events$.subscribe({
@@ -194,8 +194,8 @@ describe('a server whose store fails', () => {
   });
 });
 
-describe('a server that meets a broken law', () => {
-  it('stops rather than overwrite what is committed', () => {
+describe('a server that detects a violated invariant', () => {
+  it('stops instead of overwriting a committed entry', () => {
     const s1 = new ActorStage().asServing();
     const written = s1.store.writes.length;
     s1.hears(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [3] }));
@@ -207,7 +207,7 @@ describe('a server that meets a broken law', () => {
     expect([s1.status.role, s1.clock.timers]).toEqual(['stopped', 0]);
   });
 
-  it('stops also where only a later slice meets it', () => {
+  it('stops on an error in a later apply slice', () => {
     const s1 = new ActorStage({
       stateMachine: stateMachineOf({
         tick(at) {

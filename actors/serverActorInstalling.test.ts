@@ -1,4 +1,4 @@
-/** Tests of a server actor that sends its snapshots to others, or receives theirs (Figure 13). */
+/** Tests a server actor that sends or receives a snapshot (Figure 13). */
 import { describe, expect, it } from 'vitest';
 import { decodeConfiguration } from '../machines/configuration.js';
 import type { LogBase } from '../machines/log.js';
@@ -11,7 +11,7 @@ import { encodeSnapshot } from './snapshots/snapshotFormat.js';
 const servers = { S1: 'S1', S2: 'S2', S3: 'S3' };
 const configuration = decodeConfiguration(1, firstEntry(servers).bytes);
 
-/** A snapshot of `base`, as a leader has it. */
+/** Returns the encoded snapshot at `base`. */
 function snapshotOf(base: LogBase, state: readonly number[]): Uint8Array {
   const content = { base, configuration, sessions: [], state: [Uint8Array.from(state)] };
   return Uint8Array.from([...encodeSnapshot(content)].flatMap((piece) => [...piece]));
@@ -19,7 +19,7 @@ function snapshotOf(base: LogBase, state: readonly number[]): Uint8Array {
 
 const base: LogBase = { index: 50, term: 2, stampMs: 50 };
 
-/** The piece of the snapshot that begins at `offset`, from S2, the leader of term 3. */
+/** Returns the chunk at `offset`, as sent by S2, the leader of term 3. */
 function piece(
   whole: Uint8Array,
   offset: number,
@@ -32,7 +32,7 @@ function piece(
   return { type, from: 'S2', atMs: 0, term: 3, base, offset, bytes, isLast, sentMs: 7, ...said };
 }
 
-/** S2 sends the whole snapshot, going on where S1 asks it to. */
+/** Sends the whole snapshot from S2, following the offsets that S1 requests. */
 function sendsAll(s1: ActorStage, whole: Uint8Array, size: number): readonly number[] {
   const offsets: number[] = [];
   for (let offset = 0, sent = 0; sent < 100; sent++) {
@@ -45,14 +45,14 @@ function sendsAll(s1: ActorStage, whole: Uint8Array, size: number): readonly num
   return offsets;
 }
 
-/** S2's answer to a piece: the bytes from `offset` on, or that it has it all. */
+/** Returns S2's response to a chunk: the next offset, or that the snapshot is installed. */
 function wants(baseIndex: number, offset: number, isInstalled = false): InstallSnapshotResponse {
   const type = 'InstallSnapshotResponse';
   return { type, from: 'S2', atMs: 0, term: 2, baseIndex, offset, isInstalled, sentMs: 0 };
 }
 
-describe('a follower that is sent a snapshot', () => {
-  it('puts its pieces aside, becomes what it says, and goes on applying', () => {
+describe('a follower that receives a snapshot', () => {
+  it('stores the chunks, restores its state, and resumes applying', () => {
     const { s1, state } = listStage();
     s1.asFollower();
     const whole = snapshotOf(base, [7, 8, 9]);
@@ -69,7 +69,7 @@ describe('a follower that is sent a snapshot', () => {
     expect(s1.store.openSnapshots).toBe(0);
   });
 
-  it('hears its leader while it reads it, and applies what follows only after it', () => {
+  it('accepts entries during the restore, and applies them afterwards', () => {
     const { s1, state } = listStage();
     s1.asFollower();
     const long = Array<number>(600_000).fill(7);
@@ -92,13 +92,13 @@ describe('a follower that is sent a snapshot', () => {
     expect(s1.sentOf('AppendEntriesResponse')).toMatchObject([{ success: true, matchIndex: 52 }]);
   });
 
-  it('may be elected while it reads it, and counts and applies what follows', () => {
+  it('can be elected during the restore, and counts its unapplied entries', () => {
     const settings = { uncommittedBytesMax: 40 };
     const { s1, state } = listStage({ settings });
     s1.asFollower();
     const whole = snapshotOf(base, [7]);
-    const terms = Array<number>(30).fill(3); // of two bytes each
-    s1.store.openSnapshot = () => {}; // its disk takes its time
+    const terms = Array<number>(30).fill(3); // two bytes each
+    s1.store.openSnapshot = () => {}; // the restore never finishes
     s1.hears(piece(whole, 0, whole.length));
     s1.hears(appendEntries({ term: 3, prevIndex: 50, prevTerm: 2, terms }));
     s1.asLeader();
@@ -107,7 +107,7 @@ describe('a follower that is sent a snapshot', () => {
     expect(state).toEqual([]);
   });
 
-  it('answers that it has it only once the log begins anew behind it, durably', () => {
+  it('acknowledges it only once the log reset is durable', () => {
     const { s1 } = listStage();
     s1.asFollower();
     s1.hears(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [1, 1] }));
@@ -121,7 +121,7 @@ describe('a follower that is sent a snapshot', () => {
     expect(s1.sentOf('InstallSnapshotResponse')).toMatchObject([{ isInstalled: true }]);
   });
 
-  it('keeps what follows it in a log that holds its last entry (Figure 13, 6)', () => {
+  it('keeps the suffix of a log that has the snapshot’s last entry (Figure 13, 6)', () => {
     const { s1, state } = listStage();
     s1.asFollower();
     const terms = [...Array<number>(49).fill(2), 3];
@@ -133,13 +133,13 @@ describe('a follower that is sent a snapshot', () => {
     expect(state).toEqual([7, 51]);
   });
 
-  it('knows from it who belongs to the cluster', () => {
+  it('adopts its configuration', () => {
     const { s1 } = listStage();
     sendsAll(s1.asFollower(), snapshotOf(base, []), 1_000);
     expect(s1.actor.snapshot!.context.configuration).toEqual(configuration);
   });
 
-  it('has it also after it is started again', () => {
+  it('restores it again after a restart', () => {
     const { s1: before } = listStage();
     sendsAll(before.asFollower(), snapshotOf(base, [7, 8]), 100);
     before.actor.stop(() => {});
@@ -150,7 +150,7 @@ describe('a follower that is sent a snapshot', () => {
     expect(s1.status).toMatchObject({ term: 3, lastApplied: 50, baseIndex: 50, lastIndex: 50 });
   });
 
-  it('believes none of a damaged one, keeps its state, and takes the next', () => {
+  it('rejects a corrupt snapshot, keeps its state, and accepts the next', () => {
     const { s1, state } = listStage();
     s1.asFollower();
     const whole = snapshotOf(base, [7, 8]);
@@ -162,7 +162,7 @@ describe('a follower that is sent a snapshot', () => {
     expect(state).toEqual([7, 8]);
   });
 
-  it('does not know what became of its proposals that the snapshot covers', () => {
+  it('settles the proposals that the snapshot covers as unknown', () => {
     const { s1 } = listStage({ proposalTimeoutMs: 60_000 });
     s1.asServing();
     const [covered, beyond] = [s1.proposes(1)!, s1.proposes(2)!];
@@ -177,8 +177,8 @@ describe('a follower that is sent a snapshot', () => {
   });
 });
 
-describe('a leader whose follower is behind its log', () => {
-  /** A leader with a snapshot of everything; S2 has an empty log, and says so. */
+describe('a leader whose follower needs compacted entries', () => {
+  /** Returns a leader with a fully compacted log, after S2 has reported an empty one. */
   function sending(chunkBytesMax = 60) {
     const settings = { snapshotAfterEntries: 1_000, trailingEntriesMax: 0, chunkBytesMax };
     const { s1, state } = listStage({ settings });
@@ -194,7 +194,7 @@ describe('a leader whose follower is behind its log', () => {
     return { s1, state };
   }
 
-  it('sends it in pieces, each when the one before was answered, then what follows', () => {
+  it('sends the snapshot one chunk at a time, then the entries after it', () => {
     const { s1 } = sending();
     s1.proposes(4);
     s1.clock.settle();
@@ -216,7 +216,7 @@ describe('a leader whose follower is behind its log', () => {
         .entries.map(({ index }) => index),
     ).toEqual([6]);
     expect(s1.store.openSnapshots).toBe(0);
-    // What was sent is a snapshot that another server can become.
+    // Another server can restore the bytes that were sent.
     const whole = Uint8Array.from(pieces().flatMap(({ bytes }) => [...bytes]));
     const { s1: other, state } = listStage();
     const { base: sentBase } = pieces()[0]!;
@@ -224,7 +224,7 @@ describe('a leader whose follower is behind its log', () => {
     expect(state).toEqual([1, 2, 3]);
   });
 
-  it('sends a piece again that was not answered in the time of an election', () => {
+  it('resends an unacknowledged chunk after an election timeout', () => {
     const { s1 } = sending();
     const offsets = () => s1.sentOf('InstallSnapshotRequest').map(({ offset }) => offset);
     expect(offsets()).toEqual([0]);
@@ -235,7 +235,7 @@ describe('a leader whose follower is behind its log', () => {
     expect(offsets()).toEqual([0, 0, 0]);
   });
 
-  it('tries again when it cannot read its own', () => {
+  it('retries after failing to read its snapshot', () => {
     const { s1 } = sending();
     s1.store.failing.add('read');
     s1.hears(wants(5, 60));
@@ -249,7 +249,7 @@ describe('a leader whose follower is behind its log', () => {
     expect(s1.sentOf('InstallSnapshotRequest').at(-1)!.offset).toBe(60);
   });
 
-  it('ends all that when it leads no more, and does not say that it was sent', () => {
+  it('abandons the transfer on losing leadership', () => {
     for (const deposes of [
       appendEntries({ term: 9 }),
       { ...wants(5, 60), term: 9 },
@@ -263,7 +263,7 @@ describe('a leader whose follower is behind its log', () => {
     }
   });
 
-  it('leaves nothing open when it is stopped', () => {
+  it('closes the snapshot when stopped', () => {
     for (let turns = 0; turns < 4; turns++) {
       const { s1 } = sending();
       s1.tell(wants(5, 60));
@@ -276,12 +276,12 @@ describe('a leader whose follower is behind its log', () => {
   });
 });
 
-describe('a server that is stopped', () => {
+describe('a stopped server', () => {
   const stopping: readonly [string, (s1: ActorStage) => void][] = [
     ['received', (s1) => s1.tell(piece(snapshotOf(base, [7]), 0, 40))],
     ['received and restored', (s1) => s1.tell(piece(snapshotOf(base, [7]), 0, 10_000))],
   ];
-  it.each(stopping)('while a snapshot is %s leaves nothing behind, at any turn', (_, begin) => {
+  it.each(stopping)('releases everything at any tick while a snapshot is %s', (_, begin) => {
     for (let turns = 0; turns < 12; turns++) {
       const { s1 } = listStage();
       s1.asFollower();

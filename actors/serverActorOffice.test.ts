@@ -1,6 +1,5 @@
 /**
- * Tests of what a leader refuses and of how it leaves office: back-pressure, disks that do not
- * serve, leadership that is handed over or lost, and what is told of all that.
+ * Tests a leader's backpressure, unhealthy disks, leadership transfer and loss, and their events.
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -10,17 +9,17 @@ import { appendEntries, appended, entry, requestVote } from '../properties/suppo
 
 const uncommittedBytesMax = 100;
 
-/** A leader of whom no more than 100 bytes may wait. */
+/** Returns a serving leader with a limit of 100 uncommitted bytes. */
 function serving(): ActorStage {
   return new ActorStage({ settings: { uncommittedBytesMax } }).asServing();
 }
 
-/** A command of so many bytes. */
+/** Returns a command of `count` bytes. */
 function bytes(count: number): number[] {
   return Array<number>(count).fill(1);
 }
 
-/** S2 and S3 answer for so long, and hold what they held. */
+/** Advances time while a follower responds to heartbeats without acknowledging new entries. */
 function keepsOffice(s1: ActorStage, ms: number): void {
   for (let passed = 0; passed < ms; passed += 50) {
     s1.clock.advance(50);
@@ -29,7 +28,7 @@ function keepsOffice(s1: ActorStage, ms: number): void {
   }
 }
 
-/** Another leader puts an entry of its own in the place of all that is not committed. */
+/** Lets a new leader overwrite all uncommitted entries. */
 function isOverruled(s1: ActorStage): void {
   const { commitIndex, term } = s1.status;
   const prevTerm = s1.log.termAt(commitIndex)!;
@@ -37,18 +36,18 @@ function isOverruled(s1: ActorStage): void {
   s1.hears(appendEntries({ term: term + 1, prevIndex: commitIndex, prevTerm, entries }));
 }
 
-/** Of the bytes that it may take, how many it takes, one by one. */
+/** Proposes one-byte commands until one is rejected, and returns how many were accepted. */
 function room(s1: ActorStage): number {
   let taken = 0;
   while (taken < 1_000 && s1.proposes(1) !== undefined) taken++;
   return taken;
 }
 
-describe('a leader with too much that is not committed', () => {
-  it('takes no more, says why, and takes more when some of it is', () => {
+describe('a leader with too many uncommitted bytes', () => {
+  it('rejects proposals with a reason, until some entries commit', () => {
     const s1 = serving();
     expect(s1.proposes(...bytes(60))).toBeDefined();
-    expect(s1.proposes(...bytes(60))).toBeDefined(); // the one that reaches the bound
+    expect(s1.proposes(...bytes(60))).toBeDefined(); // crosses the limit
     const refused = s1.refusal(1)!;
     expect(refused).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
     for (const said of ['120', '100']) expect(refused.reason).toContain(said);
@@ -59,7 +58,7 @@ describe('a leader with too much that is not committed', () => {
     expect(s1.refusal(1)).toBeUndefined();
   });
 
-  it('takes one command that is larger than the bound, when nothing else waits', () => {
+  it('accepts a command above the limit if nothing else is pending', () => {
     const s1 = serving();
     expect(s1.proposes(...bytes(500))).toBeDefined();
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
@@ -77,7 +76,7 @@ describe('a leader with too much that is not committed', () => {
     expect(answers).toEqual(['ok']);
   });
 
-  it('has forgotten of what was overruled when it leads again', () => {
+  it('does not count overwritten entries after re-election', () => {
     const s1 = serving();
     for (let time = 0; time < 5; time++) {
       s1.proposes(...bytes(150));
@@ -89,11 +88,12 @@ describe('a leader with too much that is not committed', () => {
     expect(room(s1)).toBe(uncommittedBytesMax);
   });
 
-  it('counts what an earlier term has left in its log, until that is committed', () => {
+  it('counts uncommitted entries of an earlier term', () => {
     const s1 = serving();
     s1.proposes(...bytes(150));
     s1.clock.settle();
-    s1.hears(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2 })); // S2 leads, and has it too
+    // S2 leads, and has that entry too
+    s1.hears(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2 }));
     s1.asLeader();
     expect(s1.status).toMatchObject({ role: 'leader', commitIndex: 2 });
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
@@ -101,7 +101,7 @@ describe('a leader with too much that is not committed', () => {
     expect(room(s1)).toBe(uncommittedBytesMax);
   });
 
-  it('loses count of nothing, whatever becomes of its offices and entries', () => {
+  it('keeps an exact count under random events', () => {
     const happening = fc.constantFrom('propose', 'turn', 'replicate', 'overrule', 'lose', 'elect');
     const property = fc.property(
       fc.array(happening, { maxLength: 40, size: 'max' }),
@@ -130,7 +130,7 @@ describe('a leader with too much that is not committed', () => {
 });
 
 describe('a leader whose disk is full', () => {
-  it('takes no commands and says why, asks for room, and takes them again', () => {
+  it('rejects commands, polls for free space, and recovers', () => {
     const s1 = new ActorStage({ voters: ['S1'] }).asServing();
     s1.store.tellRoom(false);
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
@@ -143,7 +143,7 @@ describe('a leader whose disk is full', () => {
     expect(s1.eventsOf('diskChanged').map(({ disk }) => disk)).toEqual(['full', 'ok']);
   });
 
-  it('hands over to another at its next heartbeat', () => {
+  it('starts a leadership transfer on its next heartbeat', () => {
     const s1 = serving();
     s1.store.tellRoom(false);
     s1.clock.advance(50);
@@ -151,7 +151,7 @@ describe('a leader whose disk is full', () => {
     expect(s1.sentOf('TimeoutNowRequest').length).toBeGreaterThan(0);
   });
 
-  it('does not stand for election before it has room', () => {
+  it('does not campaign until it has free space', () => {
     const s1 = new ActorStage().asFollower();
     s1.store.tellRoom(false);
     s1.store.findRoom = () => {};
@@ -164,7 +164,7 @@ describe('a leader whose disk is full', () => {
 });
 
 describe('a leader whose disk hangs', () => {
-  it('says so after an election timeout, hands over, and is well when it answers', () => {
+  it('reports a stall after an election timeout, starts a transfer, and recovers', () => {
     const s1 = serving();
     s1.store.hang();
     s1.proposes(1);
@@ -179,8 +179,8 @@ describe('a leader whose disk hangs', () => {
   });
 });
 
-describe('a leader that hands over', () => {
-  it('takes nothing meanwhile, as if it did not lead, and serves again if that fails', () => {
+describe('a leader that transfers leadership', () => {
+  it('rejects proposals meanwhile, and serves again if the transfer fails', () => {
     const s1 = serving();
     s1.proposes(1);
     s1.clock.settle();
@@ -194,7 +194,7 @@ describe('a leader that hands over', () => {
     expect(s1.refusal(1)).toBeUndefined();
   });
 
-  it('tells the other to stand for election once that has everything, and not before', () => {
+  it('sends TimeoutNow only once the target has caught up', () => {
     const s1 = serving();
     s1.proposes(1);
     s1.clock.settle();
@@ -209,23 +209,23 @@ describe('a leader that hands over', () => {
     expect(s1.sentOf('RequestVoteResponse')).toMatchObject([{ voteGranted: true, term: 3 }]);
   });
 
-  it('answers at once why it cannot even be tried', () => {
+  it('returns the reason if the transfer cannot start', () => {
     const s1 = new ActorStage().asFollower();
     expect(s1.actor.transferLeadership('S2')).toContain('does not lead');
     s1.asLeader(); // its no-op is not committed
-    expect(s1.actor.transferLeadership('S2')).toContain('elected only now');
+    expect(s1.actor.transferLeadership('S2')).toContain('only just elected');
     s1.isReplicated();
     for (const nobody of ['S1', 'S9']) {
       expect(s1.actor.transferLeadership(nobody)).toContain(nobody);
     }
     const alone = new ActorStage({ voters: ['S1'] }).asServing();
-    expect(alone.actor.transferLeadership(undefined)).toContain('nobody');
+    expect(alone.actor.transferLeadership(undefined)).toContain('no voter');
     expect(s1.eventsOf('transferStarted')).toEqual([]);
   });
 });
 
-describe('a leader that nobody answers', () => {
-  it('leads no more after an election timeout, and refuses what waits for a quorum', () => {
+describe('a leader without responses', () => {
+  it('steps down after an election timeout, and fails its pending reads', () => {
     const s1 = serving();
     const proposed = s1.proposes(1)!;
     const answers = s1.reads();
@@ -237,27 +237,27 @@ describe('a leader that nobody answers', () => {
     expect(s1.eventsOf('leadershipLost')).toEqual([
       { type: 'leadershipLost', term: 2, reason: 'noQuorum' },
     ]);
-    expect(answers).toEqual(['server S1 leads no more']);
-    expect(proposed.endings).toEqual([]); // it may yet be committed
+    expect(answers).toEqual(['server S1 is no longer the leader']);
+    expect(proposed.endings).toEqual([]); // it may still commit
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_NOT_LEADER' });
   });
 
-  it('leads on while a majority answers, itself among it', () => {
+  it('stays leader while one follower responds', () => {
     const s1 = serving();
     keepsOffice(s1, 3_000);
     expect(s1.status).toMatchObject({ role: 'leader', term: 2 });
   });
 });
 
-describe('the world around a server', () => {
-  it('is told when the process has stood still, and for how long', () => {
+describe('a server’s observers', () => {
+  it('learn of a process pause and its duration', () => {
     const s1 = new ActorStage().asFollower();
     s1.clock.stall(5_200);
     s1.clock.wake();
     expect(s1.eventsOf('stalled')).toEqual([{ type: 'stalled', ms: 5_000 }]);
   });
 
-  it('learns of elections: when they start, why, and when they are won', () => {
+  it('learn when and why an election starts, and when it is won', () => {
     const s1 = new ActorStage().asServing();
     expect(s1.events).toEqual([
       { type: 'electionStarted', term: 2, reason: 'leaderSilent' },
@@ -265,7 +265,7 @@ describe('the world around a server', () => {
     ]);
   });
 
-  it('sees in its status how many sessions are open', () => {
+  it('see the number of open sessions in the status', () => {
     const s1 = new ActorStage().asServing();
     s1.actor.propose(proposal('openSession'), () => {});
     s1.clock.settle();

@@ -1,4 +1,4 @@
-/** Tests of a server actor whose snapshot is outdone: by its own election, or by a newer one. */
+/** Tests an incoming snapshot that is superseded by an election or by a newer snapshot. */
 import { describe, expect, it } from 'vitest';
 import { decodeConfiguration } from '../machines/configuration.js';
 import type { LogBase } from '../machines/log.js';
@@ -11,9 +11,7 @@ import { encodeSnapshot } from './snapshots/snapshotFormat.js';
 const configuration = decodeConfiguration(1, firstEntry({ S1: 'S1', S2: 'S2', S3: 'S3' }).bytes);
 const at = (index: number): LogBase => ({ index, term: 2, stampMs: index });
 
-/**
- * A snapshot of entry `index`, as the leader of `term` sends it: in one piece, or its beginning.
- */
+/** Returns the first chunk of a snapshot at `index`. By default it holds the whole snapshot. */
 function snapshot(
   index: number,
   state: readonly number[],
@@ -32,7 +30,7 @@ const installed = (s1: ActorStage) =>
   s1.eventsOf('snapshotInstalled').map(({ index }) => [index, s1.status.lastApplied]);
 
 describe('a server that is elected while it receives a snapshot', () => {
-  it('abandons it: it has all that is committed', () => {
+  it('abandons the snapshot', () => {
     const { s1, state } = listStage();
     s1.asFollower().hears(snapshot(50, [7], { size: 40 }));
     expect(s1.store.openSnapshots).toBe(1);
@@ -42,7 +40,7 @@ describe('a server that is elected while it receives a snapshot', () => {
     expect(s1.eventsOf('snapshotFailed')).toEqual([]);
   });
 
-  it('takes another one from the beginning when it follows again', () => {
+  it('receives a new snapshot from the start after it steps down', () => {
     const { s1, state } = listStage();
     s1.asFollower().hears(snapshot(50, [7], { size: 40 }));
     s1.asLeader().hears(appendEntries({ term: 9 }));
@@ -52,11 +50,11 @@ describe('a server that is elected while it receives a snapshot', () => {
   });
 });
 
-describe('a server that was sent a snapshot', () => {
-  it('tells that it is installed once its state has become it, and not before', () => {
+describe('a server that has received a snapshot', () => {
+  it('emits snapshotInstalled only after its state is restored', () => {
     const { s1, state } = listStage();
     s1.asFollower();
-    const long = Array<number>(600_000).fill(7); // of several pieces, read a turn each
+    const long = Array<number>(600_000).fill(7); // several chunks, one read per tick
     s1.tell(snapshot(50, long, { size: 1_000_000 }));
     let isPlaced = false;
     for (let turns = 0; turns < 50 && installed(s1).length === 0; turns++) {
@@ -68,7 +66,7 @@ describe('a server that was sent a snapshot', () => {
     expect(state).toHaveLength(long.length);
   });
 
-  it('becomes the newer of two, though the first is gone before it was opened', () => {
+  it('restores a newer snapshot if the first was deleted before it could be opened', () => {
     const { s1, state } = listStage();
     s1.asFollower();
     const open = s1.store.openSnapshot;
@@ -88,7 +86,7 @@ describe('a server that was sent a snapshot', () => {
     expect(state).toEqual([7, 8, 61]);
   });
 
-  it('stops when it cannot open the only one that there is', () => {
+  it('stops if it cannot open its only snapshot', () => {
     const { s1 } = listStage();
     s1.asFollower();
     s1.store.failing.add('openSnapshot');

@@ -1,14 +1,11 @@
-/**
- * Tests of reads at a server actor (§8, thesis §6.4), and of log time, which they may bring
- * forward.
- */
+/** Tests linearizable reads at a server actor (§8, thesis §6.4), and how they advance log time. */
 import { describe, expect, it } from 'vitest';
 import { type ActorGiven, ActorStage, stateMachineOf } from '../properties/support/actorStage.js';
 import { appendEntries, appended, conflicted } from '../properties/support/script.js';
 
 /**
- * A leader whose state machine has something due at `dueMs`, until a tick or a command brings it
- * about.
+ * Returns a leader whose state machine has a timer at `dueMs`. A tick fires it; a command resets
+ * it.
  */
 function withSomethingDue(dueMs: number | undefined, given: ActorGiven = {}) {
   const due: { ms: number | undefined } = { ms: dueMs };
@@ -25,7 +22,7 @@ function withSomethingDue(dueMs: number | undefined, given: ActorGiven = {}) {
   });
   const s1 = new ActorStage({ stateMachine, ...given }).asServing();
   const tickEntries = () => s1.log.slice(1, 100).filter(({ kind }) => kind === 'tick');
-  /** S2 answers whatever comes, for so long. */
+  /** Advances time while S2 acknowledges everything. */
   const serveFor = (ms: number) => {
     for (let passed = 0; passed < ms; passed += 50) {
       s1.clock.advance(50);
@@ -36,20 +33,20 @@ function withSomethingDue(dueMs: number | undefined, given: ActorGiven = {}) {
 }
 
 describe('a read', () => {
-  it('is refused where nobody leads', () => {
+  it('fails on a follower', () => {
     expect(new ActorStage().asFollower().reads()).toEqual(['server S1 does not lead']);
   });
 
-  it('is answered once a majority has confirmed, after it was asked, who leads', () => {
+  it('is served once a majority acknowledges a round that started after it', () => {
     const s1 = new ActorStage().asServing();
     const answer = s1.reads();
-    s1.hears(appended({ term: 2, match: 2, round: s1.round })); // an answer to what was before
+    s1.hears(appended({ term: 2, match: 2, round: s1.round })); // responds to an earlier round
     expect(answer).toEqual([]);
     s1.hears(appended({ term: 2, match: 2, round: s1.round }));
     expect(answer).toEqual(['ok']);
   });
 
-  it('shares its round with the others of its turn', () => {
+  it('shares its round with the other reads of its tick', () => {
     const s1 = new ActorStage().asServing();
     const answers = [s1.reads(), s1.reads(), s1.reads()];
     s1.clock.settle();
@@ -58,7 +55,7 @@ describe('a read', () => {
     expect(answers).toEqual([['ok'], ['ok'], ['ok']]);
   });
 
-  it('that comes while a round is under way is answered by the next one', () => {
+  it('waits for the next round if one is in flight', () => {
     const s1 = new ActorStage().asServing();
     const first = s1.reads();
     s1.clock.settle();
@@ -69,14 +66,14 @@ describe('a read', () => {
     expect(second).toEqual(['ok']);
   });
 
-  it('needs no round where the leader is alone', () => {
+  it('needs no round on a single server', () => {
     const s1 = new ActorStage({ voters: ['S1'] }).asServing();
     const answer = s1.reads();
     s1.clock.settle();
     expect(answer).toEqual(['ok']);
   });
 
-  it('sees what any leader before has acknowledged: it waits for the no-op (§8)', () => {
+  it('waits for the no-op, so that it sees earlier leaders’ commits (§8)', () => {
     const s1 = new ActorStage().asLeader();
     const answer = s1.reads();
     s1.clock.settle();
@@ -88,28 +85,28 @@ describe('a read', () => {
     expect(answer).toEqual(['ok']);
   });
 
-  it('is refused when its leader is deposed before the round is confirmed', () => {
+  it('fails if the leader is deposed before the round is confirmed', () => {
     const s1 = new ActorStage().asServing();
     const answers = [s1.reads()];
     s1.clock.settle();
     answers.push(s1.reads());
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
-    expect(answers).toEqual([['server S1 leads no more'], ['server S1 leads no more']]);
+    expect(answers).toEqual([['server S1 is no longer the leader'], ['server S1 is no longer the leader']]);
   });
 
-  it('is refused when its leader is deposed before its no-op is committed', () => {
+  it('fails if the leader is deposed before its no-op commits', () => {
     const s1 = new ActorStage().asLeader();
     const answer = s1.reads();
     s1.clock.settle();
     const { term } = s1.status;
     const refusal = { prevIndex: 1, conflictTerm: 0, conflictIndex: 1, round: s1.round };
-    s1.hears(conflicted({ term, ...refusal })); // it confirms the leader, and holds nothing
+    s1.hears(conflicted({ term, ...refusal })); // a rejection acknowledges no entries
     expect(answer).toEqual([]);
     s1.hears(appendEntries({ term: term + 1 }));
-    expect(answer).toEqual(['server S1 leads no more']);
+    expect(answer).toEqual(['server S1 is no longer the leader']);
   });
 
-  it('waits for the slices that are still to be applied', () => {
+  it('waits for the remaining apply slices', () => {
     const s1 = new ActorStage().asServing();
     for (let i = 0; i < 5_000; i++) s1.proposes(1);
     s1.clock.settle();
@@ -126,7 +123,7 @@ describe('a read', () => {
 });
 
 describe('log time', () => {
-  it('is brought forward by a tick before a read is answered that meets something due', () => {
+  it('is advanced by a tick before a read, if a timer is due', () => {
     const { s1, ticks, tickEntries } = withSomethingDue(undefined);
     s1.proposes(1); // due at 1,000 ms
     s1.clock.settle();
@@ -144,7 +141,7 @@ describe('log time', () => {
     expect(s1.status.logTimeMs).toBe(s1.clock.wallMs());
   });
 
-  it('is left alone by reads that meet nothing due', () => {
+  it('is not advanced by a read if no timer is due', () => {
     const { s1, tickEntries } = withSomethingDue(1_000_000);
     const answer = s1.reads();
     s1.clock.settle();
@@ -153,16 +150,16 @@ describe('log time', () => {
     expect(tickEntries()).toEqual([]);
   });
 
-  it('refuses the read whose tick was lost with its leader', () => {
+  it('fails a read whose tick is lost with its leader', () => {
     const { s1 } = withSomethingDue(100);
     const answer = s1.reads();
     s1.clock.settle();
     s1.hears(appended({ term: 2, match: 2, round: s1.round }));
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2, terms: [3, 3], commit: 4 }));
-    expect(answer).toEqual(['the read met a change of leader']);
+    expect(answer).toEqual(['the leader changed during the read']);
   });
 
-  it('passes by itself when something is due, though nobody asks for anything', () => {
+  it('advances on an idle leader when a timer is due', () => {
     const { ticks, tickEntries, serveFor, s1 } = withSomethingDue(undefined);
     s1.proposes(2); // due at 2,000 ms
     s1.clock.settle();
@@ -177,7 +174,7 @@ describe('log time', () => {
     expect(ticks.at(-1)).toBe(stampMs);
   });
 
-  it('passes earlier when a command makes something due earlier', () => {
+  it('advances sooner if a command sets an earlier timer', () => {
     const { s1, tickEntries, serveFor } = withSomethingDue(1_000_000);
     s1.proposes(1); // due at 1,000 ms
     s1.clock.settle();
@@ -185,7 +182,7 @@ describe('log time', () => {
     expect(tickEntries()).toHaveLength(1);
   });
 
-  it('comes in time, whatever the wall clock does', () => {
+  it('advances on time despite a wall-clock jump', () => {
     const { s1, tickEntries, serveFor } = withSomethingDue(5_000);
     s1.clock.wallAheadMs = -10_000;
     serveFor(4_500);
@@ -194,7 +191,7 @@ describe('log time', () => {
     expect(tickEntries()).toHaveLength(1);
   });
 
-  it('waits for what is due in years, and sets no timer that a platform cannot hold', () => {
+  it('handles a timer years ahead without overflowing the platform’s timers', () => {
     const { s1, due, tickEntries } = withSomethingDue(undefined);
     const waits: number[] = [];
     const schedule = s1.clock.schedule.bind(s1.clock);
@@ -211,7 +208,7 @@ describe('log time', () => {
     expect(tickEntries()).toEqual([]);
   });
 
-  it('is the leader’s to bring forward: a server that leads no more lets it be', () => {
+  it('is not advanced by a deposed leader', () => {
     const { s1, tickEntries } = withSomethingDue(undefined);
     s1.proposes(1); // due at 1,000 ms
     s1.clock.settle();
@@ -224,7 +221,7 @@ describe('log time', () => {
     expect(tickEntries()).toEqual([]);
   });
 
-  it('stops the server, and nothing else, if the state machine cannot say what is due', () => {
+  it('stops the server if dueMs throws', () => {
     let isBroken = false;
     const stateMachine = stateMachineOf({
       dueMs() {

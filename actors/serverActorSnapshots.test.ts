@@ -1,14 +1,16 @@
-/** Tests of a server actor and its snapshots (§7): taken, and started from. */
+/** Tests how a server actor takes snapshots and starts from them (§7). */
 import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../machines/log.js';
 import { ActorStage, listStage, listStateMachine } from '../properties/support/actorStage.js';
 
-/** A leader that takes a snapshot every `entries` entries, and keeps none of what they cover. */
+/**
+ * Returns a leader that takes a snapshot every `entries` entries, and keeps no trailing entries.
+ */
 function taking(entries: number) {
   const settings = { snapshotAfterEntries: entries, trailingEntriesMax: 0 };
   const { s1, state } = listStage({ settings });
   s1.asServing();
-  /** Commands of these bytes are applied everywhere. */
+  /** Proposes and commits one command per byte. */
   const serves = (...bytes: readonly number[]) => {
     for (const byte of bytes) s1.proposes(byte);
     s1.clock.settle();
@@ -20,7 +22,7 @@ function taking(entries: number) {
 const base: LogBase = { index: 50, term: 2, stampMs: 50 };
 
 describe('a server that takes snapshots', () => {
-  it('does so by itself when it is due, and forgets the entries that it covers', () => {
+  it('takes one automatically at the threshold, and compacts its log', () => {
     const { s1, serves } = taking(10);
     serves(1, 2, 3, 4, 5, 6, 7);
     expect(s1.eventsOf('snapshotTaken')).toEqual([]);
@@ -32,7 +34,7 @@ describe('a server that takes snapshots', () => {
     expect(s1.status).toMatchObject({ snapshotIndex: 10, lastIndex: 11, lastApplied: 11 });
   });
 
-  it('keeps entries for slow followers behind it', () => {
+  it('keeps trailing entries for slow followers', () => {
     const settings = { snapshotAfterEntries: 10, trailingEntriesMax: 4 };
     const { s1 } = listStage({ settings });
     s1.asServing();
@@ -43,7 +45,7 @@ describe('a server that takes snapshots', () => {
     expect(s1.log.firstIndex).toBe(7);
   });
 
-  it('does so when it is asked to, one at a time', () => {
+  it('takes one on request, one at a time', () => {
     const { s1, serves } = taking(1_000);
     serves(1, 2);
     expect(s1.actor.takeSnapshot()).toBeUndefined();
@@ -56,7 +58,7 @@ describe('a server that takes snapshots', () => {
     expect(listStage().s1.actor.takeSnapshot()).toContain('does not run');
   });
 
-  it('lives on when one cannot be written', () => {
+  it('keeps running if writing one fails', () => {
     const { s1, serves } = taking(10);
     s1.store.failing.add('commit');
     serves(1, 2, 3, 4, 5, 6, 7, 8, 9);
@@ -65,7 +67,7 @@ describe('a server that takes snapshots', () => {
     expect([s1.failures, s1.store.compacted]).toEqual([[], []]);
   });
 
-  it('stops with the error of a state machine that cannot be frozen', () => {
+  it('stops if the state machine’s snapshot method throws', () => {
     const { stateMachine } = listStateMachine();
     const snapshot = () => {
       throw new Error('out of order');
@@ -77,8 +79,8 @@ describe('a server that takes snapshots', () => {
   });
 });
 
-describe('a server that starts', () => {
-  it('begins with its snapshot, and goes on with the log that follows it', () => {
+describe('a starting server', () => {
+  it('restores its snapshot, then applies the log after it', () => {
     const { s1: before, serves } = taking(10);
     serves(1, 2, 3, 4, 5, 6, 7, 8);
     serves(9, 10);
@@ -95,7 +97,7 @@ describe('a server that starts', () => {
     expect(s1.applied.map(({ index }) => index)).toEqual([11, 12, 13]);
   });
 
-  it('is refused by a snapshot that cannot be read, and leaves nothing behind', () => {
+  it('fails cleanly on an unreadable snapshot', () => {
     const { s1: before } = listStage();
     before.founded();
     before.store.putSnapshot(base, [Uint8Array.of(1, 2, 3)], () => before.clock.settle());
@@ -106,7 +108,7 @@ describe('a server that starts', () => {
     expect(s1.status.role).toBe('stopped');
   });
 
-  it('may be stopped while it reads its snapshot, and is answered all the same', () => {
+  it('calls back if it is stopped while restoring its snapshot', () => {
     const { s1: before, serves } = taking(4);
     serves(1, 2, 3);
     before.actor.stop(() => {});
@@ -125,8 +127,8 @@ describe('a server that starts', () => {
   });
 });
 
-describe('a server that is stopped', () => {
-  it('while a snapshot is taken leaves nothing behind, at any turn', () => {
+describe('a stopped server', () => {
+  it('releases everything at any tick while a snapshot is taken', () => {
     for (let turns = 0; turns < 12; turns++) {
       const { s1, serves } = taking(1_000);
       serves(1, 2);

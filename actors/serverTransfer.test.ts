@@ -1,4 +1,4 @@
-/** Tests of the promises of a server that end with an event: leadership handed over, a snapshot. */
+/** Tests the promises of `transferLeadership` and `takeSnapshot`. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { WatchedStore } from '../properties/support/watchedStore.js';
@@ -14,7 +14,7 @@ const counter = fromReducer({
 
 type Counter = Server<number, number, void, number>;
 
-/** Servers of one cluster that have started, over a clock that is wound while somebody waits. */
+/** Starts a cluster on a manual clock, and waits for a leader. */
 async function clusterOf(ids: readonly string[]) {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
@@ -22,7 +22,7 @@ async function clusterOf(ids: readonly string[]) {
   const servers = Object.fromEntries(ids.map((id) => [id, id]));
   const stores = new Map<string, WatchedStore>();
   const started: Counter[] = [];
-  /** Winds the clock until the promise is settled, for 10 s at most. */
+  /** Advances the clock until the promise settles, for at most 10 s. */
   const wait = async <T>(promise: Promise<T>): Promise<T> => {
     const settled: true[] = [];
     const settle = () => void settled.push(true);
@@ -59,8 +59,8 @@ async function clusterOf(ids: readonly string[]) {
 
 const three = ['a', 'b', 'c'];
 
-describe('handing leadership over', () => {
-  it('ends when the server that was named leads', async () => {
+describe('transferLeadership', () => {
+  it('makes the requested server leader', async () => {
     const { clock, wait, first, others } = await clusterOf(three);
     const [next] = others;
     await wait(first.transferLeadership(next!.id));
@@ -70,14 +70,14 @@ describe('handing leadership over', () => {
     expect(await wait(first.execute(1))).toBe(2);
   });
 
-  it('goes to whoever is furthest, where nobody is named', async () => {
+  it('picks a follower if no target is given', async () => {
     const { clock, wait, first, others } = await clusterOf(three);
     await wait(first.transferLeadership());
     clock.advance(50);
     expect(others.filter((server) => server.status().role === 'leader')).toHaveLength(1);
   });
 
-  it('is refused by a server that does not lead, and for a server that there is not', async () => {
+  it('rejects on a follower, and for an invalid target', async () => {
     const { wait, first, others } = await clusterOf(three);
     const refusal = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
     await expect(wait(others[0]!.transferLeadership())).rejects.toMatchObject(refusal);
@@ -86,7 +86,7 @@ describe('handing leadership over', () => {
     expect(first.status()).toMatchObject({ role: 'leader', transferTo: undefined });
   });
 
-  it('is refused while it is being handed over, and that goes on', async () => {
+  it('rejects during another transfer, which continues', async () => {
     const { clock, wait, first, others } = await clusterOf(three);
     const [next, other] = others;
     const ended = first.transferLeadership(next!.id);
@@ -101,7 +101,7 @@ describe('handing leadership over', () => {
     expect(next!.status().role).toBe('leader');
   });
 
-  it('is refused where nobody is named and nobody answers', async () => {
+  it('rejects if no target is given and no follower responds', async () => {
     const { clock, network, wait, first, others } = await clusterOf(three);
     for (const { id } of others) {
       network.cut(first.id, id);
@@ -113,7 +113,7 @@ describe('handing leadership over', () => {
     await expect(wait(first.transferLeadership())).rejects.toMatchObject(refusal);
   });
 
-  it('rejects when the other does not take over in time; this one serves on', async () => {
+  it('rejects on timeout, and the server remains leader', async () => {
     const { network, wait, first, others } = await clusterOf(three);
     const { id } = others[0]!;
     for (const server of [first, others[1]!]) {
@@ -126,7 +126,7 @@ describe('handing leadership over', () => {
     expect(await wait(first.execute(1))).toBe(2);
   });
 
-  it('rejects when the server stops before it is known how that ends', async () => {
+  it('rejects if the server stops meanwhile', async () => {
     const { network, wait, first, others } = await clusterOf(three);
     network.cut(first.id, others[0]!.id);
     const ended = first.transferLeadership(others[0]!.id);
@@ -136,7 +136,7 @@ describe('handing leadership over', () => {
     await expect(wait(first.transferLeadership())).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
-  it('rejects when the server fails meanwhile', async () => {
+  it('rejects if the server fails meanwhile', async () => {
     const { network, stores, wait, first, others } = await clusterOf(three);
     network.cut(first.id, others[0]!.id);
     const ended = first.transferLeadership(others[0]!.id);
@@ -146,8 +146,8 @@ describe('handing leadership over', () => {
   });
 });
 
-describe('taking a snapshot', () => {
-  it('ends when it is in place', async () => {
+describe('takeSnapshot', () => {
+  it('resolves once the snapshot is stored', async () => {
     const { wait, first, stores } = await clusterOf(['a']);
     await wait(first.takeSnapshot());
     const { snapshotIndex, lastApplied } = first.status();
@@ -155,7 +155,7 @@ describe('taking a snapshot', () => {
     expect(stores.get('a')!.openSnapshots).toBe(0);
   });
 
-  it('rejects with what the disk has against it', async () => {
+  it('rejects with the disk’s error', async () => {
     const { wait, first, stores } = await clusterOf(['a']);
     stores.get('a')!.failing.add('commit');
     await expect(wait(first.takeSnapshot())).rejects.toThrow('commit failed');
@@ -163,7 +163,7 @@ describe('taking a snapshot', () => {
     await wait(first.takeSnapshot());
   });
 
-  it('is refused while another one is under way', async () => {
+  it('rejects while another snapshot is in progress', async () => {
     const { wait, first } = await clusterOf(['a']);
     const taking = first.takeSnapshot();
     const refusal = { code: 'RAFT_OVERLOADED', outcome: 'notDone' };
@@ -171,7 +171,7 @@ describe('taking a snapshot', () => {
     await wait(taking);
   });
 
-  it('rejects when the server stops or fails meanwhile, and when it has', async () => {
+  it('rejects if the server stops or fails, or has already stopped', async () => {
     const { wait, first } = await clusterOf(['a']);
     const taking = first.takeSnapshot();
     taking.catch(() => {});

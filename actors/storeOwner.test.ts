@@ -1,4 +1,4 @@
-/** Tests of whether a store is the one that a server was started for. */
+/** Tests the check that a store belongs to the server that opens it. */
 import { describe, expect, it } from 'vitest';
 import { logStart } from '../machines/log.js';
 import type { Identity, Recovered } from './store/logStore.js';
@@ -12,17 +12,17 @@ function recovered(identity: Identity | undefined): Recovered {
 const own: Identity = { clusterId: 'proof', serverId: 'S1', storeId: 'abc' };
 
 describe('a store', () => {
-  it('that was founded for this server of this cluster may be run on', () => {
+  it('is accepted if it was bootstrapped for this server and cluster', () => {
     expect(validateIdentity(recovered(own), 'proof', 'S1')).toBeUndefined();
   });
 
-  it('that was never founded says what to do first', () => {
+  it('is rejected with advice if it was never bootstrapped', () => {
     const refusal = validateIdentity(recovered(undefined), 'proof', 'S1')!;
     expect(refusal).toMatchObject({ code: 'RAFT_NOT_FOUNDED', outcome: 'notDone' });
-    for (const said of ['S1', 'found its cluster first']) expect(refusal.message).toContain(said);
+    for (const said of ['S1', 'call bootstrapServer']) expect(refusal.message).toContain(said);
   });
 
-  it('of another cluster or server is refused, and both are named', () => {
+  it('is rejected if it belongs to another cluster or server, naming both', () => {
     const wrongs = [
       [{ ...own, clusterId: 'other' }, ['other', 'proof']],
       [{ ...own, serverId: 'S9' }, ['S9', 'S1']],

@@ -9,7 +9,7 @@ describe('the encoding of a text', () => {
     [undefined, [0x61, 0, 0x62, 0]],
     [undefined, [0xef, 0xbb]],
     [undefined, []],
-  ])('is %s by its mark', (encoding, bytes) => {
+  ])('is %s according to its BOM', (encoding, bytes) => {
     expect(markedEncoding(Uint8Array.from(bytes))).toBe(encoding);
   });
 
@@ -23,7 +23,7 @@ describe('the encoding of a text', () => {
     expect(likelyEncoding(Uint8Array.from(bytes))).toBe(encoding);
   });
 
-  it('is known by any of its names', () => {
+  it('is recognized by any of its labels', () => {
     const names = ['latin1', 'windows-1252', 'Shift_JIS', undefined, 'latin0'];
     expect(names.map(isEncoding)).toEqual([true, true, true, true, false]);
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { TurnSlices } from './turnSlices.js';
 
-/** A clock whose turns the test begins, and answers that take as long as they say. */
+/** Returns a slicer with a manual clock, and tasks of a given size and duration. */
 function startSlices() {
   const deferred: (() => void)[] = [];
   let nowMs = 0;
@@ -20,14 +20,14 @@ function startSlices() {
   return { slices, made, ask, turn };
 }
 
-describe('answers', () => {
-  it('are made at once while they take no time, however long and many they are', () => {
+describe('tasks', () => {
+  it('run immediately if they take no time, however large and many', () => {
     const { made, ask } = startSlices();
     for (let number = 0; number < 1_000; number++) ask(number, 7_000_000, 0);
     expect(made).toHaveLength(1_000);
   });
 
-  it('that take time are made turn by turn, in order, with what is asked later behind them', () => {
+  it('are spread over ticks, in order, if they take time', () => {
     const { made, ask, turn } = startSlices();
     for (let number = 0; number < 6; number++) ask(number, 7_000_000, 5);
     expect(made).toEqual([0, 1]);
@@ -39,7 +39,7 @@ describe('answers', () => {
     expect(made).toEqual([0, 1, 2, 3, 4, 5, 6]);
   });
 
-  it('that wait are made when all ends', () => {
+  it('all run on flush', () => {
     const { slices, made, ask } = startSlices();
     for (let number = 0; number < 4; number++) ask(number, 7_000_000, 5);
     slices.flush();

@@ -1,7 +1,4 @@
-/**
- * Back-tracking: how a leader finds where a follower's log meets its own, a term at a time (§5.3,
- * Figure 7).
- */
+/** Backtracking: the leader finds the last matching entry, one term at a time (§5.3, Figure 7). */
 import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -10,14 +7,14 @@ import { conflicted } from '../properties/support/script.js';
 import type { Start } from '../properties/support/stage.js';
 import type { Message } from './messages.js';
 
-/** Figure 7: the log of the leader when it comes to power, in term 8. */
+/** Figure 7: the leader's log when it is elected in term 8. */
 const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 
-/** Figure 7: what a follower's log may be then, and how often it has to refuse. */
+/** Figure 7: the possible follower logs, and the number of rejections that each one takes. */
 const followers: Readonly<Record<string, { log: number[]; refusals: number }>> = {
   'lacks an entry (a)': { log: [1, 1, 1, 4, 4, 5, 5, 6, 6], refusals: 1 },
   'lacks many entries (b)': { log: [1, 1, 1, 4], refusals: 1 },
-  'has an entry that is not committed (c)': {
+  'has an uncommitted extra entry (c)': {
     log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
     refusals: 0,
   },
@@ -25,11 +22,11 @@ const followers: Readonly<Record<string, { log: number[]; refusals: number }>> =
     log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7],
     refusals: 0,
   },
-  'lacks entries, and has others (e)': { log: [1, 1, 1, 4, 4, 4, 4], refusals: 2 },
+  'has missing and conflicting entries (e)': { log: [1, 1, 1, 4, 4, 4, 4], refusals: 2 },
   'has entries of other terms (f)': { log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], refusals: 2 },
 };
 
-/** A leader meets a follower; answers what it took. */
+/** Replicates a leader's log to a follower, and counts the rejections. */
 function meet(start: Start, ofLeader: readonly number[], ofFollower: readonly number[], term = 7) {
   const leader = start({ log: ofLeader, term }).asLeader();
   const follower = start({ id: 'S2', log: ofFollower, term });
@@ -42,7 +39,7 @@ const isRefusal = (message: Message) =>
 
 const figure7: Cases = Object.fromEntries(
   Object.entries(followers).map(([situation, { log, refusals }]) => [
-    `a follower that ${situation} gets its leader’s log after ${refusals} refusals (Figure 7)`,
+    `a follower that ${situation} catches up after ${refusals} rejections (Figure 7)`,
     (start: Start) => {
       const met = meet(start, leaderLog, log);
       expect(met.follower.logTerms).toEqual([...leaderLog, 8]);
@@ -52,10 +49,7 @@ const figure7: Cases = Object.fromEntries(
   ]),
 );
 
-/**
- * Two logs that can come about: each term extends some earlier log, cut off somewhere, so that Log
- * Matching holds.
- */
+/** Two logs that satisfy Log Matching: each term extends a prefix of some earlier log. */
 const twoLogs = fc
   .array(fc.record({ of: fc.nat(), kept: fc.nat(), added: fc.integer({ min: 1, max: 4 }) }), {
     minLength: 1,
@@ -74,21 +68,19 @@ const twoLogs = fc
   .chain((logs) => fc.tuple(fc.constantFrom(...logs), fc.constantFrom(...logs)));
 
 const meetingPoint: Cases = {
-  'goes back to its own last entry of the conflicting term, if it has that term (§5.3)': (
-    start,
-  ) => {
+  'resumes after its own last entry of the conflicting term, if it has one (§5.3)': (start) => {
     const s1 = start({ log: leaderLog, term: 7 }).asLeader();
     s1.receives(conflicted({ term: 8, prevIndex: 10, conflictTerm: 4, conflictIndex: 4 }));
     expect(s1.answer).toMatchObject({ prevLogIndex: 5, prevLogTerm: 4 });
   },
 
-  'goes back to before the conflicting term, if it does not have it (§5.3)': (start) => {
+  'skips the whole conflicting term if it has no entry of that term (§5.3)': (start) => {
     const s1 = start({ log: leaderLog, term: 7 }).asLeader();
     s1.receives(conflicted({ term: 8, prevIndex: 10, conflictTerm: 3, conflictIndex: 7 }));
     expect(s1.answer).toMatchObject({ prevLogIndex: 6, prevLogTerm: 5 });
   },
 
-  'goes back to where a short log ends (§5.3)': (start) => {
+  'resumes at the end of a shorter follower log (§5.3)': (start) => {
     const s1 = start({ log: leaderLog, term: 7 }).asLeader();
     s1.receives(conflicted({ term: 8, prevIndex: 10, conflictTerm: 0, conflictIndex: 5 }));
     expect(s1.answer).toMatchObject({ prevLogIndex: 4, prevLogTerm: 4 });
@@ -96,9 +88,7 @@ const meetingPoint: Cases = {
 };
 
 const ofAllLogs: Cases = {
-  'back over several terms, it takes at most one refusal for each, and one for a short log': (
-    start,
-  ) => {
+  'needs at most one rejection per conflicting term, plus one for a short log': (start) => {
     fc.assert(
       fc.property(twoLogs, ([ofLeader, ofFollower]) => {
         const { leader, follower, refusals } = meet(start, ofLeader, ofFollower, 20);
@@ -110,7 +100,7 @@ const ofAllLogs: Cases = {
     );
   },
 
-  'a long log of one term is crossed in one step': (start) => {
+  'skips a long run of conflicting entries with one rejection': (start) => {
     const { follower, refusals } = meet(
       start,
       [1, ...Array<number>(500).fill(3)],

@@ -1,4 +1,4 @@
-/** Tests of a change of members: its chart and its functions are one thing, and it always ends. */
+/** Checks that the membership chart agrees with its functions, and that a change completes. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, type EventFrom } from 'xstate';
@@ -18,7 +18,7 @@ const events: fc.Arbitrary<EventFrom<typeof changeMachine>[]> = fc.array(
   { maxLength: 30, size: 'max' },
 );
 
-/** Takes random histories, and answers the transitions that came about. */
+/** Runs random event sequences, and passes each transition to `check`. */
 function play(check: (before: string, after: string) => void): void {
   const run = (happened: EventFrom<typeof changeMachine>[]) => {
     const founders = members(['S1', 'S2', 'S3']);
@@ -30,7 +30,7 @@ function play(check: (before: string, after: string) => void): void {
       const { configuration: c } = context;
       expect(changeState(c)).toBe(value);
       expect(decodeConfiguration(c.index, encodeConfiguration(c))).toEqual(c);
-      // Any two majorities that follow one another meet: one set of voters stays in force.
+      // Consecutive configurations share a voter set, so their quorums intersect.
       const was = before.context.configuration.voters.map((half) => [...half].sort().join());
       const is = c.voters.map((half) => [...half].sort().join());
       expect(was.some((half) => is.includes(half))).toBe(true);
@@ -40,8 +40,8 @@ function play(check: (before: string, after: string) => void): void {
   fc.assert(fc.property(events, run), { seed: 1, numRuns: 300, endOnFailure: true });
 }
 
-describe('a change of members', () => {
-  it('is in its chart where the configuration says, and one majority follows another', () => {
+describe('a membership change', () => {
+  it('keeps chart and configuration in the same state, with overlapping quorums', () => {
     const seen = new Set<string>();
     play((before, after) => seen.add(`${before} ${after}`));
     expect([...seen].sort()).toEqual([
@@ -56,7 +56,7 @@ describe('a change of members', () => {
     ]);
   });
 
-  it('ends with whom it was for, and remembers who left', () => {
+  it('ends with the target voters, and retires the removed ids', () => {
     const actor = createActor(changeMachine, { input: { members: members(['S1', 'S2']) } }).start();
     actor.send({ type: 'ChangeMembers', wanted: ['S2', 'S3'], known: members(['S2', 'S3']) });
     for (const hasCaughtUp of [false, true, true]) actor.send({ type: 'committed', hasCaughtUp });

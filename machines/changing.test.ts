@@ -1,6 +1,6 @@
 /**
- * Members that change, on the leader's side: when a change begins, and what each step waits for
- * (§6; newcomers, thesis §4.2.1; a leader that leaves, thesis §4.2.2).
+ * Membership changes on the leader: when a change may start, and what each phase waits for (§6;
+ * learners, thesis §4.2.1; removing the leader, thesis §4.2.2).
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -11,7 +11,7 @@ import { changeState } from './change.js';
 const holds = (s1: Stage, from: string, match = s1.context.log.lastIndex) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));
 
-/** How the latest configuration in its log reads: state, and the voters of each half. */
+/** Formats the latest configuration as its phase and the voters of each half. */
 const read = ({ context: { configuration: c } }: Stage) =>
   [changeState(c), ...c.voters.map((half) => half.join(' '))].join(': ');
 
@@ -21,7 +21,7 @@ const beatsAt = (s1: Stage, ms: number) => {
 };
 
 const steps: Cases = {
-  'newcomers get the log first, and no vote (thesis §4.2.1)': (start) => {
+  'new servers start as non-voting learners (thesis §4.2.1)': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2', 'S4']);
     expect(read(s1)).toBe('learning: S1 S2 S3');
     expect(s1.others).toEqual(['S2', 'S3', 'S4']);
@@ -35,7 +35,7 @@ const steps: Cases = {
     expect(named.map(({ address }) => address)).toEqual(['s1', 's2', 's3', 's4']);
   },
 
-  'they are let in once that is committed and they have caught up, not sooner': (start) => {
+  'the joint phase starts once the learning entry commits and the learners catch up': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2', 'S4']).saves();
     holds(s1, 'S4');
     expect(read(s1.beats())).toBe('learning: S1 S2 S3');
@@ -49,7 +49,7 @@ const steps: Cases = {
     expect(read(s1.beats())).toBe('joint: S1 S2 S4: S1 S2 S3');
   },
 
-  'one has caught up when what it lacks fits into one message': (start) => {
+  'a learner has caught up when its missing entries fit in one message': (start) => {
     const settings = { entriesPerMessageMax: 2 };
     const s1 = start({ settings }).asServing().isToChangeTo(['S1', 'S2', 'S3', 'S4']);
     s1.isAsked(1, 1, 1).isReplicated(['S2', 'S3']);
@@ -60,7 +60,7 @@ const steps: Cases = {
     expect(read(s1.beats())).toBe('joint: S1 S2 S3 S4: S1 S2 S3');
   },
 
-  'nobody is let in while too few of the new members answer': (start) => {
+  'the joint phase waits until a majority of the new voters responds': (start) => {
     const wanted = ['S1', 'S4', 'S5'];
     const s1 = start().asServing().isToChangeTo(wanted).isReplicated();
     s1.nowMs = 400;
@@ -70,7 +70,7 @@ const steps: Cases = {
     expect(read(s1.beats())).toBe('joint: S1 S4 S5: S1 S2 S3');
   },
 
-  'who only leaves does so by way of a joint configuration (§6)': (start) => {
+  'a removal goes through a joint configuration (§6)': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2']);
     expect(read(s1)).toBe('joint: S1 S2: S1 S2 S3');
     expect(read(s1.beats())).toBe('joint: S1 S2: S1 S2 S3');
@@ -80,14 +80,14 @@ const steps: Cases = {
     expect(s1.sent('AppendEntriesRequest').map(({ to }) => to)).not.toContain('S3');
   },
 
-  'each step is written and sent with a heartbeat, which goes on': (start) => {
+  'each phase is appended on a heartbeat, and heartbeats continue': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2']).isReplicated().beats();
     expect(s1.writes).toHaveLength(1);
     expect(s1.timers).toEqual([{ type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 }]);
     expect(s1.isReplicated().beats().writes).toEqual([]);
   },
 
-  'new addresses alone are one step': (start) => {
+  'an address change takes a single entry': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2', 'S3']);
     expect(read(s1)).toBe('settled: S1 S2 S3');
     const [first] = s1.context.configuration.members;
@@ -95,7 +95,7 @@ const steps: Cases = {
     expect(s1.isReplicated().beats().writes).toEqual([]);
   },
 
-  'a new leader goes on where the last one stopped': (start) => {
+  'a new leader finishes its predecessor’s change': (start) => {
     const joint = configurationEntry(2, 1, members(['S1', 'S2']), members(['S1', 'S2', 'S3']));
     const entries = [configurationEntry(1, 1, members(['S1', 'S2', 'S3'])), joint];
     const s1 = start({ entries }).asServing();
@@ -103,9 +103,7 @@ const steps: Cases = {
     expect(read(s1.beats())).toBe('settled: S1 S2');
   },
 
-  'a leader that was removed leads until that is committed, then hands over (thesis §4.2.2)': (
-    start,
-  ) => {
+  'a removed leader transfers leadership once its removal commits (thesis §4.2.2)': (start) => {
     const s1 = start().asServing().isToChangeTo(['S2', 'S3']).isReplicated().beats();
     expect(read(s1)).toBe('settled: S2 S3');
     expect(s1.beats().value).toEqual({ leader: 'serving' });
@@ -117,9 +115,7 @@ const steps: Cases = {
     expect(s1.sent('TimeoutNowRequest')).toHaveLength(1);
   },
 
-  'and stands again if it loses office before: nobody else may have the last entry (§4.2.2)': (
-    start,
-  ) => {
+  'a removed leader campaigns again while its removal is uncommitted (thesis §4.2.2)': (start) => {
     const removed = () => start().asServing().isToChangeTo(['S2', 'S3']).isReplicated().beats();
     const losesOffice = (s1: Stage) =>
       s1.receives(appended({ from: 'S2', term: s1.context.currentTerm + 1, match: 0 })).timesOut();
@@ -127,7 +123,7 @@ const steps: Cases = {
     expect(losesOffice(removed().isReplicated()).role).toBe('follower');
   },
 
-  'whoever is left alone answers the reads for which it had asked others': (start) => {
+  'a leader that becomes the only voter confirms its pending reads': (start) => {
     const s1 = start({ voters: ['S1', 'S2'] })
       .asServing()
       .isToChangeTo(['S1'])
@@ -139,18 +135,18 @@ const steps: Cases = {
 };
 
 const refusals: Cases = {
-  'no change begins before the no-op of the term is committed': (start) => {
+  'rejects a change before the term’s no-op is committed': (start) => {
     const s1 = start().asLeader().isToChangeTo(['S1', 'S2']);
     expect(s1.effects).toEqual([]);
     expect(read(s1)).toBe('settled: S1 S2 S3');
   },
 
-  'nor while leadership is handed over': (start) => {
+  'rejects a change during a leadership transfer': (start) => {
     const s1 = start().asServing().isToHandOver('S3').isToChangeTo(['S1', 'S2']);
     expect(s1.effects).toEqual([]);
   },
 
-  'nor while another change is under way, or the last one not committed': (start) => {
+  'rejects a change while another is in progress or uncommitted': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2']);
     for (const wanted of [['S1'], ['S1', 'S2', 'S3']]) {
       expect(s1.isToChangeTo(wanted).effects).toEqual([]);
@@ -160,7 +156,7 @@ const refusals: Cases = {
     expect(read(s1.isReplicated().isToChangeTo(['S1']))).toBe('joint: S1: S1 S2');
   },
 
-  'but one whose newcomers still learn can be taken back, and they retire': (start) => {
+  'cancels a change in the learning phase, and retires its learners': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2', 'S3', 'S4']);
     expect(s1.isToChangeTo(['S1', 'S2', 'S3']).effects).toEqual([]);
     s1.isReplicated(['S2']);
@@ -170,9 +166,7 @@ const refusals: Cases = {
     expect(s1.context.configuration).toMatchObject({ wanted: [], retired: ['S4'] });
   },
 
-  'nor one that leaves nobody, brings back who was removed, or was meant for other members': (
-    start,
-  ) => {
+  'rejects a change with no voters, a retired id or a stale ifIndex': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2']).isReplicated().beats().isReplicated();
     const { index } = s1.context.configuration;
     expect(s1.isToChangeTo([]).effects).toEqual([]);
@@ -181,7 +175,7 @@ const refusals: Cases = {
     expect(read(s1.isToChangeTo(['S1'], index))).toBe('joint: S1: S1 S2');
   },
 
-  'nor one that a majority of the new members could not confirm': (start) => {
+  'rejects a change if a majority of the new voters is unreachable': (start) => {
     const s1 = start({ voters: ['S1', 'S2', 'S3', 'S4', 'S5'] }).asServing();
     s1.nowMs = 399;
     holds(s1, 'S2');
@@ -191,7 +185,7 @@ const refusals: Cases = {
     expect(read(s1.isToChangeTo(['S1', 'S2', 'S5']))).toContain('joint: S1 S2 S5');
   },
 
-  'who does not lead changes nothing': (start) => {
+  'only a leader starts a change': (start) => {
     for (const s1 of [start(), start().asPreCandidate(), start().asCandidate()]) {
       expect(s1.isToChangeTo(['S1', 'S2']).effects).toEqual([]);
       expect(read(s1)).toBe('settled: S1 S2 S3');
@@ -201,4 +195,4 @@ const refusals: Cases = {
 
 export const changes: Cases = { ...steps, ...refusals };
 
-runCases(import.meta.filename, 'Members that change (§6)', changes);
+runCases(import.meta.filename, 'Membership changes (§6)', changes);

@@ -1,6 +1,6 @@
 /**
- * Check-quorum: a leader that a majority does not answer for an election timeout leads no more,
- * whatever it believes; its clients had better ask elsewhere (thesis §6.2).
+ * Check quorum: a leader steps down if no majority responds for an election timeout, so that its
+ * clients can find the new leader (thesis §6.2).
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -16,7 +16,7 @@ import type { Stage } from '../properties/support/stage.js';
 
 const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
-/** A server answers the leader at that time. */
+/** Delivers a response from each of `ids` at time `ms`. */
 const answersAt = (s1: Stage, ms: number, ...ids: readonly string[]) => {
   s1.nowMs = ms;
   const { currentTerm: term } = s1.context;
@@ -30,13 +30,13 @@ const beatsAt = (s1: Stage, ms: number) => {
 };
 
 const stepping: Cases = {
-  'a leader that no majority answers for the longest election timeout steps down': (start) => {
+  'a leader steps down after the maximum election timeout without a quorum': (start) => {
     const s1 = answersAt(start().asServing(), 1_000, 'S2');
     expect(beatsAt(s1, 1_399).role).toBe('leader');
     expect(beatsAt(s1, 1_400).role).toBe('follower');
   },
 
-  'it keeps its term and its vote, and writes nothing: nobody else was elected in it': (start) => {
+  'stepping down keeps term and vote, and writes nothing': (start) => {
     const s1 = answersAt(start().asServing(), 1_000, 'S2');
     const { log, commitIndex } = s1.context;
     beatsAt(s1, 1_400);
@@ -46,32 +46,32 @@ const stepping: Cases = {
     expect(s1.sends).toEqual([]);
   },
 
-  'it knows of no leader then, and waits for one': (start) => {
+  'after stepping down, a server has no leader and starts its election timer': (start) => {
     const s1 = beatsAt(answersAt(start().asServing(), 1_000, 'S2'), 1_400);
     expect(s1.context.leaderId).toBeUndefined();
     expect(s1.context.leadership).toBeUndefined();
     expect(s1.timers).toEqual([{ type: 'clearTimer', timer: 'heartbeat' }, untilElection]);
   },
 
-  'it may be elected again': (start) => {
+  'a leader that stepped down can be elected again': (start) => {
     const s1 = beatsAt(answersAt(start().asServing(), 1_000, 'S2'), 1_400).asServing();
     expect(s1.value).toEqual({ leader: 'serving' });
     expect(s1.context.currentTerm).toBe(3);
   },
 
-  'until then it beats on': (start) => {
+  'a leader sends heartbeats until the timeout': (start) => {
     const s1 = beatsAt(answersAt(start().asServing(), 1_000, 'S2'), 1_399);
     expect(s1.sends.map(({ to }) => to)).toEqual(['S2', 'S3']);
   },
 
-  'a leader that is not established steps down as well': (start) => {
+  'a leader whose no-op is uncommitted also steps down': (start) => {
     const s1 = start().asLeader();
     expect(s1.value).toEqual({ leader: 'establishing' });
     expect(beatsAt(s1, 400).role).toBe('follower');
     expect(s1.context.leaderId).toBeUndefined();
   },
 
-  'and one that is handing over': (start) => {
+  'a leader that is transferring leadership also steps down': (start) => {
     const s1 = answersAt(start().asServing(), 1_000, 'S2');
     s1.nowMs = 1_300;
     s1.isToHandOver('S3');
@@ -80,7 +80,7 @@ const stepping: Cases = {
     expect(s1.context.leaderId).toBeUndefined();
   },
 
-  'that it has handed over for too long is asked only of one that has its quorum': (start) => {
+  'losing the quorum takes precedence over the transfer timeout': (start) => {
     const s1 = answersAt(start().asServing(), 1_000, 'S2').isToHandOver('S3');
     expect(beatsAt(s1, 1_399).value).toEqual({ leader: 'transferring' });
     expect(beatsAt(s1, 1_400).role).toBe('follower');
@@ -88,7 +88,7 @@ const stepping: Cases = {
     expect(s1.sends).toEqual([]);
   },
 
-  'and so is whether its disk is fit to lead': (start) => {
+  'losing the quorum takes precedence over a transfer for a full disk': (start) => {
     const s1 = answersAt(start({ voters: fiveServers }).asServing(), 1_000, 'S3', 'S4', 'S5');
     answersAt(s1, 1_399, 'S2').diskIs('full');
     expect(beatsAt(s1, 1_400).role).toBe('follower');
@@ -98,7 +98,7 @@ const stepping: Cases = {
 };
 
 const counting: Cases = {
-  'a new leader counts its followers as heard when it is elected': (start) => {
+  'the timeout starts at the election for a new leader': (start) => {
     const s1 = start();
     s1.nowMs = 5_000;
     s1.asLeader();
@@ -106,7 +106,7 @@ const counting: Cases = {
     expect(beatsAt(s1, 5_400).role).toBe('follower');
   },
 
-  'it counts itself, and needs a majority with it': (start) => {
+  'the leader counts toward the majority': (start) => {
     const s1 = start({ voters: fiveServers }).asServing();
     answersAt(s1, 1_000, 'S2', 'S3');
     expect(beatsAt(s1, 1_399).role).toBe('leader');
@@ -114,7 +114,7 @@ const counting: Cases = {
     expect(beatsAt(s1, 1_400).role).toBe('follower');
   },
 
-  'whoever refuses entries, or gets a snapshot, is heard as well': (start) => {
+  'rejections and snapshot responses count as contact': (start) => {
     const s1 = start().asServing();
     s1.nowMs = 1_000;
     s1.receives(conflicted({ term: 2, prevIndex: 2, conflictTerm: 0, conflictIndex: 2 }));
@@ -130,14 +130,14 @@ const counting: Cases = {
     expect(beatsAt(s1, 1_000).role).toBe('follower');
   },
 
-  'a server that is alone is always a majority': (start) => {
+  'a single server is always a quorum': (start) => {
     const s1 = start({ voters: ['S1'] })
       .asLeader()
       .isReplicated();
     expect(beatsAt(s1, 100_000).role).toBe('leader');
   },
 
-  'while the configuration is joint, a majority of each half has to answer (§6)': (start) => {
+  'a joint configuration needs responses from a majority of each half (§6)': (start) => {
     const founders = members(['S1', 'S2', 'S3']);
     const joint = { to: members(['S1', 'S4', 'S5']), outgoing: founders };
     const leader = () => start({ entries: logOfTerms([1, 1], founders, joint) }).asServing();

@@ -1,7 +1,4 @@
-/**
- * Commitment: what a leader may call committed, and when its followers hear of it (§5.3, §5.4.2,
- * Figure 8).
- */
+/** When a leader may commit an entry, and how followers learn of it (§5.3, §5.4.2, Figure 8). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { converse } from '../properties/support/conversation.js';
@@ -14,7 +11,7 @@ const holds = (s1: Stage, from: string, match: number) =>
 const applies = (s1: Stage) => s1.effects.filter((effect) => effect.type === 'apply');
 
 const byMajority: Cases = {
-  'what a majority holds is committed, and applied (§5.3)': (start) => {
+  'an entry on a majority is committed and applied (§5.3)': (start) => {
     const s1 = start({ voters: fiveServers }).asLeader().saves();
     holds(s1, 'S2', 2);
     expect(applies(s1)).toEqual([]);
@@ -23,7 +20,7 @@ const byMajority: Cases = {
     expect(s1.context.commitIndex).toBe(2);
   },
 
-  'the leader counts itself once its own disk holds the entry, and not before': (start) => {
+  'the leader counts itself only once the entry is durable locally': (start) => {
     const s1 = start().asServing().isAsked(1);
     expect(s1.context.commitIndex).toBe(2);
     holds(s1, 'S2', 3);
@@ -32,14 +29,14 @@ const byMajority: Cases = {
     expect(applies(s1)).toEqual([{ type: 'apply', commitIndex: 3 }]);
   },
 
-  'the others are a majority without it': (start) => {
+  'the followers can form a majority without the leader': (start) => {
     const s1 = start().asServing().isAsked(1);
     holds(s1, 'S2', 3);
     holds(s1, 'S3', 3);
     expect(s1.context.commitIndex).toBe(3);
   },
 
-  'a server that is alone commits what its own disk holds': (start) => {
+  'a single server commits once the entry is durable': (start) => {
     const s1 = start({ voters: ['S1'] })
       .timesOut()
       .saves();
@@ -51,14 +48,14 @@ const byMajority: Cases = {
     expect(applies(s1.saves())).toEqual([{ type: 'apply', commitIndex: 4 }]);
   },
 
-  'one server that holds it twice is one server': (start) => {
+  'a duplicate acknowledgement counts once': (start) => {
     const s1 = start({ voters: fiveServers }).asLeader().saves();
     holds(s1, 'S2', 2);
     holds(s1, 'S2', 2);
     expect(s1.context.commitIndex).toBe(0);
   },
 
-  'what is committed stays committed, whatever comes late': (start) => {
+  'a late response never lowers the commit index': (start) => {
     const s1 = start().asServing().isAsked(1).isReplicated();
     expect(s1.context.commitIndex).toBe(3);
     holds(s1, 'S2', 1);
@@ -67,7 +64,7 @@ const byMajority: Cases = {
     expect(applies(s1)).toEqual([]);
   },
 
-  'a refusal commits nothing': (start) => {
+  'a rejection commits nothing': (start) => {
     const s1 = start().asLeader().saves();
     s1.receives(conflicted({ term: 2, prevIndex: 2, conflictTerm: 0, conflictIndex: 2 }));
     expect(s1.context.commitIndex).toBe(0);
@@ -75,14 +72,14 @@ const byMajority: Cases = {
 };
 
 const ofItsTerm: Cases = {
-  'an entry of an older term is not committed by counting who holds it (§5.4.2)': (start) => {
+  'an entry of an older term is not committed by counting replicas (§5.4.2)': (start) => {
     const s1 = start({ voters: fiveServers, log: [1, 2], term: 3 }).asLeader();
     s1.saves();
     for (const from of s1.others) holds(s1, from, 2);
     expect(s1.context.commitIndex).toBe(0);
   },
 
-  'it is committed with the first entry of the leader’s own term (§5.4.2)': (start) => {
+  'older entries commit with the first entry of the leader’s term (§5.4.2)': (start) => {
     const s1 = start({ voters: fiveServers, log: [1, 2], term: 3 })
       .asLeader()
       .saves();
@@ -91,9 +88,7 @@ const ofItsTerm: Cases = {
     expect(applies(s1)).toEqual([{ type: 'apply', commitIndex: 3 }]);
   },
 
-  'what a majority holds may still be overwritten, unless it is committed (Figure 8, c and d)': (
-    start,
-  ) => {
+  'an uncommitted entry on a majority can be overwritten (Figure 8, c and d)': (start) => {
     const voters = fiveServers;
     const s1 = start({ id: 'S1', voters, log: [1, 2], term: 3 })
       .asLeader()
@@ -110,9 +105,7 @@ const ofItsTerm: Cases = {
     for (const server of [s2, s3, s5]) expect(server.logTerms).toEqual([1, 3, 5]);
   },
 
-  'once an entry of its term is on a majority, nobody without it can win (Figure 8, e)': (
-    start,
-  ) => {
+  'a server without a committed entry cannot win an election (Figure 8, e)': (start) => {
     const voters = fiveServers;
     const s1 = start({ id: 'S1', voters, log: [1, 2], term: 3 }).asLeader();
     const s2 = start({ id: 'S2', voters, log: [1, 2] });
@@ -127,7 +120,7 @@ const ofItsTerm: Cases = {
     for (const server of [s1, s2, s3]) expect(server.logTerms).toEqual([1, 2, 4]);
   },
 
-  'a write of before its term, though it ends late, is not credited': (start) => {
+  'a write from an earlier term does not count as the leader’s replica': (start) => {
     const s1 = start();
     s1.receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1, 1, 1, 1] }));
     const long = s1.context.writeNumber;
@@ -159,7 +152,7 @@ const ofItsTerm: Cases = {
 };
 
 const telling: Cases = {
-  'followers hear of a commit with the next heartbeat, which is pulled forward once': (start) => {
+  'a commit schedules one early heartbeat': (start) => {
     const soon = { type: 'setTimer', timer: 'heartbeat', minMs: 10, maxMs: 10 };
     const s1 = start().asLeader().saves();
     expect(holds(s1, 'S2', 2).timers).toEqual([soon]);
@@ -180,7 +173,7 @@ const telling: Cases = {
     expect(s1.timers).toEqual([soon]);
   },
 
-  'entries that go out tell of the commits before them': (start) => {
+  'requests with entries carry the commit index': (start) => {
     const s1 = start().asServing().isAsked(1);
     expect(s1.sends).toMatchObject([
       { message: { leaderCommit: 2, entries: [{ index: 3 }] } },
@@ -188,7 +181,7 @@ const telling: Cases = {
     ]);
   },
 
-  'and heartbeats go back to their time then, which no load puts off': (start) => {
+  'sending entries cancels the early heartbeat, but never delays the regular one': (start) => {
     const s1 = start().asServing();
     s1.nowMs = 100;
     s1.beats().isAsked(1).isReplicated();
@@ -200,14 +193,14 @@ const telling: Cases = {
     expect(s1.isReplicated(['S2']).timers).toEqual([]);
   },
 
-  'but not while a follower gets no entries': (start) => {
+  'the early heartbeat stays if some follower gets no entries': (start) => {
     const s1 = start({ settings: { messagesInFlightMax: 1 } }).asServing();
     s1.beats().isAsked(1).isReplicated(['S2']).isAsked(1);
     expect(s1.sends).toMatchObject([{ to: 'S2' }]);
     expect(s1.timers).toEqual([]);
   },
 
-  'in the end everybody has committed the same (§5.3)': (start) => {
+  'all servers reach the same commit index (§5.3)': (start) => {
     const s1 = start().asLeader();
     const s2 = start({ id: 'S2' });
     const s3 = start({ id: 'S3' });

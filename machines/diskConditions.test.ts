@@ -1,6 +1,6 @@
 /**
- * Disks that do not serve: a server whose disk is stalled or full stays up, shuns office, and hands
- * it over; one that is full hears its leader, and claims nothing.
+ * Unhealthy disks. A server with a stalled or full disk keeps running, but does not campaign and
+ * gives up leadership. With a full disk it accepts no entries.
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -18,9 +18,7 @@ const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 
 const bad = ['stalled', 'full'] as const;
 
 const shunning: Cases = {
-  'how the disk is, a server is told in whatever role, and does nothing about it at once': (
-    start,
-  ) => {
+  'every role records the disk condition without other effects': (start) => {
     for (const s1 of [
       start(),
       start().asPreCandidate(),
@@ -39,7 +37,7 @@ const shunning: Cases = {
     }
   },
 
-  'a server whose disk does not serve stands for nothing, and waits on': (start) => {
+  'a follower with an unhealthy disk does not campaign': (start) => {
     for (const disk of bad) {
       const s1 = start().diskIs(disk).timesOut();
       expect(s1.role).toBe('follower');
@@ -48,7 +46,7 @@ const shunning: Cases = {
     }
   },
 
-  'whoever asks or stands already gives up at its next timeout': (start) => {
+  'a pre-candidate or candidate with an unhealthy disk gives up at its next timeout': (start) => {
     for (const disk of bad) {
       for (const s1 of [start().asPreCandidate(), start().asCandidate()]) {
         s1.diskIs(disk).timesOut();
@@ -58,13 +56,13 @@ const shunning: Cases = {
     }
   },
 
-  'an election that is under way may still be won': (start) => {
+  'an election in progress continues': (start) => {
     const s1 = start().asPreCandidate().diskIs('stalled');
     s1.receives(preVote({ term: 1, forTerm: 2, granted: true }));
     expect(s1.role).toBe('candidate');
   },
 
-  'a leader that hands over is not followed by one whose disk does not serve': (start) => {
+  'a server with an unhealthy disk ignores TimeoutNow': (start) => {
     for (const disk of bad) {
       const s1 = start()
         .diskIs(disk)
@@ -74,7 +72,7 @@ const shunning: Cases = {
     }
   },
 
-  'it votes all the same: term and vote always have room': (start) => {
+  'a server with an unhealthy disk still votes': (start) => {
     for (const disk of bad) {
       const s1 = start().diskIs(disk);
       expect(s1.receives(requestPreVote({ term: 2 })).answer).toMatchObject({ voteGranted: true });
@@ -86,9 +84,7 @@ const shunning: Cases = {
 };
 
 const full: Cases = {
-  'entries for which there is no room are neither taken nor answered; their leader is heard': (
-    start,
-  ) => {
+  'a full disk drops entries without a response, but records the leader contact': (start) => {
     const s1 = start().diskIs('full');
     s1.nowMs = 70;
     const message = { term: 1, prevIndex: 1, prevTerm: 1, terms: [1], commit: 2 };
@@ -101,7 +97,7 @@ const full: Cases = {
     expect(s1.context.commitIndex).toBe(2);
   },
 
-  'a heartbeat is answered as ever, also with what is committed': (start) => {
+  'a full disk still responds to heartbeats and advances the commit index': (start) => {
     const s1 = start({ log: [1, 1, 1] }).diskIs('full');
     s1.receives(appendEntries({ term: 1, prevIndex: 3, prevTerm: 1, commit: 3 }));
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 3 });
@@ -110,7 +106,7 @@ const full: Cases = {
     expect(s1.answer).toMatchObject({ success: false, conflictIndex: 4 });
   },
 
-  'a leader of an older term is told so, and one of a newer followed': (start) => {
+  'a full disk still rejects older terms and adopts newer ones': (start) => {
     const s1 = start({ term: 4 }).diskIs('full');
     s1.receives(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [3] }));
     expect(s1.answer).toMatchObject({ success: false, term: 4 });
@@ -120,7 +116,7 @@ const full: Cases = {
     expect(s1.logTerms).toEqual([1]);
   },
 
-  'a disk that is only slow takes entries, and answers when it has them': (start) => {
+  'a stalled disk accepts entries, and acknowledges them once durable': (start) => {
     const s1 = start().diskIs('stalled');
     s1.receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1] }));
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 2 });
@@ -129,7 +125,7 @@ const full: Cases = {
 };
 
 const handingOver: Cases = {
-  'a leader whose disk does not serve hands over with its next heartbeat': (start) => {
+  'a leader with an unhealthy disk starts a transfer on its next heartbeat': (start) => {
     for (const disk of bad) {
       const s1 = start().asServing().diskIs(disk);
       s1.nowMs = 30;
@@ -142,7 +138,7 @@ const handingOver: Cases = {
     }
   },
 
-  'to the one that is furthest, once it has everything': (start) => {
+  'the transfer targets the most up-to-date follower, once it has caught up': (start) => {
     const s1 = start().asServing().isAsked(1).isAsked(1);
     s1.receives(appended({ from: 'S3', term: 2, match: 3 }));
     s1.diskIs('stalled').beats();
@@ -151,7 +147,7 @@ const handingOver: Cases = {
     expect(s1.sent('TimeoutNowRequest').map(({ to }) => to)).toEqual(['S3']);
   },
 
-  'a leader that is alone leads on': (start) => {
+  'a single server remains leader': (start) => {
     const s1 = start({ voters: ['S1'] })
       .asServing()
       .isReplicated()
@@ -160,12 +156,12 @@ const handingOver: Cases = {
     expect(s1.value).toEqual({ leader: 'serving' });
   },
 
-  'and one whose no-op is not committed goes on trying': (start) => {
+  'a leader whose no-op is uncommitted starts no transfer': (start) => {
     const s1 = start().asLeader().diskIs('stalled').beats();
     expect(s1.value).toEqual({ leader: 'establishing' });
   },
 
-  'whoever could not hand over tries again, as long as its disk is so': (start) => {
+  'a failed transfer is retried while the disk is unhealthy': (start) => {
     const s1 = start().asServing().diskIs('full').beats();
     s1.nowMs = 399;
     s1.receives(appended({ from: 'S3', term: 2, match: 2 }));
@@ -182,4 +178,4 @@ const handingOver: Cases = {
 
 export const diskConditions: Cases = { ...shunning, ...full, ...handingOver };
 
-runCases(import.meta.filename, 'Disks that do not serve', diskConditions);
+runCases(import.meta.filename, 'Unhealthy disks', diskConditions);

@@ -1,7 +1,6 @@
 /**
- * Durability: nothing is promised before it is saved (Figure 2, persistent state). Every write has
- * a number, and every message the number of the write that it waits for; what the machine gets
- * wrong here no disk can put right.
+ * Nothing is acknowledged before it is durable (Figure 2, persistent state). These tests check the
+ * write number that each outgoing message waits for.
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -32,7 +31,7 @@ export const durability: Cases = {
     expect(numbers).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
   },
 
-  'every write holds the term and vote of its moment, and says where the log ends': (start) => {
+  'every write carries the current term, vote and last index': (start) => {
     const s1 = start({ log: [1, 1, 1] });
     s1.receives(requestVote({ from: 'S3', term: 2 }));
     expect(s1.writes).toMatchObject([
@@ -45,7 +44,7 @@ export const durability: Cases = {
     ]);
   },
 
-  'a server that has written nothing since it started waits for nothing': (start) => {
+  'messages wait for nothing before the first write': (start) => {
     expect(awaited(start().timesOut())).toEqual([0]);
     expect(awaited(start().receives(requestPreVote({ term: 2 })))).toEqual([0]);
     expect(awaited(start().receives(appendEntries({ term: 1 })))).toEqual([0]);
@@ -57,26 +56,24 @@ export const durability: Cases = {
     expect(awaited(s1)).toEqual([2]);
   },
 
-  'a vote that is granted again waits for the write of the first time': (start) => {
+  'a repeated grant waits for the original write': (start) => {
     const s1 = start().receives(requestVote({ term: 2 }));
     expect(awaited(s1.receives(requestVote({ term: 2 })))).toEqual([2]);
   },
 
-  'a refused vote waits for the term that it tells of': (start) => {
+  'a rejected vote waits for the new term to be durable': (start) => {
     const s1 = start().receives(requestVote({ term: 2, lastIndex: 0, lastTerm: 0 }));
     expect(written(s1)).toEqual([1]);
     expect(awaited(s1)).toEqual([1]);
   },
 
-  'a candidate asks for no vote before its own is durable': (start) => {
+  'a candidate requests votes only after its own vote is durable': (start) => {
     const s1 = start().asCandidate();
     expect(written(s1)).toEqual([1]);
     expect(awaited(s1)).toEqual([1]);
   },
 
-  'a pre-vote, and the answer to one, wait for the term that they tell of, and for no entries': (
-    start,
-  ) => {
+  'pre-vote messages wait for the term write, but not for entries': (start) => {
     const s1 = start();
     s1.receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms: [2] }));
     expect(written(s1)).toEqual([1, 2]);
@@ -92,15 +89,13 @@ export const durability: Cases = {
     expect(awaited(s1)).toEqual([1]);
   },
 
-  'a duplicate is acknowledged no sooner than the first, which may still be being written': (
-    start,
-  ) => {
+  'a duplicate’s acknowledgement waits for the original write': (start) => {
     const message = appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1] });
     const s1 = start().receives(message);
     expect(awaited(s1.receives(message))).toEqual([1]);
   },
 
-  'a heartbeat is answered while the disk writes, and only what it holds is claimed': (start) => {
+  'a heartbeat response does not wait for writes, and reports only durable entries': (start) => {
     const heartbeat = appendEntries({ term: 1, prevIndex: 2, prevTerm: 1 });
     const s1 = start().receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1] }));
     expect(awaited(s1.receives(heartbeat))).toEqual([0]);
@@ -109,7 +104,7 @@ export const durability: Cases = {
     expect(s1.receives(heartbeat).answer).toMatchObject({ success: true, matchIndex: 2 });
   },
 
-  'what was written before it was replaced says nothing of what replaces it': (start) => {
+  'a write that was truncated does not count as durable': (start) => {
     const s1 = start()
       .receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1, 1] }))
       .receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms: [2, 2] }));
@@ -120,13 +115,13 @@ export const durability: Cases = {
     expect(s1.receives(heartbeat).answer).toMatchObject({ success: true, matchIndex: 3 });
   },
 
-  'a refusal of entries waits for the term that it tells of': (start) => {
+  'a rejection of entries waits for the new term to be durable': (start) => {
     const s1 = start().receives(appendEntries({ term: 2, prevIndex: 7, prevTerm: 2 }));
     expect(written(s1)).toEqual([1]);
     expect(awaited(s1)).toEqual([1]);
   },
 
-  'a refusal of entries does not wait for those that came before': (start) => {
+  'a rejection of entries does not wait for earlier entries': (start) => {
     const s1 = start().receives(appendEntries({ term: 2, prevIndex: 0, prevTerm: 0, terms: [2] }));
     const { voteNumber, writeNumber } = s1.context;
     expect(writeNumber).toBeGreaterThan(voteNumber);
@@ -134,7 +129,7 @@ export const durability: Cases = {
     expect(awaited(s1)).toEqual([voteNumber]);
   },
 
-  'entries go to the others while the own disk still writes them (thesis §10.2.1)': (start) => {
+  'the leader replicates in parallel with its own write (thesis §10.2.1)': (start) => {
     const s1 = start().asServing();
     const voteWrite = s1.context.voteNumber;
     s1.isAsked(1);
@@ -144,7 +139,7 @@ export const durability: Cases = {
     expect(kinds.indexOf('send')).toBeLessThan(kinds.indexOf('persist'));
   },
 
-  'a leader whom the others elected says nothing before its own term is durable': (start) => {
+  'a new leader sends nothing before its term is durable': (start) => {
     const s1 = start().asCandidate();
     for (const from of s1.others) s1.receives(vote({ from, term: 2, granted: true }));
     expect(s1.role).toBe('leader');

@@ -1,4 +1,4 @@
-/** Elections from the side of those who stand (§5.2). */
+/** Elections from the candidate's side (§5.2). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import {
@@ -34,18 +34,18 @@ const waiting: Cases = {
     expect(s1.effects).toEqual([untilElection]);
   },
 
-  'the bounds of the election timeout may be set': (start) => {
+  'the election timeout is configurable': (start) => {
     const settings = { electionTimeoutMinMs: 1_000, electionTimeoutMaxMs: 3_000 };
     expect(start({ settings }).timers).toEqual([{ ...untilElection, minMs: 1_000, maxMs: 3_000 }]);
   },
 
-  'a learner that hears nothing waits on (thesis §4.2.1)': (start) => {
+  'a learner does not campaign (thesis §4.2.1)': (start) => {
     const s1 = start({ voters: ['S2', 'S3'], learners: ['S1'] }).timesOut();
     expect(s1.role).toBe('follower');
     expect(s1.effects).toEqual([untilElection]);
   },
 
-  'a server without a configuration waits on': (start) => {
+  'a server without a configuration does not campaign': (start) => {
     const s1 = start({ entries: [] }).timesOut();
     expect(s1.role).toBe('follower');
     expect(s1.effects).toEqual([untilElection]);
@@ -53,7 +53,7 @@ const waiting: Cases = {
 };
 
 const standing: Cases = {
-  'a candidate begins a new term, votes for itself, and asks everybody (§5.2)': (start) => {
+  'a candidate starts a new term, votes for itself, and requests votes (§5.2)': (start) => {
     const s1 = start({ log: [1, 2, 2], term: 4, votedFor: 'S3' }).asCandidate();
     expect(s1.value).toEqual({ candidate: 'campaigning' });
     expect(s1.context).toMatchObject({ currentTerm: 5, votedFor: 'S1', leaderId: undefined });
@@ -66,7 +66,7 @@ const standing: Cases = {
     }
   },
 
-  'a majority of the votes makes it leader (§5.2)': (start) => {
+  'a candidate with a majority of the votes becomes leader (§5.2)': (start) => {
     const s1 = start({ voters: fiveServers }).asCandidate();
     grant(s1, 'S2');
     grant(s1, 'S3');
@@ -76,13 +76,13 @@ const standing: Cases = {
     expect(s1.context.leaderId).toBe('S1');
   },
 
-  'a vote that arrives twice is one vote (raft.tla HandleRequestVoteResponse)': (start) => {
+  'a duplicate vote counts once (raft.tla HandleRequestVoteResponse)': (start) => {
     const s1 = start({ voters: fiveServers }).asCandidate();
     for (let time = 0; time < 3; time++) grant(s1, 'S2');
     expect(s1.role).toBe('candidate');
   },
 
-  'its own vote counts once it is durable, and not before': (start) => {
+  'a candidate’s own vote counts only once it is durable': (start) => {
     const s1 = start().asCandidate();
     expect(s1.role).toBe('candidate');
     grant(s1, 'S2');
@@ -91,7 +91,7 @@ const standing: Cases = {
     expect(s1.role).toBe('leader');
   },
 
-  'an older write that becomes durable is not its vote': (start) => {
+  'an earlier write does not count as the candidate’s own vote': (start) => {
     const s1 = start().receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1] }));
     const { writeNumber } = s1.context;
     s1.asCandidate();
@@ -100,7 +100,7 @@ const standing: Cases = {
     expect(s1.role).toBe('candidate');
   },
 
-  'a server that is alone has nobody to wait for': (start) => {
+  'a healthy sole voter campaigns immediately': (start) => {
     const alone = start({ id: 'S1', voters: ['S1'], learners: ['S2'] });
     expect(alone.timers).toMatchObject([{ timer: 'election', minMs: 0, maxMs: 0 }]);
     alone.timesOut();
@@ -113,7 +113,7 @@ const standing: Cases = {
     expect(learner.timers).toMatchObject([{ timer: 'election', minMs: 200, maxMs: 400 }]);
   },
 
-  'a server that is alone elects itself, once its vote is durable': (start) => {
+  'a sole voter becomes leader once its vote is durable': (start) => {
     const s1 = start({ voters: ['S1'] }).timesOut();
     expect(s1.role).toBe('candidate');
     s1.saves();
@@ -130,16 +130,14 @@ const standing: Cases = {
     expect(s1.role).toBe('candidate');
   },
 
-  'a vote of an older term, though it comes late, is dropped (raft.tla DropStaleResponse)': (
-    start,
-  ) => {
+  'a late vote from an older term is dropped (raft.tla DropStaleResponse)': (start) => {
     const s1 = start({ term: 4 }).asCandidate().saves();
     s1.receives(vote({ term: 4, granted: true }));
     expect(s1.role).toBe('candidate');
     expect(s1.context.votesGranted).toEqual(['S1']);
   },
 
-  'one refusal of two does not lose an election': (start) => {
+  'a candidate can win despite one rejection': (start) => {
     const s1 = start().asCandidate();
     refuse(s1, 'S2');
     expect(s1.value).toEqual({ candidate: 'campaigning' });
@@ -148,14 +146,14 @@ const standing: Cases = {
     expect(s1.role).toBe('leader');
   },
 
-  'a refusal that arrives twice is one refusal': (start) => {
+  'a duplicate rejection counts once': (start) => {
     const s1 = start().asCandidate();
     refuse(s1, 'S2');
     refuse(s1, 'S2');
     expect(s1.value).toEqual({ candidate: 'campaigning' });
   },
 
-  'when so many refuse that no majority is left, it tries again soon (§5.2)': (start) => {
+  'a candidate that cannot reach a majority retries after a short delay (§5.2)': (start) => {
     const s1 = start().asCandidate();
     refuse(s1, 'S2');
     expect(s1.timers).toEqual([]);
@@ -164,7 +162,7 @@ const standing: Cases = {
     expect(s1.timers).toEqual([untilRetry]);
   },
 
-  'refusals of an earlier election are forgotten': (start) => {
+  'rejections from an earlier election are not counted': (start) => {
     const s1 = start().asCandidate();
     refuse(s1, 'S2');
     s1.timesOut().asCandidate();
@@ -172,21 +170,21 @@ const standing: Cases = {
     expect(s1.value).toEqual({ candidate: 'campaigning' });
   },
 
-  'an election without an outcome is followed by another, after a pre-vote (§5.2)': (start) => {
+  'an election that times out is retried with a pre-vote (§5.2)': (start) => {
     const s1 = start().asCandidate().timesOut();
     expect(s1.role).toBe('preCandidate');
     expect(s1.context.currentTerm).toBe(2);
     expect(s1.sent('PreVoteRequest').map(({ message }) => message.term)).toEqual([3, 3]);
   },
 
-  'a lost election is followed by another as well': (start) => {
+  'a lost election is retried with a pre-vote': (start) => {
     const s1 = start().asCandidate();
     refuse(s1, 'S2');
     refuse(s1, 'S3').timesOut();
     expect(s1.role).toBe('preCandidate');
   },
 
-  'a candidate that meets the leader of its term follows it (§5.2)': (start) => {
+  'a candidate follows the leader of its term (§5.2)': (start) => {
     const s1 = start().asCandidate();
     s1.receives(appendEntries({ from: 'S3', term: 2, prevIndex: 1, prevTerm: 1, terms: [2] }));
     expect(s1.role).toBe('follower');
@@ -195,7 +193,7 @@ const standing: Cases = {
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 2 });
   },
 
-  'a candidate goes on though a leader of an older term is about (§5.2)': (start) => {
+  'a candidate rejects the leader of an older term (§5.2)': (start) => {
     const s1 = start()
       .asCandidate()
       .receives(appendEntries({ from: 'S3', term: 1 }));
@@ -205,7 +203,7 @@ const standing: Cases = {
 };
 
 const late: Cases = {
-  'answers to what is over change nothing': (start) => {
+  'stale responses have no effect in any role': (start) => {
     const roles = [
       start({ term: 4 }),
       start({ term: 4 }).asPreCandidate(),
@@ -230,7 +228,7 @@ const late: Cases = {
     }
   },
 
-  'a leader needs no further votes': (start) => {
+  'a leader ignores further votes': (start) => {
     const s1 = start().asLeader();
     const { context } = s1;
     grant(s1, 'S3');
@@ -239,7 +237,7 @@ const late: Cases = {
     expect(s1.context).toEqual(context);
   },
 
-  'only a leader takes requests of clients, beats, and has reads confirmed': (start) => {
+  'only a leader handles proposals, reads and the heartbeat timer': (start) => {
     for (const server of [start(), start().asPreCandidate(), start().asCandidate()]) {
       const { value, context } = server;
       for (const happening of ['beats', 'isAsked', 'isRead'] as const) {
@@ -251,9 +249,7 @@ const late: Cases = {
     }
   },
 
-  'a follower’s durable writes and a leader’s election timer mean nothing to the protocol': (
-    start,
-  ) => {
+  'a follower’s durable write and a leader’s election timer have no effects': (start) => {
     const follower = start()
       .receives(requestVote({ term: 2 }))
       .saves();

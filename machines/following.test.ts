@@ -1,11 +1,11 @@
-/** AppendEntries as its receiver takes it (Figure 2, AppendEntries 1 to 5; §5.3). */
+/** AppendEntries from the follower's side (Figure 2, AppendEntries 1 to 5; §5.3). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appendEntries, entriesAfter, entry, logBase } from '../properties/support/script.js';
 import type { AppendEntriesResponse } from './messages.js';
 
 const meeting: Cases = {
-  'refuses what follows an entry that it does not have (AppendEntries 2)': (start) => {
+  'rejects a request whose previous entry is missing (AppendEntries 2)': (start) => {
     const s1 = start({ log: [1, 1, 2] });
     s1.receives(appendEntries({ term: 4, prevIndex: 7, prevTerm: 3, terms: [4], round: 6 }));
     expect(s1.answer).toMatchObject({
@@ -19,9 +19,7 @@ const meeting: Cases = {
     expect(s1.logTerms).toEqual([1, 1, 2]);
   },
 
-  'refuses what follows an entry of another term, and names that term’s first index (§5.3)': (
-    start,
-  ) => {
+  'rejects a term mismatch, and reports the conflicting term’s first index (§5.3)': (start) => {
     const s1 = start({ log: [1, 2, 2, 2, 3] });
     s1.receives(appendEntries({ term: 5, prevIndex: 4, prevTerm: 4, terms: [5] }));
     expect(s1.answer).toMatchObject({
@@ -33,27 +31,27 @@ const meeting: Cases = {
     expect(s1.logTerms).toEqual([1, 2, 2, 2, 3]);
   },
 
-  'names the first index that it has, where the conflicting term reaches so far back': (start) => {
+  'reports its first index if the conflicting term extends into the snapshot': (start) => {
     const base = logBase(10, 2);
     const s1 = start({ base, entries: entriesAfter(10, [2, 2]) });
     s1.receives(appendEntries({ term: 5, prevIndex: 12, prevTerm: 4 }));
     expect(s1.answer).toMatchObject({ success: false, conflictTerm: 2, conflictIndex: 11 });
   },
 
-  'whoever is refused for its entries is the leader all the same': (start) => {
+  'records the leader even when it rejects the entries': (start) => {
     const s1 = start();
     s1.nowMs = 70;
     s1.receives(appendEntries({ from: 'S3', term: 1, prevIndex: 7, prevTerm: 1 }));
     expect(s1.context).toMatchObject({ leaderId: 'S3', leaderContactMs: 70 });
   },
 
-  'a message from the log’s very beginning always meets it': (start) => {
+  'accepts a request with prevLogIndex 0': (start) => {
     const s1 = start({ entries: [] }).receives(appendEntries({ term: 1, terms: [1, 1] }));
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 2 });
     expect(s1.logTerms).toEqual([1, 1]);
   },
 
-  'a log that begins behind a snapshot meets a message there': (start) => {
+  'accepts a request whose previous entry is the snapshot’s last': (start) => {
     const base = logBase(10, 2);
     const s1 = start({ base, entries: [] });
     s1.receives(appendEntries({ term: 2, prevIndex: 10, prevTerm: 2, terms: [2] }));
@@ -61,13 +59,13 @@ const meeting: Cases = {
     expect(s1.logTerms).toEqual([2]);
   },
 
-  'and refuses one that has another term there (AppendEntries 2)': (start) => {
+  'rejects a term mismatch at the snapshot’s last entry (AppendEntries 2)': (start) => {
     const s1 = start({ base: logBase(10, 2), entries: [] });
     s1.receives(appendEntries({ term: 3, prevIndex: 10, prevTerm: 3, terms: [3] }));
     expect(s1.answer).toMatchObject({ success: false, matchIndex: 10 });
   },
 
-  'entries that a snapshot covers are known to be the leader’s, and skipped': (start) => {
+  'skips entries that its snapshot covers': (start) => {
     const base = logBase(10, 2);
     const s1 = start({ base, entries: entriesAfter(10, [2]) });
     s1.receives(appendEntries({ term: 2, prevIndex: 7, prevTerm: 1, terms: [1, 2, 2, 2, 2] }));
@@ -78,7 +76,7 @@ const meeting: Cases = {
 };
 
 const appending: Cases = {
-  'appends what is new (AppendEntries 4)': (start) => {
+  'appends new entries (AppendEntries 4)': (start) => {
     const s1 = start({ log: [1, 1] });
     const entries = [entry(3, 2), entry(4, 2)];
     s1.receives(appendEntries({ term: 2, prevIndex: 2, prevTerm: 1, entries }));
@@ -101,14 +99,14 @@ const appending: Cases = {
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 3 });
   },
 
-  'what agrees before the conflict is kept, and not written again': (start) => {
+  'keeps the matching entries before a conflict, without rewriting them': (start) => {
     const s1 = start({ log: [1, 1, 2, 2] });
     s1.receives(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [1, 2, 3, 3] }));
     expect(s1.logTerms).toEqual([1, 1, 2, 3, 3]);
     expect(s1.writes.at(-1)!.entries.map(({ index }) => index)).toEqual([4, 5]);
   },
 
-  'keeps what follows when a late duplicate carries a prefix (AppendEntries 3)': (start) => {
+  'keeps its suffix when a late duplicate carries a prefix (AppendEntries 3)': (start) => {
     const s1 = start({ log: [1, 1, 2, 2, 2] });
     s1.receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms: [1, 2] }));
     expect(s1.logTerms).toEqual([1, 1, 2, 2, 2]);
@@ -116,14 +114,14 @@ const appending: Cases = {
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 3 });
   },
 
-  'claims no more than the message reached, whatever else it has': (start) => {
+  'acknowledges only up to the request’s last index': (start) => {
     const s1 = start({ log: [1, 1, 2, 2, 2] });
     s1.receives(appendEntries({ term: 3, prevIndex: 2, prevTerm: 1, round: 9 }));
     expect(s1.logTerms).toEqual([1, 1, 2, 2, 2]);
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 2, round: 9 });
   },
 
-  'the same message twice is the same as once': (start) => {
+  'handles a duplicate request idempotently': (start) => {
     const message = appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1, 1], commit: 2 });
     const s1 = start().receives(message);
     const { context } = s1;
@@ -134,9 +132,7 @@ const appending: Cases = {
     expect(s1.writes).toEqual([]);
   },
 
-  'an entry that is committed is never overwritten; who is told to stops (Leader Completeness)': (
-    start,
-  ) => {
+  'throws instead of overwriting a committed entry (Leader Completeness)': (start) => {
     const s1 = start({ log: [1, 1, 1] });
     s1.receives(appendEntries({ term: 1, prevIndex: 3, prevTerm: 1, commit: 2 }));
     const { snapshot } = s1;
@@ -157,7 +153,7 @@ const committing: Cases = {
     expect(s1.effects.some((effect) => effect.type === 'apply')).toBe(false);
   },
 
-  'commits nothing beyond the last entry that the message reached (AppendEntries 5)': (start) => {
+  'commits no further than the request’s last index (AppendEntries 5)': (start) => {
     const s1 = start({ log: [1, 1, 2, 2, 2] });
     s1.receives(appendEntries({ term: 3, prevIndex: 2, prevTerm: 1, commit: 5 }));
     expect(s1.context.commitIndex).toBe(2);
@@ -166,7 +162,7 @@ const committing: Cases = {
     expect(s1.logTerms).toEqual([1, 1, 3]);
   },
 
-  'never takes a commit back': (start) => {
+  'never lowers its commit index': (start) => {
     const s1 = start({ log: [1, 1, 1] });
     s1.receives(appendEntries({ term: 1, prevIndex: 3, prevTerm: 1, commit: 3 }));
     s1.receives(appendEntries({ term: 1, prevIndex: 3, prevTerm: 1, commit: 1 }));
@@ -176,7 +172,7 @@ const committing: Cases = {
     expect(s1.context.commitIndex).toBe(3);
   },
 
-  'a refused message commits nothing': (start) => {
+  'commits nothing from a rejected request': (start) => {
     const s1 = start({ log: [1, 1, 2] });
     s1.receives(appendEntries({ term: 3, prevIndex: 3, prevTerm: 3, commit: 3 }));
     expect(s1.context.commitIndex).toBe(0);

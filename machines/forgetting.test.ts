@@ -1,4 +1,4 @@
-/** What shows that a server has forgotten its promises, as with an older copy of its folder. */
+/** Detection of servers that lost durable state, as after a restore from an old backup. */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import {
@@ -12,14 +12,14 @@ import { progressOf2, sendingTo2 } from '../properties/support/snapshotScenes.js
 import type { Entry } from './entry.js';
 
 const twoLeaders: Cases = {
-  'a follower stops when another leads its leader’s term': (start) => {
+  'a follower throws on a second leader in the same term': (start) => {
     const s1 = start().receives(appendEntries({ from: 'S2', term: 5 }));
     expect(() => s1.receives(appendEntries({ from: 'S3', term: 5 }))).toThrow(
-      'Election Safety does not hold: S2 and S3 lead term 5: a server has forgotten its vote',
+      'Election Safety does not hold: S2 and S3 lead term 5: a server has lost its vote',
     );
   },
 
-  'a leader stops when another leads its term': (start) => {
+  'a leader throws on a second leader in its term': (start) => {
     for (const message of [appendEntries, installSnapshot]) {
       const s1 = start().asLeader();
       const { currentTerm: term } = s1.context;
@@ -27,7 +27,7 @@ const twoLeaders: Cases = {
     }
   },
 
-  'a follower stops when its leader has another entry of the same term in a place': (start) => {
+  'a follower throws on a different entry with the same index and term': (start) => {
     const [ours] = entriesAfter(1, [1]) as [Entry];
     const told = (entry: Entry) =>
       start({ log: [1, 1] }).receives(
@@ -35,13 +35,13 @@ const twoLeaders: Cases = {
       );
     expect(told(ours).answer).toMatchObject({ success: true, matchIndex: 2 });
     expect(() => told({ ...ours, stampMs: ours.stampMs + 1 })).toThrow(
-      'Log Matching does not hold: two entries are 2 of term 1: a server has forgotten its vote',
+      'Log Matching does not hold: two different entries have index 2 in term 1',
     );
   },
 };
 
 const lostEntries: Cases = {
-  'a follower whose log ends before what it has acknowledged gets it again': (start) => {
+  'the leader resends entries that a follower acknowledged and then lost': (start) => {
     const s1 = start({ log: [1, 1, 1] }).asLeader();
     const { currentTerm: term } = s1.context;
     s1.nowMs = 100;
@@ -55,9 +55,7 @@ const lostEntries: Cases = {
     expect(s1.answer).toMatchObject({ type: 'AppendEntriesRequest', prevLogIndex: 1 });
   },
 
-  'a refusal that comes late, while the follower gets a snapshot, shows nothing of the kind': (
-    start,
-  ) => {
+  'a stale rejection during a snapshot transfer is not mistaken for lost entries': (start) => {
     const s1 = sendingTo2(start);
     s1.nowMs = 100;
     s1.receives(appended({ from: 'S2', term: 2, match: 3 }));
@@ -67,4 +65,4 @@ const lostEntries: Cases = {
   },
 };
 
-runCases(import.meta.filename, 'Forgotten promises', { ...twoLeaders, ...lostEntries });
+runCases(import.meta.filename, 'Lost durable state', { ...twoLeaders, ...lostEntries });

@@ -19,7 +19,7 @@ const input = {
 };
 
 describe('guard outcomes', () => {
-  it('name every guard that was asked, in order, up to the one that held', () => {
+  it('list the evaluated guards in order', () => {
     const asked: [string, boolean][] = [];
     const machine = withGuardOutcomes(server, ({ guard, holds }) => asked.push([guard, holds]));
     const { stepper } = createStepper(input, machine);
@@ -44,7 +44,7 @@ describe('guard outcomes', () => {
     ]);
   });
 
-  it('change nothing about what happens', () => {
+  it('do not affect the server’s behaviour', () => {
     const watched = createStepper(
       input,
       withGuardOutcomes(server, () => {}),

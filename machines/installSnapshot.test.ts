@@ -1,4 +1,4 @@
-/** InstallSnapshot as its receiver takes it, piece by piece, and as a whole (§7; Figure 13). */
+/** InstallSnapshot from the follower's side (§7, Figure 13). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import {
@@ -20,7 +20,7 @@ import {
 const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
 const pieces: Cases = {
-  'a leader of an older term is told the newer one (Figure 13, 1)': (start) => {
+  'a request from an older term is rejected with the current term (Figure 13, 1)': (start) => {
     for (const s1 of [
       start({ term: 4 }),
       start({ term: 4 }).asPreCandidate(),
@@ -36,7 +36,7 @@ const pieces: Cases = {
     }
   },
 
-  'the first piece begins a new file (Figure 13, 2)': (start) => {
+  'the first chunk starts a new file (Figure 13, 2)': (start) => {
     const s1 = followerOfThree(start).receives(piece({ length: 12 }));
     expect(s1.effects).toEqual([
       {
@@ -50,7 +50,7 @@ const pieces: Cases = {
     ]);
   },
 
-  'it is answered when it is put aside, by what is wanted next (Figure 13, 3 and 4)': (start) => {
+  'a written chunk is acknowledged with the next offset (Figure 13, 3 and 4)': (start) => {
     const s1 = followerOfThree(start).receives(piece({ length: 12 }));
     expect(s1.sends).toEqual([]);
     s1.storesChunk();
@@ -62,7 +62,7 @@ const pieces: Cases = {
     expect(wants(s1.storesChunk())).toEqual([[9, 42]]);
   },
 
-  'an answer waits for the term that it tells of, and for no entries': (start) => {
+  'an acknowledgement waits for the term write, but not for entries': (start) => {
     const s1 = start({ log: [1, 1, 1] });
     s1.receives(appendEntries({ term: 2, prevIndex: 3, prevTerm: 1, terms: [2] }));
     const { voteNumber, writeNumber } = s1.context;
@@ -71,7 +71,7 @@ const pieces: Cases = {
     expect(s1.sends).toMatchObject([{ awaits: voteNumber }]);
   },
 
-  'log and commit index stay as they are until the whole is in place (Figure 13, 4)': (start) => {
+  'log and commit index are unchanged until the snapshot is stored (Figure 13, 4)': (start) => {
     const s1 = followerOfThree(start);
     const { log, commitIndex, snapshot, configuration } = s1.context;
     s1.receives(piece()).storesChunk();
@@ -81,7 +81,7 @@ const pieces: Cases = {
     expect(s1.sends).toEqual([]);
   },
 
-  'whoever sends one is the leader, and is waited for': (start) => {
+  'a chunk counts as leader contact and restarts the election timer': (start) => {
     for (const offset of [0, 99]) {
       const s1 = followerOfThree(start);
       s1.nowMs = 70;
@@ -91,7 +91,9 @@ const pieces: Cases = {
     }
   },
 
-  'a newer term is adopted first (§5.1), and a leader of this one followed (§5.2)': (start) => {
+  'a chunk from the current or a newer term makes the receiver a follower (§5.1, §5.2)': (
+    start,
+  ) => {
     for (const s1 of [
       start({ term: 4 }),
       start({ term: 4 }).asPreCandidate(),
@@ -112,7 +114,7 @@ const pieces: Cases = {
     }
   },
 
-  'a leader takes no snapshot of one of an older term': (start) => {
+  'a leader rejects a snapshot from an older term': (start) => {
     const s1 = start()
       .asServing()
       .receives(piece({ term: 1 }));
@@ -123,7 +125,7 @@ const pieces: Cases = {
 };
 
 const installing: Cases = {
-  'a log without its last entry is discarded whole (Figure 13, 7)': (start) => {
+  'a log without the snapshot’s last entry is discarded (Figure 13, 7)': (start) => {
     for (const log of [[1], [1, 1, 1], [1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1]]) {
       const s1 = completing(start({ log, term: 2 })).storesSnapshot(snapshotAt(9, 2));
       expect(s1.context.log).toMatchObject({ base: logBase(9, 2), lastIndex: 9, length: 0 });
@@ -142,7 +144,7 @@ const installing: Cases = {
     }
   },
 
-  'a log that has it keeps what follows (Figure 13, 6)': (start) => {
+  'a log with the snapshot’s last entry keeps its suffix (Figure 13, 6)': (start) => {
     const s1 = start({ log: [1, 1, 2, 2, 2], term: 2 });
     completing(s1, 3).storesSnapshot(snapshotAt(3, 2));
     expect(s1.context.log.base).toEqual(logBase(3, 2));
@@ -154,7 +156,7 @@ const installing: Cases = {
     expect(log.lastIndex).toBe(6);
   },
 
-  'the state machine begins from it (Figure 13, 8)': (start) => {
+  'the state machine is restored from the snapshot (Figure 13, 8)': (start) => {
     const longer = start({ log: [1, 1, 2, 2, 2], term: 2 });
     for (const [s1, index] of [
       [followerOfThree(start), 9],
@@ -170,7 +172,7 @@ const installing: Cases = {
     }
   },
 
-  'the answer waits until the log is durable as it is then': (start) => {
+  'the final response waits until the log is durable': (start) => {
     const s1 = completing(followerOfThree(start)).storesSnapshot(snapshotAt(9, 2));
     expect(s1.sent('InstallSnapshotResponse')).toMatchObject([
       { to: 'S2', message: { baseIndex: 9, isInstalled: true }, awaits: s1.writes[0]!.number },
@@ -181,7 +183,7 @@ const installing: Cases = {
     expect(longer.sends).toMatchObject([{ message: { isInstalled: true }, awaits: 1 }]);
   },
 
-  'its configuration counts, unless a later one is in the log that is kept (§7)': (start) => {
+  'the snapshot’s configuration applies unless the suffix has a later one (§7)': (start) => {
     const voters = ['S1', 'S2', 'S9'];
     const s1 = completing(followerOfThree(start)).storesSnapshot(snapshotAt(9, 2, voters));
     expect(s1.context.configuration.voters).toEqual([voters]);
@@ -194,9 +196,7 @@ const installing: Cases = {
     expect(longer.context.configuration).toMatchObject({ index: 4, voters: [['S1', 'S2', 'S7']] });
   },
 
-  'one whose entries were committed while it came is not installed, and is answered for': (
-    start,
-  ) => {
+  'a snapshot that is already committed is acknowledged but not installed': (start) => {
     const s1 = completing(followerOfThree(start), 4);
     s1.receives(appendEntries({ term: 2, prevIndex: 3, prevTerm: 1, terms: [2, 2], commit: 5 }));
     const { log, commitIndex, snapshot } = s1.context;
@@ -208,7 +208,7 @@ const installing: Cases = {
     ]);
   },
 
-  'it is installed also by one that stands for election meanwhile': (start) => {
+  'a pre-candidate still installs a completed snapshot': (start) => {
     for (const s1 of [completing(followerOfThree(start)), completing(followerOfThree(start))]) {
       s1.timesOut();
       s1.storesSnapshot(snapshotAt(9, 2));
@@ -217,7 +217,7 @@ const installing: Cases = {
     }
   },
 
-  'and by no leader: it has all that is committed (Leader Completeness)': (start) => {
+  'a leader does not install a completed snapshot (Leader Completeness)': (start) => {
     const s1 = completing(followerOfThree(start)).asLeader();
     const { log, snapshot, commitIndex } = s1.context;
     s1.storesSnapshot(snapshotAt(9, 2));
@@ -226,14 +226,14 @@ const installing: Cases = {
     expect(s1.context.log).toBe(log);
   },
 
-  'entries follow behind it (AppendEntries 2)': (start) => {
+  'replication resumes after the snapshot (AppendEntries 2)': (start) => {
     const s1 = completing(followerOfThree(start)).storesSnapshot(snapshotAt(9, 2));
     s1.receives(appendEntries({ term: 2, prevIndex: 9, prevTerm: 2, terms: [2], commit: 10 }));
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 10 });
     expect(s1.context.commitIndex).toBe(10);
   },
 
-  'a second one, later, takes the place of the first': (start) => {
+  'a later snapshot replaces an earlier one': (start) => {
     const s1 = completing(followerOfThree(start)).storesSnapshot(snapshotAt(9, 2));
     completing(s1, 20).storesSnapshot(snapshotAt(20, 2));
     expect(s1.context).toMatchObject({ commitIndex: 20, snapshot: snapshotAt(20, 2) });

@@ -1,5 +1,5 @@
 /**
- * Tests of the receiving end of InstallSnapshot (§7): its chart and its functions are one thing.
+ * Tests the receiving side of InstallSnapshot (§7), and that its chart agrees with its functions.
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -19,7 +19,7 @@ import {
 
 type InstallationEvent = EventFrom<typeof installationMachine>;
 
-/** A piece of a snapshot, ten bytes for each that there is before it. */
+/** Returns chunk number `position` of a snapshot whose chunks have ten bytes. */
 function chunk(
   term: number,
   index: number,
@@ -30,7 +30,7 @@ function chunk(
   return { ...message, type: 'chunk' };
 }
 
-/** Of a few terms and bases; few enough that most events are about what is there. */
+/** Few distinct terms and indexes, so that most events refer to the current installation. */
 const term = fc.constantFrom(2, 2, 2, 3);
 const index = fc.constantFrom(9, 9, 9, 12);
 const place = fc.nat(3);
@@ -52,7 +52,7 @@ const events: fc.Arbitrary<InstallationEvent[]> = fc.array(
   { maxLength: 30, size: 'max' },
 );
 
-/** The functions, as a server uses them for its own snapshot; a disk answers what it was asked. */
+/** Applies an event with the plain functions, as the server does. */
 function after(before: Installation | undefined, event: InstallationEvent) {
   if (event.type === 'chunk') return isWanted(before, event) ? chunkTaken(event) : before;
   if (event.type === 'chunkStored') {
@@ -62,7 +62,7 @@ function after(before: Installation | undefined, event: InstallationEvent) {
   return before?.state === 'waiting' ? before : undefined;
 }
 
-/** Takes random histories by chart and functions; answers the transitions that came about. */
+/** Runs random events through both chart and functions. Returns the transitions seen. */
 function compare(machine: typeof installationMachine): readonly string[] {
   const seen = new Set<string>();
   const check = (happened: InstallationEvent[]) => {
@@ -83,7 +83,7 @@ function compare(machine: typeof installationMachine): readonly string[] {
 }
 
 describe('installation', () => {
-  it('is the same by its chart and by its functions, whatever happens', () => {
+  it('behaves the same as a chart and as functions', () => {
     expect(compare(installationMachine)).toEqual([
       'completing chunk completing',
       'completing chunk storing',
@@ -111,7 +111,7 @@ describe('installation', () => {
     ]);
   });
 
-  it('has no part in its chart that it could do without', () => {
+  it('has no redundant part in its chart', () => {
     const { config, implementations } = installationMachine;
     const mutants = [...withoutOnePart(config as unknown as State)];
     const survivors = mutants.filter(({ rest }) => {
@@ -123,7 +123,7 @@ describe('installation', () => {
       }
     });
     expect(mutants.length).toBeGreaterThan(30);
-    // A line that leads to where it stands, and neither leaves nor enters anything.
+    // Removing the target of a self-transition without entry or exit actions changes nothing.
     const loops = [
       'storing: chunk line 2, target storing',
       'completing: chunk line 1, target completing',
@@ -131,7 +131,7 @@ describe('installation', () => {
     expect(survivors.map(({ lacks }) => lacks)).toEqual(loops);
   });
 
-  it('never takes a piece that leaves a gap, nor one of what counts for less', () => {
+  it('never accepts a chunk that leaves a gap or belongs to an older snapshot', () => {
     const check = (happened: InstallationEvent[]) => {
       let installation: Installation | undefined;
       for (const event of happened) {
@@ -148,7 +148,7 @@ describe('installation', () => {
     fc.assert(fc.property(events, check), { seed: 1, numRuns: 300 });
   });
 
-  it('knows of the piece that it takes whose it is, of what, and where it ends', () => {
+  it('records the leader, snapshot and end offset of an accepted chunk', () => {
     expect(chunkTaken(chunk(2, 9, 1, false))).toEqual({
       leaderId: 'S2',
       term: 2,
@@ -159,7 +159,7 @@ describe('installation', () => {
     expect(chunkTaken(chunk(2, 9, 1, true)).state).toBe('completing');
   });
 
-  it('wants the first piece of what it has nothing of, else the next', () => {
+  it('expects offset 0 for an unknown snapshot, and otherwise the next offset', () => {
     const taken = chunkTaken(chunk(2, 9, 0, false));
     expect(expectedOffset(undefined, chunk(2, 9, 3, false))).toBe(0);
     expect(expectedOffset(chunkStored(taken), chunk(2, 9, 3, false))).toBe(10);
@@ -167,7 +167,7 @@ describe('installation', () => {
     expect(expectedOffset(taken, chunk(3, 9, 3, false))).toBe(0);
   });
 
-  it('wants nothing until the disk has said whether it has what was taken last', () => {
+  it('expects no offset while a chunk is being written', () => {
     for (const isLast of [false, true]) {
       const taken = chunkTaken(chunk(2, 9, 0, isLast));
       expect(expectedOffset(taken, chunk(2, 9, 0, isLast))).toBeUndefined();
@@ -175,7 +175,7 @@ describe('installation', () => {
     }
   });
 
-  it('is at the disk while the disk has yet to answer, and then under its own base only', () => {
+  it('reports a write in progress only for the matching snapshot', () => {
     const taken = chunkTaken(chunk(2, 9, 0, false));
     const last = chunkTaken(chunk(2, 9, 0, true));
     for (const installation of [taken, last]) {

@@ -1,14 +1,11 @@
-/**
- * Tests of the log, against the plainest log there is: an array of entries for each log that ever
- * was.
- */
+/** Tests `Log` against a model that keeps a plain array for every version. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entriesAfter, entry, logBase } from '../properties/support/script.js';
 import type { Entry } from './entry.js';
 import { Log, type LogBase } from './log.js';
 
-/** What was done to one of the logs so far, whichever `of` names; it makes another log. */
+/** An operation on the earlier version selected by `of`, which yields a new version. */
 type Change =
   | {
       readonly type: 'append';
@@ -19,7 +16,7 @@ type Change =
   | { readonly type: 'truncate'; readonly of: number; readonly at: number }
   | { readonly type: 'compact'; readonly of: number; readonly at: number };
 
-/** Around the length of a chunk (256), since that is where sharing could go wrong. */
+/** Includes counts around the chunk length (256), where structural sharing could go wrong. */
 const count = fc.oneof(fc.integer({ min: 0, max: 4 }), fc.constantFrom(255, 256, 257));
 
 const change: fc.Arbitrary<Change> = fc.oneof(
@@ -30,14 +27,14 @@ const change: fc.Arbitrary<Change> = fc.oneof(
 
 const base = logBase(7, 3);
 
-/** A log, and the same as an array: where it begins, and its entries. */
+/** A log and its model: the base and an array of entries. */
 interface Version {
   readonly log: Log;
   readonly base: LogBase;
   readonly model: readonly Entry[];
 }
 
-/** Every log that came about, in order, the first of them empty. */
+/** Returns every version that the operations produce, starting with an empty log. */
 function versionsOf(changes: readonly Change[]): Version[] {
   const versions: Version[] = [{ log: Log.empty(base), base, model: [] }];
   for (const todo of changes) {
@@ -61,7 +58,7 @@ function changed({ log, base: begin, model }: Version, todo: Change): Version {
   return { log: log.compact(index), base: { index, term, stampMs }, model: model.slice(kept) };
 }
 
-/** Checks a property of all the logs that come about by random changes. */
+/** Checks a property on every version that random operations produce. */
 function ofAllLogs(numRuns: number, check: (version: Version) => void) {
   const changes = fc.array(change, { maxLength: 12, size: 'max' });
   fc.assert(
@@ -74,7 +71,7 @@ const termIn = ({ base: begin, model }: Version, index: number) =>
   index === begin.index ? begin.term : model[index - begin.index - 1]?.term;
 
 describe('Log', () => {
-  it('holds what was appended, and neither truncated nor compacted, whatever came of it', () => {
+  it('matches the model after any appends, truncations and compactions', () => {
     ofAllLogs(100, ({ log, base: begin, model }) => {
       expect(log.base).toEqual(begin);
       expect(log.length).toBe(model.length);
@@ -86,7 +83,7 @@ describe('Log', () => {
     });
   });
 
-  it('knows the entry and the term at each of its places, and at no other', () => {
+  it('returns the entry and term at each index, and undefined out of range', () => {
     ofAllLogs(25, (version) => {
       const { log, base: begin, model } = version;
       for (const index of placesIn(log)) {
@@ -97,7 +94,7 @@ describe('Log', () => {
     });
   });
 
-  it('knows the time of its last entry, or of what it begins behind', () => {
+  it('returns the timestamp of its last entry, or of its base if empty', () => {
     ofAllLogs(25, ({ log, base: begin, model }) => {
       expect(log.lastStampMs).toBe((model.at(-1) ?? begin).stampMs);
     });
@@ -113,7 +110,7 @@ describe('Log', () => {
     });
   });
 
-  it('finds the last index that is not of a later term (§5.3)', () => {
+  it('finds the last index with at most a given term (§5.3)', () => {
     ofAllLogs(25, ({ log, base: begin, model }) => {
       for (const index of placesIn(log)) {
         for (const term of [2, 3, 4, 5, 9]) {
@@ -126,7 +123,7 @@ describe('Log', () => {
     });
   });
 
-  it('slices by number and by bytes, and always gives one entry if there is one', () => {
+  it('slices by count and by bytes, and returns at least one entry if any exists', () => {
     const lengths = fc.array(fc.integer({ min: 0, max: 9 }), { maxLength: 600, size: 'max' });
     const bounds = fc.tuple(fc.nat(600), fc.integer({ min: 1, max: 300 }), fc.nat(40));
     const check = (held: number[], [skipped, most, bytes]: [number, number, number]) => {
@@ -145,7 +142,7 @@ describe('Log', () => {
     fc.assert(fc.property(lengths, bounds, check), { seed: 1, numRuns: 100 });
   });
 
-  it('does not show to one what was appended to another that shares its chunks', () => {
+  it('isolates appends between versions that share chunks', () => {
     const shared = Log.empty().append(entriesAfter(0, [1, 1, 1]));
     const cut = shared.truncate(3);
     const long = shared.append(entriesAfter(3, [1]));
@@ -159,7 +156,7 @@ describe('Log', () => {
     expect(terms(again)).toEqual([1, 1, 3]);
   });
 
-  it('refuses what would leave a gap, or reach into the snapshot (Log Matching)', () => {
+  it('throws on an append with a gap or a truncation into the snapshot (Log Matching)', () => {
     const log = Log.empty(base).append(entriesAfter(7, [3, 3]));
     expect(() => log.append(entriesAfter(10, [3]))).toThrow('Log Matching');
     expect(() => log.append(entriesAfter(8, [3]))).toThrow('Log Matching');
@@ -168,7 +165,7 @@ describe('Log', () => {
     expect(log.append([])).toBe(log);
   });
 
-  it('compacts to where it is told, and never back', () => {
+  it('compacts to the given index, and never backwards', () => {
     const log = Log.empty(base).append(entriesAfter(7, [3, 3, 4, 4]));
     const shorter = log.compact(9);
     expect(shorter).toMatchObject({ base: logBase(9, 3), firstIndex: 10, lastIndex: 11 });
@@ -182,7 +179,7 @@ describe('Log', () => {
     expect(log.slice(1, 2).map(({ index }) => index)).toEqual([8, 9]);
   });
 
-  it('does not show to a compacted log what is appended to the whole, nor the other way', () => {
+  it('isolates appends between a log and its compacted versions', () => {
     for (const length of [250, 255, 256, 257]) {
       const whole = Log.empty().append(entriesAfter(0, Array(length).fill(1)));
       const behind = whole.compact(length - 1);
@@ -199,13 +196,13 @@ describe('Log', () => {
     }
   });
 
-  it('is its bounds as JSON, since it may be long', () => {
+  it('serializes only its bounds to JSON', () => {
     const log = Log.empty(base).append(entriesAfter(7, [3, 4]));
     expect(JSON.parse(JSON.stringify(log))).toEqual({ base, lastIndex: 9, lastTerm: 4 });
   });
 });
 
-/** Both ends, what is beyond them, and what is around the ends of chunks. */
+/** Returns the indexes at and beyond both ends, and around the chunk boundaries. */
 function placesIn(log: Log): readonly number[] {
   const chunkEnds = [255, 256, 257, 511, 512, 513].map((length) => base.index + length);
   const begin = log.base.index;

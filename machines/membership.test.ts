@@ -1,4 +1,4 @@
-/** Membership: which configuration counts, and who counts in it (§6; learners, thesis §4.2.1). */
+/** Which configuration is in effect, and which servers count in it (§6; thesis §4.2.1). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import {
@@ -44,27 +44,27 @@ const taking: Cases = {
     expect(s1.others).toEqual(['S4', 'S5', 'S2', 'S3']);
   },
 
-  'also after a restart': (start) => {
+  'a restarted server uses the latest configuration in its log': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1, 1], founders, { to: successors }) });
     expect(s1.context.configuration.index).toBe(3);
     expect(s1.others).toEqual(['S4', 'S5']);
   },
 
-  'a configuration that is overwritten gives way to the one before it (§6)': (start) => {
+  'truncating a configuration restores the previous one (§6)': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1, 1], founders, joint) });
     expect(s1.context.configuration.index).toBe(3);
     s1.receives(appendEntries({ term: 2, prevIndex: 2, prevTerm: 1, terms: [2, 2] }));
     expect(s1.context.configuration).toMatchObject({ index: 1, voters: [['S1', 'S2', 'S3']] });
   },
 
-  'and stays when only what follows it is overwritten': (start) => {
+  'truncating later entries keeps the configuration': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1], founders, joint) });
     s1.receives(appendEntries({ term: 1, prevIndex: 2, prevTerm: 1, terms: [1] }));
     s1.receives(appendEntries({ term: 2, prevIndex: 2, prevTerm: 1, terms: [2] }));
     expect(s1.context.configuration.index).toBe(2);
   },
 
-  'an acknowledgement says under which configuration it was made': (start) => {
+  'a response carries the follower’s configuration index': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1, 1], founders, joint) });
     s1.receives(appendEntries({ term: 1, prevIndex: 3, prevTerm: 1 }));
     expect(s1.answer).toMatchObject({ success: true, configurationIndex: 3 });
@@ -72,7 +72,7 @@ const taking: Cases = {
     expect(s1.answer).toMatchObject({ success: false, configurationIndex: 3 });
   },
 
-  'a server that is no member any more stands for nothing': (start) => {
+  'a non-member does not campaign': (start) => {
     const s1 = start({ id: 'S2', entries: logOfTerms([1, 1], founders, { to: successors }) });
     expect(s1.timesOut().role).toBe('follower');
     expect(s1.sends).toEqual([]);
@@ -80,7 +80,7 @@ const taking: Cases = {
 };
 
 const jointly: Cases = {
-  'while it is joint, an election needs a majority of each half (§6)': (start) => {
+  'a joint election needs a majority of each half (§6)': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1], founders, joint) }).timesOut();
     encourage(s1, 'S2');
     encourage(s1, 'S3');
@@ -95,13 +95,13 @@ const jointly: Cases = {
     expect(s1.role).toBe('leader');
   },
 
-  'one half that refuses is enough to lose': (start) => {
+  'a joint election is lost if either half rejects it': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1], founders, joint) }).asCandidate();
     for (const from of ['S4', 'S5']) s1.receives(vote({ from, term: 2, granted: false }));
     expect(s1.value).toEqual({ candidate: 'lost' });
   },
 
-  'and so does every commit': (start) => {
+  'a joint commit needs a majority of each half': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1], founders, joint) })
       .asLeader()
       .saves();
@@ -112,14 +112,14 @@ const jointly: Cases = {
     expect(s1.context.commitIndex).toBe(3);
   },
 
-  'both halves get the log, and are asked for their votes': (start) => {
+  'both halves receive entries and vote requests': (start) => {
     const candidate = start({ entries: logOfTerms([1, 1], founders, joint) }).asCandidate();
     expect(candidate.sends.map(({ to }) => to)).toEqual(['S4', 'S5', 'S2', 'S3']);
     const leader = start({ entries: logOfTerms([1, 1], founders, joint) }).asLeader();
     expect(leader.sends.map(({ to }) => to)).toEqual(['S4', 'S5', 'S2', 'S3']);
   },
 
-  'a leader counts in the half that it belongs to, and in no other (§6)': (start) => {
+  'a leader counts only in the halves that it belongs to (§6)': (start) => {
     const s1 = start({ entries: logOfTerms([1, 1], founders, joint) })
       .asLeader()
       .saves();
@@ -151,13 +151,13 @@ const learning: Cases = {
     expect(s1.role).toBe('candidate');
   },
 
-  'nor does a learner’s refusal': (start) => {
+  'a learner’s rejection does not count': (start) => {
     const s1 = start({ learners: ['L1', 'L2'] }).asCandidate();
     for (const from of ['L1', 'L2']) s1.receives(vote({ from, term: 2, granted: false }));
     expect(s1.value).toEqual({ candidate: 'campaigning' });
   },
 
-  'nor what it holds': (start) => {
+  'a learner’s replica does not count toward a commit': (start) => {
     const s1 = start({ learners: ['L1', 'L2'] })
       .asLeader()
       .saves();
@@ -166,14 +166,16 @@ const learning: Cases = {
     expect(s1.context.commitIndex).toBe(0);
   },
 
-  'nor that it answers the leader (thesis §4.2.3)': (start) => {
+  'a learner’s response does not count toward stickiness (thesis §4.2.3)': (start) => {
     const s1 = start({ learners: ['L1', 'L2'] }).asLeader();
     s1.nowMs = 200;
     s1.isReplicated(['L1', 'L2']).receives(requestVote({ term: 3 }));
     expect(s1.role).toBe('follower');
   },
 
-  'whether it is a voter, the candidate knows: whoever is asked answers (thesis §4.1)': (start) => {
+  'a learner responds to vote requests; the candidate decides who counts (thesis §4.1)': (
+    start,
+  ) => {
     const learner = start({ id: 'L1', learners: ['L1'] }).receives(requestVote({ term: 2 }));
     expect(learner.answer).toMatchObject({ voteGranted: true });
     expect(learner.context.votedFor).toBe('S2');

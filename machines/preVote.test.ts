@@ -1,7 +1,4 @@
-/**
- * The pre-vote from the side of those who ask: whoever could not win an election disturbs nobody
- * (thesis §9.6).
- */
+/** Pre-vote from the requester's side: a server that cannot win disrupts no one (thesis §9.6). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appendEntries, fiveServers, preVote } from '../properties/support/script.js';
@@ -18,7 +15,7 @@ const encourage = (s: Stage, from: string) => {
 };
 
 export const preVotes: Cases = {
-  'a follower that hears nothing asks everybody whether it could win (thesis §9.6)': (start) => {
+  'a follower that times out sends PreVote to all peers (thesis §9.6)': (start) => {
     const s1 = start({ log: [1, 1, 2], term: 4 }).timesOut();
     expect(s1.role).toBe('preCandidate');
     expect(receivers(s1.sends)).toEqual(['S2', 'S3']);
@@ -27,20 +24,20 @@ export const preVotes: Cases = {
     }
   },
 
-  'asking changes neither term nor vote, and writes nothing': (start) => {
+  'a pre-vote changes neither term nor vote, and writes nothing': (start) => {
     const s1 = start({ term: 4, votedFor: 'S3' }).timesOut();
     expect(s1.context).toMatchObject({ currentTerm: 4, votedFor: 'S3' });
     expect(s1.writes).toEqual([]);
   },
 
-  'whoever asks knows of no leader any more': (start) => {
+  'a pre-candidate forgets its leader': (start) => {
     const s1 = start()
       .receives(appendEntries({ term: 1 }))
       .timesOut();
     expect(s1.context.leaderId).toBeUndefined();
   },
 
-  'who finds no majority asks again after a short time of chance': (start) => {
+  'a pre-vote without a majority is retried after a short random delay': (start) => {
     const s1 = start().timesOut();
     expect(s1.timers).toEqual([untilRetry]);
     s1.timesOut();
@@ -49,7 +46,7 @@ export const preVotes: Cases = {
     expect(s1.timers).toEqual([untilRetry]);
   },
 
-  'who asks again counts anew': (start) => {
+  'a retried pre-vote starts counting from zero': (start) => {
     const s1 = start({ voters: fiveServers }).timesOut();
     encourage(s1, 'S2');
     s1.timesOut();
@@ -59,7 +56,7 @@ export const preVotes: Cases = {
     expect(s1.role).toBe('candidate');
   },
 
-  'a majority, itself among them, makes it stand': (start) => {
+  'a majority of pre-votes, including its own, starts the election': (start) => {
     const s1 = start({ voters: fiveServers }).timesOut();
     encourage(s1, 'S2');
     encourage(s1, 'S2');
@@ -68,19 +65,19 @@ export const preVotes: Cases = {
     expect(s1.role).toBe('candidate');
   },
 
-  'a refusal is nobody’s encouragement': (start) => {
+  'a rejected pre-vote is not counted': (start) => {
     const s1 = start().timesOut();
     s1.receives(preVote({ term: 1, forTerm: 2, granted: false }));
     expect(s1.role).toBe('preCandidate');
   },
 
-  'encouragement for another term is not for this one': (start) => {
+  'a pre-vote granted for another term is not counted': (start) => {
     const s1 = start({ term: 4 }).timesOut();
     s1.receives(preVote({ term: 3, forTerm: 4, granted: true }));
     expect(s1.role).toBe('preCandidate');
   },
 
-  'a pre-candidate that meets the leader of its term follows it': (start) => {
+  'a pre-candidate follows the leader of its term': (start) => {
     const s1 = start().timesOut();
     s1.receives(appendEntries({ from: 'S3', term: 1, prevIndex: 1, prevTerm: 1, terms: [1] }));
     expect(s1.role).toBe('follower');
@@ -90,7 +87,7 @@ export const preVotes: Cases = {
     expect(s1.timers).toContainEqual(untilElection);
   },
 
-  'a pre-candidate tells a leader of an older term the newer one': (start) => {
+  'a pre-candidate rejects the leader of an older term': (start) => {
     const s1 = start({ term: 4 })
       .timesOut()
       .receives(appendEntries({ term: 3 }));

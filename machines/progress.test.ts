@@ -1,4 +1,4 @@
-/** Tests of a follower's progress: its chart and its functions are one thing, and never go back. */
+/** Tests a follower's progress, and that its chart agrees with its functions. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
@@ -43,7 +43,7 @@ const events: fc.Arbitrary<ProgressEvent[]> = fc.array(
   { maxLength: 30, size: 'max' },
 );
 
-/** What a leader never does: entries only where none of a snapshot go, and the other way round. */
+/** Whether a leader never produces this event in this state, such as entries during a snapshot. */
 function isOutOfPlace({ state, matchIndex }: Progress, event: ProgressEvent): boolean {
   const isSnapshotting = state === 'snapshotting';
   if (event.type === 'sent') return isSnapshotting;
@@ -51,7 +51,7 @@ function isOutOfPlace({ state, matchIndex }: Progress, event: ProgressEvent): bo
   return event.type === 'compacted' && event.base.index <= matchIndex;
 }
 
-/** The functions, as a leader uses them. */
+/** Applies an event with the plain functions, as the leader does. */
 function after(progress: Progress, event: ProgressEvent): Progress {
   if (event.type === 'sent') return sent(progress, event.lastIndex, event.bytes, event.nowMs);
   if (event.type === 'accepted') return accepted(progress, event.matchIndex, event.nowMs);
@@ -61,7 +61,7 @@ function after(progress: Progress, event: ProgressEvent): Progress {
   return refused(progress, event.nextIndex);
 }
 
-/** Takes random histories by chart and functions; answers the transitions that came about. */
+/** Runs random events through both chart and functions. Returns the transitions seen. */
 function compare(machine: typeof progressMachine): readonly string[] {
   const seen = new Set<string>();
   const check = (happened: ProgressEvent[]) => {
@@ -83,7 +83,7 @@ function compare(machine: typeof progressMachine): readonly string[] {
 }
 
 describe('progress', () => {
-  it('is the same by its chart and by its functions, whatever happens', () => {
+  it('behaves the same as a chart and as functions', () => {
     expect(compare(progressMachine)).toEqual([
       'probing accepted replicating',
       'probing compacted snapshotting',
@@ -102,7 +102,7 @@ describe('progress', () => {
     ]);
   });
 
-  it('has no part in its chart that it could do without', () => {
+  it('has no redundant part in its chart', () => {
     const { config, implementations } = progressMachine;
     const mutants = [...withoutOnePart(config as unknown as State)];
     const survivors = mutants.filter(({ rest }) => {
@@ -117,13 +117,13 @@ describe('progress', () => {
     expect(survivors.map(({ lacks }) => lacks)).toEqual([]);
   });
 
-  it('never takes back what matches, sends only beyond it, and counts its window right', () => {
+  it('keeps matchIndex monotonic and below nextIndex, and counts the bytes in flight', () => {
     const check = (happened: ProgressEvent[]) => {
       let progress = unknownProgress(5, 0);
       for (const event of happened) {
         if (isOutOfPlace(progress, event)) continue;
         const { matchIndex, nextIndex } = progress;
-        // What is sent begins at `nextIndex`.
+        // Sent entries start at `nextIndex`.
         if (event.type === 'sent') event.lastIndex += nextIndex;
         progress = after(progress, event);
         expect(progress.matchIndex).toBeGreaterThanOrEqual(matchIndex);
@@ -136,7 +136,7 @@ describe('progress', () => {
     fc.assert(fc.property(events, check), { seed: 1, numRuns: 300 });
   });
 
-  it('lets one probe out, and then none until it is answered', () => {
+  it('allows only one probe in flight', () => {
     const probed = sent(unknownProgress(5, 0), 5, 10, 0);
     expect(maySend(unknownProgress(5, 0), defaultSettings)).toBe(true);
     expect(maySend(probed, defaultSettings)).toBe(false);
@@ -144,7 +144,7 @@ describe('progress', () => {
     expect(maySend(refused(probed, 3), defaultSettings)).toBe(true);
   });
 
-  it('lets messages out up to the bounds of the window, in number and in bytes', () => {
+  it('limits the messages and bytes in flight', () => {
     const settings = { ...defaultSettings, messagesInFlightMax: 2, bytesInFlightMax: 100 };
     const met = accepted(unknownProgress(1, 0), 0, 0);
     expect(maySend(sent(met, 1, 99, 0), settings)).toBe(true);
@@ -153,17 +153,17 @@ describe('progress', () => {
     expect(maySend(accepted(sent(sent(met, 1, 1, 0), 2, 1, 0), 1, 0), settings)).toBe(true);
   });
 
-  it('has unknown followers probed from where the leader’s log ends (Figure 2, nextIndex)', () => {
+  it('starts by probing from the end of the leader’s log (Figure 2, nextIndex)', () => {
     expect(unknownProgress(5, 0)).toMatchObject({ state: 'probing', matchIndex: 0, nextIndex: 5 });
   });
 
-  it('has them heard when they are begun with, and answered by nothing that was sent', () => {
+  it('starts with a recent contact time, but no acknowledged request', () => {
     const { contactMs, answeredSentMs } = unknownProgress(5, 700);
     expect(contactMs).toBe(700);
     expect(answeredSentMs).toBe(Number.NEGATIVE_INFINITY);
   });
 
-  it('lets no entries out while a snapshot is under way, and then from behind it (§7)', () => {
+  it('pauses entries during a snapshot transfer, and resumes after it (§7)', () => {
     const met = sent(accepted(unknownProgress(5, 0), 4, 0), 5, 10, 0);
     const behind = compacted(met, logBase(9, 2), 70);
     expect(behind).toMatchObject({
@@ -180,14 +180,14 @@ describe('progress', () => {
     expect(accepted(behind, 11, 0)).toMatchObject({ state: 'replicating', nextIndex: 12 });
   });
 
-  it('has heartbeats stand at the end of what was sent, so that they notice a loss', () => {
+  it('anchors heartbeats at the last index sent, to detect lost messages', () => {
     const met = accepted(unknownProgress(5, 0), 4, 0);
     expect(heartbeatIndex(unknownProgress(5, 0), 0, defaultSettings)).toBe(4);
     expect(heartbeatIndex(met, 0, defaultSettings)).toBe(4);
     expect(heartbeatIndex(sent(met, 7, 100, 0), 0, defaultSettings)).toBe(7);
   });
 
-  it('has them overtake what is much, while that moves on, and claim what matches only', () => {
+  it('anchors heartbeats at matchIndex while a large backlog is progressing', () => {
     const settings = { ...defaultSettings, bytesPerMessageMax: 100, electionTimeoutMinMs: 200 };
     const met = accepted(unknownProgress(5, 0), 4, 0);
     const little = sent(met, 7, 100, 1_000);
@@ -201,12 +201,12 @@ describe('progress', () => {
     expect(heartbeatIndex(later, 1_390, settings)).toBe(9);
   });
 
-  it('has them claim nothing of a follower that gets a snapshot (§7)', () => {
+  it('anchors heartbeats at index 0 during a snapshot transfer (§7)', () => {
     const behind = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
     expect(heartbeatIndex(behind, 70, defaultSettings)).toBe(0);
   });
 
-  it('knows which piece of a snapshot is under way, and since when', () => {
+  it('records the offset and send time of the chunk in flight', () => {
     const behind = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
     expect(chunkSent(behind, 300, 80)).toEqual({
       ...behind,

@@ -1,6 +1,4 @@
-/**
- * Tests of quorum arithmetic, against the definition: look at every set of servers there is (§6).
- */
+/** Tests quorum arithmetic against its definition, by enumerating all subsets of servers (§6). */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ServerId } from './entry.js';
@@ -8,13 +6,11 @@ import { type Halves, isLost, isQuorum, quorumValue } from './quorum.js';
 
 const ids = ['S1', 'S2', 'S3', 'S4', 'S5', 'S6'] as const;
 
-/**
- * One half, or the two halves of a joint configuration; either may be empty, and they may overlap.
- */
+/** One or two voter sets, which may be empty or overlap. */
 const halves = fc.array(fc.subarray([...ids]), { minLength: 1, maxLength: 2 });
 const some = fc.subarray([...ids]);
 
-/** The definition: more than half of every half, and nobody's consent is not everybody's. */
+/** The definition of a quorum: more than half of every voter set. */
 const isMajorityOfEach = (voters: Halves, set: readonly ServerId[]) =>
   voters.every((half) => half.filter((id) => set.includes(id)).length * 2 > half.length);
 
@@ -32,7 +28,7 @@ describe('quorums', () => {
     fc.assert(fc.property(halves, some, check), options);
   });
 
-  it('any two of them share a server: the reason for all of Raft', () => {
+  it('always intersect', () => {
     const check = (voters: ServerId[][]) => {
       const quorums = subsetsOf(ids).filter((set) => isQuorum(voters, (id) => set.includes(id)));
       for (const one of quorums) {
@@ -42,7 +38,7 @@ describe('quorums', () => {
     fc.assert(fc.property(halves, check), { seed: 1, numRuns: 5 });
   });
 
-  it('are lost when those who did not refuse are none, however they come to agree', () => {
+  it('are lost when no subset of the non-rejecting servers is a majority', () => {
     const check = (voters: ServerId[][], refusing: ServerId[]) => {
       const left = ids.filter((id) => !refusing.includes(id));
       const canWin = subsetsOf(left).some((set) => isMajorityOfEach(voters, set));
@@ -51,7 +47,7 @@ describe('quorums', () => {
     fc.assert(fc.property(halves, some, check), options);
   });
 
-  it('have reached the largest value that a majority of every half has reached', () => {
+  it('yield the largest value that a majority of every half has reached', () => {
     const values = fc.array(fc.nat(5), { minLength: ids.length, maxLength: ids.length });
     const check = (voters: ServerId[][], reached: number[]) => {
       const valueOf = (id: ServerId) => reached[ids.indexOf(id as (typeof ids)[number])]!;
@@ -66,7 +62,7 @@ describe('quorums', () => {
     fc.assert(fc.property(halves, values, check), options);
   });
 
-  it('do not exist where there is nobody', () => {
+  it('do not exist for an empty voter set', () => {
     for (const nobody of [[], [[]], [['S1'], []]]) {
       expect(isQuorum(nobody, () => true)).toBe(false);
       expect(isLost(nobody, () => false)).toBe(true);

@@ -7,10 +7,10 @@ import type { EventOf, ServerContext, ServerEvent, ServerInput } from './context
 import type { Effect } from './effects.js';
 import type { Message } from './messages.js';
 import { rule } from './rule.js';
-import * as changing from './rules/changing.js';
 import * as election from './rules/election.js';
 import * as following from './rules/following.js';
 import * as leading from './rules/leading.js';
+import * as membership from './rules/membership.js';
 import { noteSaved } from './rules/persistence.js';
 import * as reading from './rules/reading.js';
 import * as snapshots from './rules/snapshots.js';
@@ -88,8 +88,8 @@ export const raft = setup({
     isTransferOverdue: guardFor<'timer.heartbeat'>(transfer.isTransferOverdue),
 
     // members (§6)
-    mayChange: guardFor<'ChangeMembers'>(changing.mayChange),
-    isChangeDue: guardFor<'timer.heartbeat'>(changing.isChangeDue),
+    mayChange: guardFor<'ChangeMembers'>(membership.mayChange),
+    isChangeDue: guardFor<'timer.heartbeat'>(membership.isChangeDue),
 
     // durability
     isOwnVote: guardFor<'persisted'>((context, event) => event.number >= context.voteNumber),
@@ -141,8 +141,8 @@ export const raft = setup({
     startTransfer: rule(transfer.startTransfer),
     endTransfer: rule(transfer.endTransfer),
 
-    changeMembers: rule(changing.changeMembers),
-    continueChange: rule(changing.continueChange),
+    changeMembers: rule(membership.changeMembers),
+    continueChange: rule(membership.continueChange),
 
     compactLog: rule(snapshots.compactLog),
     recordInstall: rule(snapshots.recordInstall),

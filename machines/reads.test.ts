@@ -1,6 +1,6 @@
 /**
- * Reads without a log entry: the leader asks a quorum whether it still leads (§8, thesis §6.4,
- * ReadIndex).
+ * ReadIndex: the leader confirms its leadership with a quorum instead of appending an entry (§8,
+ * thesis §6.4).
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -13,18 +13,18 @@ import {
 } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 
-/** The rounds that a server's messages ask about. */
+/** Returns the round numbers of the requests sent in the last step. */
 const roundsAsked = (s1: Stage) =>
   s1.sent('AppendEntriesRequest').map(({ message }) => message.round);
 
 const confirmed = (s1: Stage) => s1.effects.filter((effect) => effect.type === 'confirmReads');
 
-/** `from` answers a message of that round. */
+/** Delivers a response from `from` for the given round. */
 const answers = (s1: Stage, from: string, round: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match: 1, round }));
 
 export const reads: Cases = {
-  'a read asks everybody at once, in a round with a number of its own': (start) => {
+  'a read starts a new heartbeat round immediately': (start) => {
     const s1 = start().asServing();
     expect(roundsAsked(s1.isRead(1))).toEqual([1, 1]);
     expect(roundsAsked(s1.isRead(2))).toEqual([2, 2]);
@@ -35,9 +35,7 @@ export const reads: Cases = {
     expect(confirmed(s1)).toEqual([]);
   },
 
-  'a quorum that answers the round confirms it, up to the commit index of when it was asked': (
-    start,
-  ) => {
+  'a quorum confirms a read, at the commit index from when it was requested': (start) => {
     const s1 = start({ voters: fiveServers }).asServing().isRead(7);
     s1.isAsked(1).isReplicated(['S2', 'S3']);
     expect(s1.context.commitIndex).toBe(3);
@@ -47,7 +45,7 @@ export const reads: Cases = {
     expect(confirmed(s1)).toEqual([{ type: 'confirmReads', batch: 7, readIndex: 2 }]);
   },
 
-  'one server that answers twice is one server': (start) => {
+  'a duplicate response counts once': (start) => {
     const s1 = start({ voters: fiveServers }).asServing().isRead(7);
     answers(s1, 'S2', 1);
     expect(confirmed(answers(s1, 'S2', 1))).toEqual([]);
@@ -60,7 +58,7 @@ export const reads: Cases = {
     expect(confirmed(answers(s1, 'S3', 1))).toEqual([]);
   },
 
-  'an answer to what was sent before the read confirms nothing': (start) => {
+  'a response to an earlier round confirms nothing': (start) => {
     const s1 = start().asServing().isRead(1);
     answers(s1, 'S2', 1);
     s1.isRead(2);
@@ -69,7 +67,7 @@ export const reads: Cases = {
     expect(confirmed(answers(s1, 'S3', 2))).toMatchObject([{ batch: 2 }]);
   },
 
-  'an older answer that comes late takes no round back': (start) => {
+  'a late response does not lower a follower’s round': (start) => {
     const s1 = start({ voters: fiveServers }).asServing().isRead(1).isRead(2);
     answers(s1, 'S2', 2);
     answers(s1, 'S2', 1);
@@ -82,22 +80,20 @@ export const reads: Cases = {
     expect(confirmed(answers(s1, 'S3', 3))).toMatchObject([{ batch: 3 }]);
   },
 
-  'every message carries the latest round, so that any answer to it counts': (start) => {
+  'every request carries the latest round': (start) => {
     const s1 = start().asServing().isRead(1);
     expect(roundsAsked(s1.isAsked(1))).toEqual([1, 1]);
     expect(roundsAsked(s1.beats())).toEqual([1, 1]);
   },
 
-  'a refusal confirms nothing: it may be about a round of an older term, in which S1 led too': (
-    start,
-  ) => {
+  'a rejection confirms nothing, since its round may be from an older term': (start) => {
     const s1 = start().asServing();
     s1.receives(conflicted({ term: 2, prevIndex: 2, conflictTerm: 0, conflictIndex: 2, round: 1 }));
     expect(confirmed(s1.isRead(1))).toEqual([]);
     expect(confirmed(answers(s1, 'S2', 1))).toMatchObject([{ batch: 1 }]);
   },
 
-  'before its no-op is committed, a leader answers only from the no-op on (§8)': (start) => {
+  'the read index is at least the index of the term’s no-op (§8)': (start) => {
     const s1 = start({ log: [1, 1, 1] })
       .asLeader()
       .isRead(1);
@@ -106,7 +102,7 @@ export const reads: Cases = {
     expect(s1.context.commitIndex).toBe(0);
   },
 
-  'a server that is alone needs nobody’s answer': (start) => {
+  'a single server confirms reads immediately': (start) => {
     const s1 = start({ voters: ['S1'] })
       .asLeader()
       .isReplicated()
@@ -116,7 +112,7 @@ export const reads: Cases = {
     expect(confirmed(s1)).toMatchObject([{ batch: 2 }]);
   },
 
-  'learners are asked, and do not count': (start) => {
+  'learners receive the round, but do not count': (start) => {
     const s1 = start({ voters: ['S1', 'S2'], learners: ['S3', 'S4'] })
       .asServing()
       .isRead(1);
@@ -126,7 +122,7 @@ export const reads: Cases = {
     expect(confirmed(answers(s1, 'S2', 1))).toHaveLength(1);
   },
 
-  'while the configuration is joint, a majority of each half has to answer (§6)': (start) => {
+  'a joint configuration needs a majority of each half to confirm a read (§6)': (start) => {
     const founders = members(['S1', 'S2', 'S3']);
     const joint = { to: members(['S1', 'S4', 'S5']), outgoing: founders };
     const s1 = start({ entries: logOfTerms([1, 1], founders, joint) })
@@ -137,7 +133,7 @@ export const reads: Cases = {
     expect(confirmed(answers(s1, 'S4', 1))).toHaveLength(1);
   },
 
-  'the reads of a leader that was deposed are never confirmed': (start) => {
+  'a deposed leader’s reads are never confirmed': (start) => {
     const s1 = start().asServing().isRead(1);
     s1.receives(appended({ term: 3, match: 2 }));
     expect(s1.role).toBe('follower');

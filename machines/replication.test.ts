@@ -1,21 +1,18 @@
-/**
- * Replication as a leader drives it (§5.3): one probe until the logs meet, then a window of
- * messages.
- */
+/** Replication from the leader's side (§5.3): probing until the logs match, then pipelining. */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appended, conflicted } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 import { proposal } from './entry.js';
 
-/** The entries that go to a server, one list of indexes for each message. */
+/** Returns the entry indexes sent to a server, one list per message. */
 function entriesTo(s1: Stage, to: string): number[][] {
   const messages = s1.sent('AppendEntriesRequest').filter((sent) => sent.to === to);
   return messages.map(({ message }) => message.entries.map(({ index }) => index));
 }
 
 const taking: Cases = {
-  'a leader’s first entry is a no-op of its own term, sent to everybody (§5.4.2, §8)': (start) => {
+  'a new leader appends a no-op and sends it to all followers (§5.4.2, §8)': (start) => {
     const s1 = start({ log: [1, 1, 2], term: 4 }).asLeader();
     expect(s1.logTerms).toEqual([1, 1, 2, 5]);
     expect(s1.context.log.entryAt(4)).toMatchObject({ kind: 'noOp', index: 4, term: 5 });
@@ -33,7 +30,7 @@ const taking: Cases = {
     expect(s1.sends.map(({ to }) => to)).toEqual(['S2', 'S3']);
   },
 
-  'nothing of an earlier leadership is left in a later one': (start) => {
+  'leader state is reset in each term': (start) => {
     const s1 = start().asServing().isRead(1);
     s1.receives(appended({ term: 9, match: 1 })).asLeader();
     expect(s1.context.leadership).toMatchObject({ round: 0, reads: [], durableIndex: 0 });
@@ -42,7 +39,7 @@ const taking: Cases = {
     }
   },
 
-  'appends what clients ask for behind its log, in its term (Leader Append-Only)': (start) => {
+  'appends proposals to its log with its term (Leader Append-Only)': (start) => {
     const s1 = start({ log: [1, 2] })
       .asServing()
       .isAsked(5, 6);
@@ -56,7 +53,7 @@ const taking: Cases = {
     expect(s1.writes).toMatchObject([{ entries: asked, lastIndex: 5 }]);
   },
 
-  'leaves what belongs to the client as it is': (start) => {
+  'keeps a proposal’s session fields and payload unchanged': (start) => {
     const bytes = Uint8Array.of(1, 2, 3);
     const asked = {
       kind: 'command',
@@ -71,7 +68,7 @@ const taking: Cases = {
     expect(s1.context.log.entryAt(3)!.bytes).toBe(bytes);
   },
 
-  'stamps entries with its wall clock, and never with an earlier time than the last': (start) => {
+  'timestamps entries with its wall clock, and never goes backwards': (start) => {
     const s1 = start().asServing();
     const proposals = [proposal('command')];
     for (const wallMs of [5_000, 3_000, 6_000]) {
@@ -81,14 +78,14 @@ const taking: Cases = {
     expect(stamps).toEqual([5_000, 5_000, 6_000]);
   },
 
-  'a learner gets the log like anybody (thesis §4.2.1)': (start) => {
+  'replicates to learners (thesis §4.2.1)': (start) => {
     const s1 = start({ voters: ['S1', 'S2'], learners: ['S3'] })
       .asServing()
       .isAsked(1);
     expect(entriesTo(s1, 'S3')).toEqual([[3]]);
   },
 
-  'an answer of a server that it does not know is nothing to it': (start) => {
+  'ignores responses from unknown servers': (start) => {
     const s1 = start().asServing();
     const { context } = s1;
     s1.receives(appended({ from: 'S9', term: 2, match: 2 }));
@@ -99,14 +96,14 @@ const taking: Cases = {
     expect(s1.context).toEqual(context);
   },
 
-  'a follower that claims more than there is breaks a law (Log Matching)': (start) => {
+  'throws if a follower acknowledges an index beyond the log (Log Matching)': (start) => {
     const s1 = start().asServing();
     expect(() => s1.receives(appended({ term: 2, match: 3 }))).toThrow('Log Matching');
   },
 };
 
 const probing: Cases = {
-  'one message at a time, until one fits': (start) => {
+  'probes with one message at a time until the logs match': (start) => {
     const s1 = start().asLeader();
     expect(entriesTo(s1, 'S2')).toEqual([[2]]);
     s1.isAsked(1);
@@ -115,14 +112,14 @@ const probing: Cases = {
     expect(entriesTo(s1, 'S2')).toEqual([[3]]);
   },
 
-  'a follower whose probe was lost is found by a heartbeat': (start) => {
+  'recovers from a lost probe with a heartbeat': (start) => {
     const s1 = start().asLeader().beats();
     expect(s1.sends[0]!.message).toMatchObject({ prevLogIndex: 1, prevLogTerm: 1, entries: [] });
     s1.receives(appended({ term: 2, match: 1 }));
     expect(entriesTo(s1, 'S2')).toEqual([[2]]);
   },
 
-  'a refusal that is not about the last probe comes late, and moves nothing': (start) => {
+  'ignores a rejection of an earlier probe': (start) => {
     const s1 = start({ log: [1, 1, 1, 1] }).asLeader();
     const refuse = (prevIndex: number) =>
       s1.receives(conflicted({ term: 2, prevIndex, conflictTerm: 0, conflictIndex: 3 }));
@@ -135,7 +132,7 @@ const probing: Cases = {
     expect(s1.sends).toEqual([]);
   },
 
-  'nothing is probed below what is known to match': (start) => {
+  'never probes below matchIndex': (start) => {
     const s1 = start({ log: [1, 1, 1] }).asLeader();
     s1.receives(appended({ term: 2, match: 3 }));
     s1.receives(conflicted({ term: 2, prevIndex: 4, conflictTerm: 0, conflictIndex: 1 }));
@@ -149,7 +146,7 @@ const probing: Cases = {
 };
 
 const replicating: Cases = {
-  'messages follow one another without waiting for answers': (start) => {
+  'pipelines messages without waiting for responses': (start) => {
     const s1 = start().asServing();
     expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([[3]]);
     expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([[4]]);
@@ -159,7 +156,7 @@ const replicating: Cases = {
     });
   },
 
-  'at most so many messages are under way, and an answer makes room': (start) => {
+  'limits the messages in flight, and sends more after a response': (start) => {
     const s1 = start({ settings: { messagesInFlightMax: 2 } }).asServing();
     s1.isAsked(1).isAsked(1);
     expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([]);
@@ -171,7 +168,7 @@ const replicating: Cases = {
     expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([[7]]);
   },
 
-  'at most so many bytes are under way': (start) => {
+  'limits the bytes in flight': (start) => {
     const s1 = start({ settings: { bytesInFlightMax: 100 } }).asServing();
     expect(entriesTo(s1.isAsked(60), 'S2')).toEqual([[3]]);
     expect(entriesTo(s1.isAsked(60), 'S2')).toEqual([[4]]);
@@ -181,24 +178,24 @@ const replicating: Cases = {
     expect(s1.context.leadership!.progress.S2!.bytesInFlight).toBe(61);
   },
 
-  'a message holds at most so many entries': (start) => {
+  'limits the entries per message': (start) => {
     const s1 = start({ settings: { entriesPerMessageMax: 2 } }).asServing();
     expect(entriesTo(s1.isAsked(1, 1, 1, 1, 1), 'S2')).toEqual([[3, 4], [5, 6], [7]]);
   },
 
-  'and so many bytes, unless its first entry alone is larger': (start) => {
+  'limits the bytes per message, but sends a larger entry alone': (start) => {
     const s1 = start({ settings: { bytesPerMessageMax: 10 } }).asServing();
     expect(entriesTo(s1.isAsked(5, 5, 1, 30, 9, 2), 'S2')).toEqual([[3, 4], [5], [6], [7], [8]]);
   },
 
-  'an older answer takes nothing back': (start) => {
+  'a late response does not lower matchIndex': (start) => {
     const s1 = start().asServing().isAsked(1).isAsked(1);
     s1.receives(appended({ term: 2, match: 4 }));
     s1.receives(appended({ term: 2, match: 3 }));
     expect(s1.context.leadership!.progress.S2).toMatchObject({ matchIndex: 4, nextIndex: 5 });
   },
 
-  'a refusal of what is known to match comes late, and moves nothing': (start) => {
+  'ignores a stale rejection at or below matchIndex': (start) => {
     const s1 = start({ log: [1, 1, 1] }).asServing();
     const { progress } = s1.context.leadership!;
     s1.receives(conflicted({ term: 2, prevIndex: 4, conflictTerm: 0, conflictIndex: 3 }));
@@ -206,7 +203,7 @@ const replicating: Cases = {
     expect(s1.context.leadership!.progress).toEqual(progress);
   },
 
-  'what was lost is sent again when a heartbeat finds the gap': (start) => {
+  'resends lost entries when a heartbeat reveals the gap': (start) => {
     const s1 = start().asServing().isAsked(60).isAsked(60);
     s1.beats();
     expect(s1.sends[0]!.message).toMatchObject({ prevLogIndex: 4, entries: [] });
@@ -221,7 +218,7 @@ const replicating: Cases = {
     });
   },
 
-  'a heartbeat does not wait behind a long entry: it claims what is known to match': (start) => {
+  'a heartbeat uses matchIndex while a large entry is in flight': (start) => {
     const s1 = start({ settings: { bytesPerMessageMax: 10 } })
       .asServing()
       .isAsked(11);
@@ -232,7 +229,7 @@ const replicating: Cases = {
     expect(s1.beats().sends[0]!.message).toMatchObject({ prevLogIndex: 3, prevLogTerm: 2 });
   },
 
-  'if what matches has left the log since, it claims nothing': (start) => {
+  'a heartbeat uses index 0 if matchIndex was compacted': (start) => {
     const settings = { bytesPerMessageMax: 10, trailingEntriesMax: 0 };
     const s1 = start({ settings }).asServing().isAsked(11).saves();
     s1.receives(appended({ from: 'S3', term: 2, match: 3 }));
@@ -240,14 +237,14 @@ const replicating: Cases = {
     expect(s1.sends[0]).toMatchObject({ to: 'S2', message: { prevLogIndex: 0, prevLogTerm: 0 } });
   },
 
-  'a window that is full opens again after a refusal': (start) => {
+  'a rejection clears a full window': (start) => {
     const s1 = start({ settings: { messagesInFlightMax: 1, bytesInFlightMax: 10 } }).asServing();
     s1.isAsked(10).isAsked(10);
     s1.receives(conflicted({ term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 3 }));
     expect(entriesTo(s1, 'S2')).toEqual([[3, 4]]);
   },
 
-  'followers are sent to each at its own pace': (start) => {
+  'tracks flow control separately for each follower': (start) => {
     const s1 = start().asLeader().saves();
     s1.receives(appended({ from: 'S2', term: 2, match: 2 }));
     s1.isAsked(1);

@@ -18,7 +18,7 @@ function tableOf(a: object) {
   return ruleTable(machine.states.a!);
 }
 
-it('has the lines of a state before those of the state around it', () => {
+it('lists a state’s transitions before those of its parent', () => {
   expect(tableOf({ on: { go: { guard: 'holds', actions: 'inner' } } })!.get('go')).toMatchObject([
     { guard: holds, rule: inner },
     { guard: undefined, rule: outer },
@@ -28,15 +28,15 @@ it('has the lines of a state before those of the state around it', () => {
 it.each([
   ['a target', { target: 'b', actions: 'inner' }],
   ['two rules', { actions: ['inner', 'outer'] }],
-  ['an action that is no rule', { actions: 'plain' }],
-  ['a guard made of others', { guard: 'fails', actions: 'inner' }],
+  ['an action that is not a rule', { actions: 'plain' }],
+  ['a composite guard', { guard: 'fails', actions: 'inner' }],
   ['a guard with parameters', { guard: { type: 'holds', params: 1 }, actions: 'inner' }],
-])('leaves a line with %s to XState', (_, go) => {
+])('leaves a transition with %s to XState', (_, go) => {
   const [first] = tableOf({ on: { go } })!.get('go')!;
   expect([first!.guard, first!.rule]).toEqual([undefined, undefined]);
 });
 
-it('leaves a state to XState that has lines for no event, or for any', () => {
+it('leaves a state with eventless or wildcard transitions to XState', () => {
   expect(tableOf({ always: { guard: 'holds', target: 'b' } })).toBeUndefined();
   expect(tableOf({ on: { '*': { actions: 'inner' } } })).toBeUndefined();
 });

@@ -1,7 +1,4 @@
-/**
- * InstallSnapshot from the side of the leader (§7, Figure 13): who gets a snapshot in place of
- * entries, piece by piece, and how that ends.
- */
+/** InstallSnapshot from the leader's side (§7, Figure 13). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import {
@@ -21,7 +18,7 @@ import {
 } from '../properties/support/snapshotScenes.js';
 
 const beginning: Cases = {
-  'a follower that needs what the log does not have any more gets the snapshot (§7)': (start) => {
+  'a follower that needs compacted entries gets the snapshot (§7)': (start) => {
     const s1 = sendingTo2(start);
     expect(progressOf2(s1)).toMatchObject({ state: 'snapshotting', nextIndex: 7 });
     expect(s1.effects).toEqual([
@@ -43,14 +40,14 @@ const beginning: Cases = {
     ]);
   },
 
-  'one that has the last entry that it covers does not': (start) => {
+  'a follower that has the snapshot’s last entry gets entries': (start) => {
     const s1 = leaderOfTen(start).takesSnapshot(6);
     s1.receives(conflicted({ term: 2, prevIndex: 9, conflictTerm: 0, conflictIndex: 7 }));
     expect(s1.chunks).toEqual([]);
     expect(entriesTo2(s1)).toEqual([[7, 8, 9, 10]]);
   },
 
-  'one whose term the leader’s log does not reach back to does': (start) => {
+  'a follower whose conflicting term starts before the log gets the snapshot': (start) => {
     const s1 = leaderOfTen(start).takesSnapshot(6);
     s1.receives(conflicted({ term: 2, prevIndex: 9, conflictTerm: 1, conflictIndex: 2 }));
     expect(entriesTo2(s1)).toEqual([[10]]);
@@ -60,7 +57,7 @@ const beginning: Cases = {
     expect(chunksTo(far)).toEqual([[4, 0]]);
   },
 
-  'who waits for entries that compaction takes away begins to get it at once': (start) => {
+  'compaction immediately starts a transfer to a follower that it leaves behind': (start) => {
     const s1 = leaderOfTen(start, { ...nothingTrails, messagesInFlightMax: 1 });
     s1.receives(appended({ term: 2, match: 9 }));
     s1.isAsked(1).isAsked(1).saves();
@@ -72,7 +69,7 @@ const beginning: Cases = {
     expect(progressOf2(s1)).toMatchObject({ state: 'snapshotting', inFlight: [] });
   },
 
-  'it begins with the newest snapshot, also where the log reaches back further': (start) => {
+  'the transfer uses the newest snapshot, even if the log starts earlier': (start) => {
     const settings = { trailingEntriesMax: 3 };
     const s1 = leaderOfTen(start, settings).takesSnapshot(9);
     expect(s1.context.log.base.index).toBe(6);
@@ -80,14 +77,14 @@ const beginning: Cases = {
     expect(chunksTo(s1)).toEqual([[9, 0]]);
   },
 
-  'a follower that gets one goes on getting that one, whatever is compacted meanwhile': (start) => {
+  'a transfer keeps its snapshot despite later compaction': (start) => {
     const s1 = sendingTo2(start).takesSnapshot(9);
     expect(s1.chunks).toEqual([]);
     s1.receives(installed({ term: 2, index: 6, offset: 50 }));
     expect(chunksTo(s1)).toEqual([[6, 50]]);
   },
 
-  'a new leader, whose log begins behind a snapshot, probes from its end all the same': (start) => {
+  'a new leader with a compacted log still probes from its last entry': (start) => {
     const base = logBase(6, 1);
     const s1 = start({ base, entries: entriesAfter(6, [1, 1]) }).asLeader();
     expect(progressOf2(s1)).toMatchObject({ state: 'probing', nextIndex: 9, isProbed: true });
@@ -99,7 +96,7 @@ const beginning: Cases = {
 };
 
 const sending: Cases = {
-  'each piece is sent when the one before was answered': (start) => {
+  'each chunk is sent after the previous one is acknowledged': (start) => {
     const s1 = sendingTo2(start);
     s1.nowMs = 30;
     s1.receives(installed({ term: 2, index: 6, offset: 100 }));
@@ -108,20 +105,20 @@ const sending: Cases = {
     expect(chunksTo(s1)).toEqual([[6, 180]]);
   },
 
-  'an answer that comes twice brings no piece twice': (start) => {
+  'a duplicate response does not resend the chunk': (start) => {
     const s1 = sendingTo2(start);
     const answer = installed({ term: 2, index: 6, offset: 100 });
     expect(s1.receives(answer).chunks).toHaveLength(1);
     expect(s1.receives(answer).chunks).toEqual([]);
   },
 
-  'a follower that has lost what it had gets it from the beginning': (start) => {
+  'the transfer restarts if the follower requests offset 0': (start) => {
     const s1 = sendingTo2(start).receives(installed({ term: 2, index: 6, offset: 100 }));
     s1.receives(installed({ term: 2, index: 6, offset: 0 }));
     expect(chunksTo(s1)).toEqual([[6, 0]]);
   },
 
-  'an answer about another snapshot brings none': (start) => {
+  'a response for another snapshot sends no chunk': (start) => {
     const s1 = sendingTo2(start);
     s1.receives(installed({ term: 2, index: 5, offset: 100 }));
     expect(s1.chunks).toEqual([]);
@@ -130,7 +127,7 @@ const sending: Cases = {
     expect(s1.chunks).toEqual([]);
   },
 
-  'nor does one of a server that it does not know': (start) => {
+  'a response from an unknown server is ignored': (start) => {
     const s1 = sendingTo2(start);
     const { context } = s1;
     s1.receives(installed({ from: 'S9', term: 2, index: 6, offset: 100 }));
@@ -139,7 +136,7 @@ const sending: Cases = {
     expect(s1.context).toEqual(context);
   },
 
-  'nor an answer of an older term (raft.tla DropStaleResponse)': (start) => {
+  'a response from an older term is ignored (raft.tla DropStaleResponse)': (start) => {
     const s1 = sendingTo2(start);
     const { context } = s1;
     s1.receives(installed({ term: 1, index: 6, offset: 100 }));
@@ -148,9 +145,7 @@ const sending: Cases = {
     expect(s1.context).toEqual(context);
   },
 
-  'a piece that is not answered in the time of an election is sent again with a heartbeat': (
-    start,
-  ) => {
+  'an unacknowledged chunk is resent on a heartbeat after an election timeout': (start) => {
     const s1 = sendingTo2(start).receives(installed({ term: 2, index: 6, offset: 100 }));
     s1.nowMs = 399;
     s1.receives(appended({ from: 'S3', term: 2, match: 10 }));
@@ -166,7 +161,7 @@ const sending: Cases = {
     expect(chunksTo(s1.beats())).toEqual([[6, 100]]);
   },
 
-  'heartbeats go to it as well, and claim nothing of its log': (start) => {
+  'heartbeats continue during a transfer, with prevLogIndex 0': (start) => {
     const s1 = sendingTo2(start).beats();
     const [to2, to3] = s1.sent('AppendEntriesRequest');
     expect(to2).toMatchObject({
@@ -177,7 +172,7 @@ const sending: Cases = {
     expect(s1.isRead(1).sent('AppendEntriesRequest')[0]!.message.prevLogIndex).toBe(0);
   },
 
-  'and its answers to them, or to what was sent before, change nothing about that': (start) => {
+  'AppendEntries responses below the snapshot do not interrupt the transfer': (start) => {
     const s1 = sendingTo2(start);
     const { installing } = progressOf2(s1);
     s1.receives(appended({ term: 2, match: 0 }));
@@ -189,7 +184,7 @@ const sending: Cases = {
     expect(progressOf2(s1)).toMatchObject({ state: 'snapshotting', matchIndex: 5, installing });
   },
 
-  'no entries go to it meanwhile': (start) => {
+  'no entries are sent during a transfer': (start) => {
     const s1 = sendingTo2(start).isAsked(1).isAsked(1);
     expect(entriesTo2(s1)).toEqual([]);
     expect(s1.sends.map(({ to }) => to)).toEqual(['S3']);
@@ -197,7 +192,7 @@ const sending: Cases = {
 };
 
 const ending: Cases = {
-  'who has installed it gets entries from there on': (start) => {
+  'replication resumes once the snapshot is installed': (start) => {
     const s1 = sendingTo2(start).receives(installed({ term: 2, index: 6 }));
     expect(entriesTo2(s1)).toEqual([[7, 8, 9, 10]]);
     expect(progressOf2(s1)).toMatchObject({
@@ -208,12 +203,12 @@ const ending: Cases = {
     });
   },
 
-  'who turns out to have what it covers does, too': (start) => {
+  'replication resumes if the follower already has the snapshot’s entries': (start) => {
     const s1 = sendingTo2(start).receives(appended({ term: 2, match: 7 }));
     expect(entriesTo2(s1)).toEqual([[8, 9, 10]]);
   },
 
-  'what it covers counts for commitment': (start) => {
+  'a follower that was behind the snapshot counts toward later commits': (start) => {
     const s1 = start({ voters: ['S1', 'S2'], settings: nothingTrails }).asServing();
     s1.takesSnapshot(2).isAsked(1).saves();
     s1.receives(conflicted({ term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 1 }));
@@ -223,7 +218,7 @@ const ending: Cases = {
     expect(s1.context.commitIndex).toBe(3);
   },
 
-  'who needs more than the log still has gets the next one (second generation)': (start) => {
+  'a follower that is still behind the log gets the newer snapshot': (start) => {
     const s1 = sendingTo2(start).takesSnapshot(8).takesSnapshot(9);
     expect(s1.context.log.base.index).toBe(9);
     s1.receives(installed({ term: 2, index: 6 }));
@@ -233,14 +228,14 @@ const ending: Cases = {
     expect(entriesTo2(s1)).toEqual([[10]]);
   },
 
-  'that the first one is installed, said once more, does not end the second': (start) => {
+  'a duplicate completion of the first snapshot does not end the second transfer': (start) => {
     const s1 = sendingTo2(start).takesSnapshot(8).takesSnapshot(9);
     s1.receives(installed({ term: 2, index: 6 })).receives(installed({ term: 2, index: 6 }));
     expect(s1.effects).toEqual([]);
     expect(progressOf2(s1)).toMatchObject({ state: 'snapshotting', matchIndex: 6 });
   },
 
-  'a leader that is deposed sends no more of it': (start) => {
+  'a deposed leader stops the transfer': (start) => {
     const s1 = sendingTo2(start).receives(appended({ term: 9, match: 1 }));
     s1.receives(installed({ term: 2, index: 6, offset: 100 }));
     s1.receives(installed({ term: 9, index: 6, offset: 100 }));

@@ -1,6 +1,4 @@
-/**
- * Tests that every chart can be built: a line that leads to a state that is not there shows here.
- */
+/** Checks the structure of the server chart and of the single-role charts. */
 import { describe, expect, it } from 'vitest';
 import { start } from '../properties/support/cases.js';
 import { progressMachine } from './progress.js';
@@ -10,12 +8,12 @@ import { type Role, roleMachine, server } from './server.js';
 const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
 
 describe('the charts', () => {
-  it('are the four roles in the chart of a server, which starts as a follower (Figure 4)', () => {
+  it('have the four roles as states, starting with follower (Figure 4)', () => {
     expect(Object.keys(server.states)).toEqual(roles);
     expect(server.config.initial).toBe('follower');
   });
 
-  it('are built for each role alone as well, where the other roles are ends', () => {
+  it('exist for each single role, with the other roles as final states', () => {
     for (const role of roles) {
       const machine = roleMachine(role);
       expect(machine.config.initial).toBe(role);
@@ -25,17 +23,17 @@ describe('the charts', () => {
     }
   });
 
-  it('have a chart of a follower’s progress among them', () => {
+  it('include a chart of a follower’s progress', () => {
     expect(Object.keys(progressMachine.states)).toEqual(['probing', 'replicating', 'snapshotting']);
   });
 
-  it('are not built at all when a line leads nowhere', () => {
+  it('fail to build if a transition has an unknown target', () => {
     const follower = { on: { 'timer.election': 'nowhere' } };
     const chart = { initial: 'follower', states: { follower } } as never;
     expect(() => raft.createMachine(chart)).toThrow('nowhere');
   });
 
-  it('tell which role a server is in, whichever state of the role that is', () => {
+  it('report the role in any of its substates', () => {
     expect(start().role).toBe('follower');
     expect(start().asPreCandidate().role).toBe('preCandidate');
     expect(start().asCandidate().role).toBe('candidate');

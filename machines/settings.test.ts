@@ -4,30 +4,42 @@ import { defaultSettings, type Settings, settingsFlaw } from './settings.js';
 const flawOf = (settings: Partial<Settings>) => settingsFlaw({ ...defaultSettings, ...settings });
 
 describe('settings', () => {
-  it('are right as they come', () => expect(flawOf({})).toBeUndefined());
+  it('are valid by default', () => expect(flawOf({})).toBeUndefined());
 
-  it('may keep nothing behind a snapshot, and trust clocks without limit', () => {
+  it('allow zero trailing entries and zero clock drift', () => {
     const none = { trailingEntriesMax: 0, trailingBytesMax: 0, clockDriftPercentMax: 0 };
     expect(flawOf(none)).toBeUndefined();
   });
 
   it.each([
+    ['a limit that is NaN', { entriesPerMessageMax: Number.NaN }, /entriesPerMessageMax: NaN/],
+    ['a limit of zero', { messagesInFlightMax: 0 }, /messagesInFlightMax: 0 .* at least 1/],
+    ['a negative limit', { trailingEntriesMax: -1 }, /trailingEntriesMax: -1 .* at least 0/],
     [
-      'a bound that is no number',
-      { entriesPerMessageMax: Number.NaN },
-      /entriesPerMessageMax: NaN/,
-    ],
-    ['a bound of nothing', { messagesInFlightMax: 0 }, /messagesInFlightMax: 0 .* from 1 on/],
-    ['less than nothing', { trailingEntriesMax: -1 }, /trailingEntriesMax: -1 .* from 0 on/],
-    [
-      'a shortest time above the longest',
+      'a minimum election timeout above the maximum',
       { electionTimeoutMinMs: 500 },
       /electionTimeoutMinMs: 500/,
     ],
-    ['a retry that ends before it begins', { retryMinMs: 200 }, /retryMinMs: 200 is more than/],
-    ['a notice after the heartbeat', { commitNoticeMs: 60 }, /commitNoticeMs: 60 is more than/],
-    ['a message above the window', { bytesPerMessageMax: 2 ** 24 }, /bytesPerMessageMax/],
-    ['elections after one lost heartbeat', { heartbeatMs: 101 }, /heartbeatMs: 101 .* election/],
-    ['leases of no time', { clockDriftPercentMax: 100 }, /clockDriftPercentMax: 100/],
-  ])('are refused with %s', (_what, settings, line) => expect(flawOf(settings)).toMatch(line));
+    [
+      'a minimum retry delay above the maximum',
+      { retryMinMs: 200 },
+      /retryMinMs: 200 is more than/,
+    ],
+    [
+      'a commit notice slower than the heartbeat',
+      { commitNoticeMs: 60 },
+      /commitNoticeMs: 60 is more than/,
+    ],
+    ['a message larger than the window', { bytesPerMessageMax: 2 ** 24 }, /bytesPerMessageMax/],
+    [
+      'a heartbeat above half the election timeout',
+      { heartbeatMs: 101 },
+      /heartbeatMs: 101 .* election/,
+    ],
+    [
+      'a clock drift that leaves no lease',
+      { clockDriftPercentMax: 100 },
+      /clockDriftPercentMax: 100/,
+    ],
+  ])('are rejected with %s', (_what, settings, line) => expect(flawOf(settings)).toMatch(line));
 });

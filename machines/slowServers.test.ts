@@ -1,6 +1,6 @@
 /**
- * Slow disks and busy processes: a server waits for an election's outcome for as long as elections
- * take there (§5.6), and for nothing less long than on a quick machine.
+ * Adaptive timeouts: election timeouts grow with disk latency and event-loop lag (§5.6), and never
+ * fall below the settings.
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -17,7 +17,7 @@ const wait = (minMs: number, maxMs: number) => [
 ];
 const usual = wait(200, 400);
 
-/** Elections in a row without an outcome: the others agree that it could win, and never vote. */
+/** Starts another election by winning the pre-vote. No real votes follow. */
 function campaigns(s1: Stage): Stage {
   s1.timesOut();
   const { currentTerm: term } = s1.context;
@@ -25,9 +25,7 @@ function campaigns(s1: Stage): Stage {
 }
 
 export const slowServers: Cases = {
-  'how slow a server is, it is told in whatever role, and does nothing about it at once': (
-    start,
-  ) => {
+  'every role records latency measurements without other effects': (start) => {
     for (const s1 of [
       start(),
       start().asPreCandidate(),
@@ -41,13 +39,13 @@ export const slowServers: Cases = {
     }
   },
 
-  'a candidate waits until its vote and those of others can have been saved': (start) => {
+  'a candidate’s timeout allows for its own and the voters’ fsync': (start) => {
     expect(start().asCandidate().timers).toEqual(usual);
     expect(start().isSlow(20).asCandidate().timers).toEqual(usual);
     expect(start().isSlow(150).asCandidate().timers).toEqual(wait(600, 1_200));
   },
 
-  'what the pre-vote took, the vote is expected to take as well': (start) => {
+  'a candidate’s timeout allows for the round trip measured in the pre-vote': (start) => {
     const s1 = start().timesOut();
     s1.nowMs += 150;
     const { currentTerm: term } = s1.context;
@@ -55,7 +53,7 @@ export const slowServers: Cases = {
     expect(s1.timers).toEqual(wait(300, 600));
   },
 
-  'whoever has voted waits as long for what comes of it': (start) => {
+  'a voter waits for the result as long as a candidate does': (start) => {
     const s1 = start()
       .isSlow(150)
       .receives(requestVote({ term: 5 }));
@@ -67,7 +65,7 @@ export const slowServers: Cases = {
     expect(s2.timers.at(-1)).toEqual(wait(600, 1_200)[0]);
   },
 
-  'elections without outcome take longer each time, up to four times': (start) => {
+  'the timeout doubles with each failed election, up to four times': (start) => {
     const s1 = start();
     expect(campaigns(s1).timers).toEqual(usual);
     expect(campaigns(s1).timers).toEqual(wait(400, 800));
@@ -78,16 +76,14 @@ export const slowServers: Cases = {
     expect(campaigns(s1).timers).toEqual(usual);
   },
 
-  'a dead leader is replaced no later for slow disks, but a late heartbeat is waited for': (
-    start,
-  ) => {
+  'a follower’s timeout grows with event-loop lag, but not with disk latency': (start) => {
     const heartbeat = appendEntries({ term: 1, prevIndex: 1, prevTerm: 1 });
     expect(start().isSlow(150).receives(heartbeat).timers).toEqual(usual);
     expect(start().isSlow(0, 40).receives(heartbeat).timers).toEqual(usual);
     expect(start().isSlow(0, 150).receives(heartbeat).timers).toEqual(wait(400, 800));
   },
 
-  'a leader that is sending a long message is waited for, and nobody else': (start) => {
+  'only a message fragment from the leader restarts the election timer': (start) => {
     const piece = { type: 'pieceArrived', from: 'S2', atMs: 0 } as const;
     const s1 = start();
     expect(s1.step(piece).timers).toEqual([]);
@@ -96,7 +92,7 @@ export const slowServers: Cases = {
     expect(s1.step({ ...piece, from: 'S3' }).timers).toEqual([]);
   },
 
-  'a piece of a long message counts like a heartbeat, also for whom it would vote': (start) => {
+  'a message fragment counts as a heartbeat for stickiness': (start) => {
     const s1 = start().receives(appendEntries({ from: 'S2', term: 1, prevIndex: 1, prevTerm: 1 }));
     for (let piece = 0; piece < 10; piece++) {
       s1.nowMs += 100;
@@ -106,21 +102,21 @@ export const slowServers: Cases = {
     expect(s1.answer).toMatchObject({ type: 'PreVoteResponse', voteGranted: false });
   },
 
-  'on a crowded machine a busy leader is waited for, and one that is gone no longer': (start) => {
+  'CPU contention extends the timeout, until the leader’s connection closes': (start) => {
     const heartbeat = appendEntries({ from: 'S2', term: 1, prevIndex: 1, prevTerm: 1 });
     const s1 = start().isSlow(0, 0, 400);
     expect(s1.receives(heartbeat).timers).toEqual(wait(800, 1_600));
     s1.nowMs += 30;
     const ended = { type: 'connectionEnded', atMs: s1.nowMs } as const;
     expect(s1.step({ ...ended, from: 'S3' }).timers).toEqual([]);
-    // As if it were only silent, where nothing is slow.
+    // The configured timeout, counted from the last contact.
     expect(s1.step({ ...ended, from: 'S2' }).timers).toEqual(wait(170, 370));
     s1.nowMs += 170;
     s1.receives(requestPreVote({ from: 'S3', term: 2 }));
     expect(s1.answer).toMatchObject({ type: 'PreVoteResponse', voteGranted: true });
   },
 
-  'a leader that stood still shows that it lives, and judges by what it reads then': (start) => {
+  'a paused leader sends heartbeats first, and checks its quorum on the next timer': (start) => {
     const s1 = start().asServing();
     s1.nowMs += 5_000;
     s1.step({ type: 'heartbeatOverdue', atMs: s1.nowMs });
@@ -132,7 +128,7 @@ export const slowServers: Cases = {
     expect(s1.beats().role).toBe('follower');
   },
 
-  'a leader that was late is waited for longer, for some time': (start) => {
+  'a late heartbeat temporarily extends the timeout': (start) => {
     const heartbeat = appendEntries({ term: 1, prevIndex: 1, prevTerm: 1 });
     const s1 = start().receives(heartbeat);
     s1.nowMs += 300;
@@ -144,7 +140,7 @@ export const slowServers: Cases = {
     expect(s1.timers).toEqual(usual);
   },
 
-  'who receives much from its leader may answer it late': (start) => {
+  'check quorum allows extra time for followers with much data in flight': (start) => {
     const s1 = start().asServing();
     s1.isAsked(4_000_000);
     s1.nowMs += 600;
@@ -153,23 +149,23 @@ export const slowServers: Cases = {
     expect(s1.beats().role).toBe('follower');
   },
 
-  'nothing makes a server wait longer than ten times the settings': (start) => {
+  'timeouts are capped at ten times the settings': (start) => {
     expect(start().isSlow(60_000).asCandidate().timers).toEqual(wait(2_000, 4_000));
   },
 
-  'where votes take long to save, who would vote for another lets it go first, once': (start) => {
+  'with slow disks, a follower defers to a pre-candidate once': (start) => {
     const asked = requestPreVote({ term: 2 });
     expect(start().receives(asked).timers).toEqual([]);
     const s1 = start().isSlow(150);
     expect(s1.receives(asked).timers).toEqual(wait(600, 1_200));
     expect(s1.receives(asked).timers).toEqual([]);
-    // Its leader is heard, and dies again.
+    // Contact with a leader resets this; then the leader fails.
     s1.receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1 }));
     s1.nowMs += 400;
     expect(s1.receives(asked).timers).toEqual(wait(600, 1_200));
   },
 
-  'neither a leader does so, nor one that asks itself': (start) => {
+  'leaders and pre-candidates do not defer to a pre-candidate': (start) => {
     const s1 = start().isSlow(150).asLeader();
     s1.nowMs += 10_000;
     const { currentTerm } = s1.context;

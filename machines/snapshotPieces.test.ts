@@ -1,6 +1,6 @@
 /**
- * The pieces of a snapshot, when they are lost, doubled and overtaken, when their disk fails, and
- * when another snapshot or another leader comes between (§7).
+ * Snapshot chunks under loss, duplication, reordering and disk failure, and when another snapshot
+ * or leader intervenes (§7).
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -16,7 +16,7 @@ import {
 const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
 const losing: Cases = {
-  'a piece that comes after one that was lost is answered by the one that is wanted': (start) => {
+  'a chunk after a gap gets a response with the expected offset': (start) => {
     const s1 = followerOfThree(start).receives(piece()).storesChunk();
     s1.receives(piece({ offset: 20, sentMs: 55 }));
     expect(put(s1)).toEqual([]);
@@ -24,14 +24,14 @@ const losing: Cases = {
     expect(s1.answer).toMatchObject({ sentMs: 55 });
   },
 
-  'if the first was lost, the beginning': (start) => {
+  'offset 0 is requested if the first chunk was lost': (start) => {
     const s1 = followerOfThree(start).receives(piece({ offset: 20 }));
     expect(put(s1)).toEqual([]);
     expect(wants(s1)).toEqual([[9, 0]]);
     expect(s1.context.installation).toBeUndefined();
   },
 
-  'a piece that comes twice is put aside once, and answered when it is': (start) => {
+  'a duplicate chunk is written once and acknowledged once': (start) => {
     const s1 = followerOfThree(start).receives(piece());
     s1.nowMs = 30;
     s1.receives(piece());
@@ -40,7 +40,7 @@ const losing: Cases = {
     expect(wants(s1.storesChunk())).toEqual([[9, 10]]);
   },
 
-  'the leader is heard by the second copy as by the first': (start) => {
+  'a duplicate chunk counts as leader contact': (start) => {
     for (const s1 of [
       followerOfThree(start).receives(piece()),
       completing(followerOfThree(start)),
@@ -52,7 +52,7 @@ const losing: Cases = {
     }
   },
 
-  'one that comes once more, after it was put aside, is answered by the next': (start) => {
+  'a duplicate of a written chunk gets a response with the next offset': (start) => {
     const s1 = followerOfThree(start).receives(piece());
     s1.storesChunk().receives(piece());
     expect(put(s1)).toEqual([]);
@@ -60,7 +60,7 @@ const losing: Cases = {
     expect(put(s1.receives(piece({ offset: 10 })))).toEqual([[9, 10, 10, false]]);
   },
 
-  'pieces are put aside one at a time': (start) => {
+  'chunks are written one at a time': (start) => {
     const s1 = followerOfThree(start)
       .receives(piece())
       .receives(piece({ offset: 10 }));
@@ -69,7 +69,7 @@ const losing: Cases = {
     expect(put(s1)).toEqual([[9, 10, 10, false]]);
   },
 
-  'the last one once more, while all is put in place, changes nothing': (start) => {
+  'a duplicate of the last chunk is ignored during finalization': (start) => {
     const s1 = completing(followerOfThree(start));
     const { installation } = s1.context;
     completing(s1);
@@ -81,14 +81,14 @@ const losing: Cases = {
     expect(s1.answer).toMatchObject({ isInstalled: true });
   },
 
-  'and when it is in place, is answered so': (start) => {
+  'a duplicate chunk after installation is acknowledged as installed': (start) => {
     const s1 = completing(followerOfThree(start)).storesSnapshot(snapshotAt(9, 2));
     completing(s1);
     expect(put(s1)).toEqual([]);
     expect(s1.answer).toMatchObject({ baseIndex: 9, isInstalled: true });
   },
 
-  'what the disk says of a piece that is not wanted any more means nothing': (start) => {
+  'the completed write of an outdated chunk is ignored': (start) => {
     const s1 = followerOfThree(start)
       .receives(piece({ index: 8 }))
       .receives(piece({ index: 9 }));
@@ -105,7 +105,7 @@ const losing: Cases = {
     expect(s1.effects).toEqual([]);
   },
 
-  'a disk that cannot take it forgets it, and the leader begins anew': (start) => {
+  'a failed write abandons the installation, which restarts at offset 0': (start) => {
     const s1 = followerOfThree(start).receives(piece()).storesChunk();
     s1.receives(piece({ offset: 10 })).failsToStore(logBase(9, 2));
     expect(s1.sends).toEqual([]);
@@ -115,7 +115,7 @@ const losing: Cases = {
     expect(put(s1.receives(piece()))).toEqual([[9, 0, 10, false]]);
   },
 
-  'that an older one failed is no news': (start) => {
+  'a failure of an older snapshot is ignored': (start) => {
     const s1 = followerOfThree(start)
       .receives(piece({ index: 8 }))
       .receives(piece({ index: 9 }));
@@ -125,19 +125,19 @@ const losing: Cases = {
     expect(idle.effects).toEqual([]);
   },
 
-  'nor that one of another term did, which ended at the same index': (start) => {
+  'a failure of a snapshot with the same index but another term is ignored': (start) => {
     const s1 = followerOfThree(start).receives(piece());
     s1.failsToStore(logBase(9, 1)).storesChunk();
     expect(wants(s1)).toEqual([[9, 10]]);
   },
 
-  'nor that anything did, while nothing of it is at the disk': (start) => {
+  'a failure is ignored while no write is in progress': (start) => {
     const s1 = followerOfThree(start).receives(piece()).storesChunk();
     s1.failsToStore(logBase(9, 2));
     expect(put(s1.receives(piece({ offset: 10 })))).toEqual([[9, 10, 10, false]]);
   },
 
-  'another snapshot that is put in place meanwhile does not end this one': (start) => {
+  'storing another snapshot does not end the current installation': (start) => {
     const s1 = followerOfThree(start).receives(piece({ index: 12 }));
     s1.storesSnapshot(snapshotAt(9, 2));
     expect(s1.context.commitIndex).toBe(9);
@@ -147,7 +147,7 @@ const losing: Cases = {
 };
 
 const others: Cases = {
-  'a newer snapshot of the same leader begins anew (Figure 13, 5)': (start) => {
+  'a newer snapshot from the same leader restarts the installation (Figure 13, 5)': (start) => {
     for (const s1 of [
       followerOfThree(start).receives(piece()),
       followerOfThree(start).receives(piece()).storesChunk(),
@@ -159,7 +159,7 @@ const others: Cases = {
     }
   },
 
-  'with its first piece, and with no other': (start) => {
+  'only the first chunk of a newer snapshot restarts the installation': (start) => {
     const s1 = followerOfThree(start).receives(piece()).storesChunk();
     s1.receives(piece({ index: 12, offset: 10 }));
     expect(put(s1)).toEqual([]);
@@ -167,7 +167,7 @@ const others: Cases = {
     expect(put(s1.receives(piece({ offset: 10 })))).toEqual([[9, 10, 10, false]]);
   },
 
-  'an older one, though it comes late, never does': (start) => {
+  'a late chunk of an older snapshot never restarts the installation': (start) => {
     const s1 = followerOfThree(start)
       .receives(piece({ index: 12 }))
       .storesChunk();
@@ -177,7 +177,7 @@ const others: Cases = {
     expect(put(s1.receives(piece({ index: 12, offset: 10 })))).toEqual([[12, 10, 10, false]]);
   },
 
-  'a newer leader begins anew, though its snapshot covers less': (start) => {
+  'a newer leader restarts the installation, even with an older snapshot': (start) => {
     for (const s1 of [
       followerOfThree(start).receives(piece()),
       followerOfThree(start).receives(piece()).storesChunk(),
@@ -192,14 +192,14 @@ const others: Cases = {
     }
   },
 
-  'its pieces do not continue those of another leader': (start) => {
+  'a newer leader’s chunks do not continue another leader’s snapshot': (start) => {
     const s1 = followerOfThree(start).receives(piece()).storesChunk();
     s1.receives(piece({ from: 'S3', term: 3, offset: 10 }));
     expect(put(s1)).toEqual([]);
     expect(wants(s1)).toEqual([[9, 0]]);
   },
 
-  'a snapshot whose place was taken, though it is in place, is not answered for': (start) => {
+  'a superseded snapshot is installed but not acknowledged': (start) => {
     const s1 = completing(followerOfThree(start)).receives(
       piece({ from: 'S3', term: 3, index: 12 }),
     );
@@ -208,7 +208,7 @@ const others: Cases = {
     expect(s1.sends).toEqual([]);
   },
 
-  'what a snapshot covers that is committed here already needs no snapshot': (start) => {
+  'a snapshot of already committed entries is acknowledged without a transfer': (start) => {
     const s1 = followerOfThree(start);
     s1.receives(appendEntries({ term: 2, prevIndex: 3, prevTerm: 1, terms: [2], commit: 4 }));
     s1.receives(piece({ index: 4, sentMs: 55, offset: 30 }));
@@ -222,4 +222,4 @@ const others: Cases = {
 
 export const snapshotPieces: Cases = { ...losing, ...others };
 
-runCases(import.meta.filename, 'Pieces of a snapshot (§7)', snapshotPieces);
+runCases(import.meta.filename, 'Snapshot chunks (§7)', snapshotPieces);

@@ -1,7 +1,6 @@
 /**
- * A snapshot on its way from a leader to a follower, over a network that loses, doubles and
- * reorders (§7): whatever it does, what is put in place is the snapshot, and in the end the logs
- * are the same.
+ * Property test of a snapshot transfer over a network that loses, duplicates and reorders messages
+ * (§7). The stored snapshot must be intact, and the logs must converge.
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -16,7 +15,7 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 
 const chunkLength = 10;
 
-/** The bytes of the snapshot up to an entry: different ones, and more of them, for each. */
+/** Returns the contents of the snapshot at `index`, which differ in value and length per index. */
 const bytesOf = (index: number) => new Uint8Array(5 * index).fill(index);
 
 interface Delivery {
@@ -24,7 +23,7 @@ interface Delivery {
   readonly message: Message;
 }
 
-/** A leader of ten entries, its follower that has one, and all that is between them. */
+/** A leader with ten entries, a follower with one, and the network and disk between them. */
 class Transfer {
   readonly s1: Stage;
   readonly s2: Stage;
@@ -42,7 +41,7 @@ class Transfer {
     this.beats();
   }
 
-  /** The leader takes another snapshot, and its log begins behind it. */
+  /** Takes another snapshot on the leader, and compacts its log. */
   compacts(index: number): void {
     if (index <= this.s1.context.snapshot.base.index) return;
     this.#perform(this.s1.takesSnapshot(index));
@@ -52,7 +51,7 @@ class Transfer {
   beats(): void {
     this.#nowMs += 200;
     for (const server of [this.s1, this.s2]) server.nowMs = this.#nowMs;
-    // S3 has everything, and keeps the leader in office.
+    // S3 is up to date, and keeps the leader's quorum.
     this.#perform(this.s1.receives(appended({ from: 'S3', term: 2, match: 10 })));
     this.#perform(this.s1.beats());
   }
@@ -62,7 +61,7 @@ class Transfer {
     if (server !== undefined) this.#perform(server.receives(message));
   }
 
-  /** The follower's disk finishes what it was asked first. */
+  /** Completes the follower's oldest pending chunk write. */
   stores(): void {
     const next = this.#toStore.shift();
     if (next === undefined) return;
@@ -96,7 +95,7 @@ class Transfer {
   }
 }
 
-/** A piece with its bytes, as an actor fills it in. */
+/** Fills in a chunk's bytes, as the actor does. */
 function filled({ to, message }: { to: ServerId; message: InstallSnapshotRequest }): Delivery {
   const all = bytesOf(message.base.index);
   const bytes = all.slice(message.offset, message.offset + chunkLength);
@@ -104,7 +103,7 @@ function filled({ to, message }: { to: ServerId; message: InstallSnapshotRequest
   return { to, message: { ...message, bytes, isLast } };
 }
 
-/** What happens to the message under way that `at` names, or besides. */
+/** A random action. `choice` selects the message in flight, where one is needed. */
 type Mishap = (transfer: Transfer, at: number) => void;
 
 const take = (transfer: Transfer, at: number) =>
@@ -128,8 +127,8 @@ const histories = fc.array(fc.tuple(fc.nat(mishaps.length - 1), fc.nat(19)), {
   size: 'max',
 });
 
-describe('a snapshot on its way', () => {
-  it('arrives as it is, and entries follow, whatever the network did before', () => {
+describe('a snapshot transfer', () => {
+  it('delivers the snapshot intact and resumes replication, despite network faults', () => {
     let installedCount = 0;
     const check = (history: readonly (readonly [number, number])[]) => {
       const transfer = new Transfer();

@@ -1,7 +1,4 @@
-/**
- * Snapshots as they shorten a log (§7): what compaction takes from it, and what it leaves for
- * followers that are slow.
- */
+/** Log compaction (§7): which entries it removes, and which it keeps for slow followers. */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import {
@@ -21,7 +18,7 @@ import {
 } from '../properties/support/snapshotScenes.js';
 
 const compacting: Cases = {
-  'a snapshot takes from the log what it covers (§7)': (start) => {
+  'a snapshot removes the entries that it covers (§7)': (start) => {
     const s1 = leaderOfTen(start).takesSnapshot(6);
     expect(s1.context.log.base).toEqual(logBase(6, 1));
     expect(s1.logTerms).toEqual([1, 1, 1, 2]);
@@ -30,7 +27,7 @@ const compacting: Cases = {
     expect(s1.context.commitIndex).toBe(10);
   },
 
-  'and may take all of it': (start) => {
+  'a snapshot can compact the whole log': (start) => {
     const s1 = leaderOfTen(start).takesSnapshot(10);
     expect(s1.context.log).toMatchObject({ lastIndex: 10, lastTerm: 2, length: 0 });
     s1.isAsked(1);
@@ -38,7 +35,7 @@ const compacting: Cases = {
     expect(s1.context.log.lastIndex).toBe(11);
   },
 
-  'so many entries stay behind it, for followers that are slow': (start) => {
+  'trailingEntriesMax entries are kept for slow followers': (start) => {
     const s1 = leaderOfTen(start, { trailingEntriesMax: 4 }).takesSnapshot(7);
     expect(s1.context.log.firstIndex).toBe(4);
     expect(s1.context.snapshot.base.index).toBe(7);
@@ -47,7 +44,7 @@ const compacting: Cases = {
     expect(all.context.log.firstIndex).toBe(1);
   },
 
-  'and at most so many bytes of them': (start) => {
+  'trailingBytesMax limits the entries kept': (start) => {
     const entries = [
       ...logOfTerms([1]),
       ...[100, 40, 40, 20, 7].map((length, i) => entry(i + 2, 1, new Uint8Array(length))),
@@ -65,7 +62,7 @@ const compacting: Cases = {
     expect(trailing(0)).toBe(6);
   },
 
-  'a follower compacts its log as well, by the same rule': (start) => {
+  'a follower compacts by the same rule': (start) => {
     const s1 = start({ log: [1, 1, 1, 1], settings: { trailingEntriesMax: 1 } });
     s1.takesSnapshot(3);
     expect(s1.role).toBe('follower');
@@ -74,7 +71,7 @@ const compacting: Cases = {
     expect(s1.context.leadership).toBeUndefined();
   },
 
-  'whatever its role': (start) => {
+  'compaction works in every role': (start) => {
     const log = [1, 1, 1, 1];
     const settings = nothingTrails;
     for (const s1 of [
@@ -88,7 +85,7 @@ const compacting: Cases = {
     }
   },
 
-  'a snapshot that is older than the one in place changes nothing': (start) => {
+  'an older snapshot is ignored': (start) => {
     const s1 = leaderOfTen(start, { trailingEntriesMax: 9 }).takesSnapshot(8);
     const { context } = s1;
     for (const index of [7, 8]) {
@@ -98,9 +95,7 @@ const compacting: Cases = {
     }
   },
 
-  'old and new members are known from the snapshot when the log has no configuration (§7)': (
-    start,
-  ) => {
+  'the snapshot supplies the configuration if the log has none (§7)': (start) => {
     const s1 = leaderOfTen(start).takesSnapshot(6);
     const { snapshot, log } = s1.context;
     const again = start({
@@ -115,7 +110,7 @@ const compacting: Cases = {
 };
 
 const retaining: Cases = {
-  'while a follower gets a snapshot, what follows that one stays in the log': (start) => {
+  'entries after a snapshot are kept while it is being sent': (start) => {
     const s1 = sendingTo2(start).takesSnapshot(9);
     expect(s1.context.log.base.index).toBe(6);
     expect(s1.context.snapshot.base.index).toBe(9);
@@ -123,7 +118,7 @@ const retaining: Cases = {
     expect(entriesTo2(s1)).toEqual([[7, 8, 9, 10]]);
   },
 
-  'but not when another two were taken since: then it gets the newest': (start) => {
+  'those entries are compacted after two more snapshots, and the newest is sent': (start) => {
     const s1 = sendingTo2(start).takesSnapshot(8);
     expect(s1.context.log.base.index).toBe(6);
     expect(s1.takesSnapshot(9).context.log.base.index).toBe(9);
@@ -132,7 +127,7 @@ const retaining: Cases = {
     expect(chunksTo(s1)).toEqual([[9, 0]]);
   },
 
-  'for the follower whose snapshot is the older of the two': (start) => {
+  'with two transfers, entries are kept only for the more recent snapshot': (start) => {
     const s1 = leaderOfTen(start, nothingTrails, fiveServers).takesSnapshot(6);
     const refuse = (from: string) =>
       s1.receives(conflicted({ from, term: 2, prevIndex: 9, conflictTerm: 0, conflictIndex: 2 }));

@@ -1,7 +1,4 @@
-/**
- * Tests of the stepper: it calls the machine in a way of its own, and must do exactly what an actor
- * of XState does, on whatever happens.
- */
+/** Checks that the stepper, including its fast path, behaves exactly like an XState actor. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, enqueueActions } from 'xstate';
@@ -29,7 +26,7 @@ const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader
 
 type Resolve = (_: unknown, before: object, said: object) => [ServerSnapshot, unknown, unknown[]?];
 
-/** The same rule, as an action that XState makes: one assignment, and what is to be performed. */
+/** Rewrites a rule as a plain `enqueueActions` action: one assignment plus its effects. */
 function plainAction({ resolve }: { resolve: Resolve }) {
   return enqueueActions(({ context, event, enqueue }) => {
     const [after, , performed = []] = resolve(undefined, {}, { context, event });
@@ -38,10 +35,7 @@ function plainAction({ resolve }: { resolve: Resolve }) {
   });
 }
 
-/**
- * A server that is XState's alone, its actors' and its actions', and what it performed since it was
- * last asked.
- */
+/** Starts a reference server that uses only plain XState, and collects its effects. */
 function startActor() {
   let performed: Effect[] = [];
   const perform = (_: unknown, { effects }: { effects: readonly Effect[] }) => {
@@ -67,7 +61,7 @@ function traceOf(effects: readonly Effect[], { value, context }: ServerSnapshot)
 }
 
 describe('the stepper', () => {
-  it('does what a started actor does, to the last effect, whatever happens', () => {
+  it('yields the same states and effects as an XState actor for random events', () => {
     const rolesAndEvents = new Set<string>();
     const check = (history: readonly Happening[]) => {
       const { actor, takeEffects, ruleCount } = startActor();
@@ -89,7 +83,7 @@ describe('the stepper', () => {
     expect(rolesAndEvents.size).toBe(roles.length * eventTypes);
   });
 
-  it('hands over what an invariant throws, and stays as it was', () => {
+  it('propagates an invariant violation and keeps its snapshot', () => {
     const { stepper } = createStepper(input);
     stepper.step(appendEntries({ term: 2, prevIndex: 3, prevTerm: 2, commit: 3 }));
     const { snapshot } = stepper;
@@ -100,13 +94,13 @@ describe('the stepper', () => {
     expect(stepper.step(heartbeat).map(({ type }) => type)).toEqual(['send', 'setTimer']);
   });
 
-  it('does not start from what it cannot read', () => {
+  it('throws at creation if the configuration is unreadable', () => {
     const cut = new TextEncoder().encode('{');
     const entries = [entry(1, 1, cut, 'configuration')];
     expect(() => createStepper({ ...input, entries })).toThrow(SyntaxError);
   });
 
-  it('leaves every snapshot as it was, however far it steps', () => {
+  it('never mutates an earlier snapshot', () => {
     const { stepper } = createStepper(input);
     const { snapshot } = stepper;
     const before = traceOf([], snapshot);

@@ -1,6 +1,6 @@
 /**
- * Stickiness: while its leader is alive, a server lets no candidate disturb it, be its term as new
- * as it may (thesis §4.2.3, §6.2).
+ * Leader stickiness: while its leader is alive, a server ignores candidates, even those with a
+ * newer term (thesis §4.2.3, §6.2).
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -14,9 +14,7 @@ import {
 const granted = { type: 'RequestVoteResponse', voteGranted: true };
 
 export const stickiness: Cases = {
-  'a follower that heard its leader just now ignores who would depose it (thesis §4.2.3)': (
-    start,
-  ) => {
+  'a follower ignores vote requests shortly after leader contact (thesis §4.2.3)': (start) => {
     const s1 = start();
     s1.nowMs = 1_000;
     s1.receives(appendEntries({ from: 'S3', term: 1 }));
@@ -30,7 +28,7 @@ export const stickiness: Cases = {
     expect(s1.answer).toMatchObject({ ...granted, term: 2 });
   },
 
-  'nor would it encourage anybody, until the shortest election timeout is over': (start) => {
+  'a follower rejects pre-votes for the minimum election timeout after leader contact': (start) => {
     const s1 = start();
     s1.nowMs = 1_000;
     s1.receives(appendEntries({ from: 'S3', term: 1 }));
@@ -42,7 +40,7 @@ export const stickiness: Cases = {
     expect(s1.receives(requestPreVote({ term: 2 })).answer).toMatchObject({ voteGranted: true });
   },
 
-  'a pre-candidate has heard no leader for that long, and sticks to nobody': (start) => {
+  'stickiness does not apply to a pre-candidate': (start) => {
     const s1 = start().receives(appendEntries({ from: 'S3', term: 1 }));
     s1.nowMs = 200;
     s1.timesOut().receives(requestPreVote({ term: 2 }));
@@ -51,7 +49,7 @@ export const stickiness: Cases = {
     expect(s1.context.votedFor).toBe('S3');
   },
 
-  'a newer term does not end a leader’s time: only that it is not heard does': (start) => {
+  'stickiness survives a term change, and ends only with time': (start) => {
     const s1 = start().receives(appendEntries({ from: 'S3', term: 1 }));
     s1.receives(requestVote({ from: 'S2', term: 2, isTransfer: true, lastIndex: 0, lastTerm: 0 }));
     expect(s1.context).toMatchObject({ currentTerm: 2, leaderId: undefined });
@@ -64,7 +62,7 @@ export const stickiness: Cases = {
     expect(s1.context).toMatchObject({ currentTerm: 3, votedFor: 'S3' });
   },
 
-  'whom the leader itself asked to stand is not ignored (thesis §4.2.3)': (start) => {
+  'a transfer’s vote request bypasses stickiness (thesis §4.2.3)': (start) => {
     const follower = start().receives(appendEntries({ from: 'S3', term: 1 }));
     follower.receives(requestVote({ term: 2, isTransfer: true }));
     expect(follower.answer).toMatchObject({ ...granted, term: 2 });
@@ -75,7 +73,7 @@ export const stickiness: Cases = {
     expect(s1.context.votedFor).toBe('S2');
   },
 
-  'a leader whom a quorum answers ignores who would depose it': (start) => {
+  'a leader with a responsive quorum ignores vote requests': (start) => {
     const s1 = start({ voters: fiveServers }).asLeader();
     s1.nowMs = 1_000;
     s1.isReplicated(['S2', 'S3']);
@@ -88,7 +86,7 @@ export const stickiness: Cases = {
     expect(s1.answer).toMatchObject({ term: 2, forTerm: 3, voteGranted: false });
   },
 
-  'a new leader counts as heard by those who just elected it': (start) => {
+  'a new leader’s election counts as contact with a quorum': (start) => {
     const s1 = start().asLeader();
     s1.nowMs = 199;
     expect(s1.receives(requestVote({ from: 'S3', term: 3 })).effects).toEqual([]);
@@ -98,7 +96,7 @@ export const stickiness: Cases = {
     expect(s1.context).toMatchObject({ currentTerm: 3, votedFor: 'S3' });
   },
 
-  'a leader whom no quorum answers within that time gives way': (start) => {
+  'a leader without a responsive quorum steps down and votes': (start) => {
     const s1 = start({ voters: fiveServers }).asLeader();
     s1.nowMs = 800;
     s1.isReplicated(['S3']);

@@ -1,6 +1,6 @@
 /**
- * Leadership transfer, on the other side: who is told to stand does so at once, and the others vote
- * for it (thesis §3.10).
+ * Leadership transfer from the target's side: it starts an election immediately, and the other
+ * servers vote for it (thesis §3.10).
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -9,7 +9,7 @@ import { appendEntries, timeoutNow, vote } from '../properties/support/script.js
 import type { Stage } from '../properties/support/stage.js';
 
 const standing: Cases = {
-  'who is told stands at once, without asking first whether it could win': (start) => {
+  'TimeoutNow starts an election immediately, without a pre-vote': (start) => {
     const s3 = start({ id: 'S3' }).receives(appendEntries({ term: 1 }));
     s3.receives(timeoutNow({ term: 1 }));
     expect(s3.value).toEqual({ candidate: 'campaigning' });
@@ -21,7 +21,7 @@ const standing: Cases = {
     expect(s3.sent('PreVoteRequest')).toEqual([]);
   },
 
-  'its next election, should it lose this one, is like any other': (start) => {
+  'a retry after a failed transfer is a normal election': (start) => {
     const s3 = start({ id: 'S3' })
       .receives(timeoutNow({ term: 1 }))
       .timesOut()
@@ -32,7 +32,7 @@ const standing: Cases = {
     ]);
   },
 
-  'who is told by a leader of a newer term stands in the term after that': (start) => {
+  'TimeoutNow from a newer term starts an election in the term after it': (start) => {
     for (const s3 of [
       start({ id: 'S3' }),
       start({ id: 'S3' }).asPreCandidate(),
@@ -47,7 +47,7 @@ const standing: Cases = {
     }
   },
 
-  'a leader of an older term tells nobody anything (§5.1)': (start) => {
+  'TimeoutNow from an older term is ignored (§5.1)': (start) => {
     const s3 = start({ id: 'S3', term: 4 });
     const { context } = s3;
     s3.receives(timeoutNow({ term: 3 }));
@@ -56,13 +56,13 @@ const standing: Cases = {
     expect(s3.context).toEqual(context);
   },
 
-  'a learner does not stand, whoever tells it to (thesis §4.2.1)': (start) => {
+  'a learner ignores TimeoutNow (thesis §4.2.1)': (start) => {
     const s3 = start({ id: 'L1', learners: ['L1'] }).receives(timeoutNow({ term: 1 }));
     expect(s3.role).toBe('follower');
     expect(s3.effects).toEqual([]);
   },
 
-  'who stands already, asks already, or leads, does not do so anew': (start) => {
+  'pre-candidates, candidates and leaders ignore TimeoutNow of their term': (start) => {
     const roles = [start().asPreCandidate(), start().asCandidate(), start().asServing()];
     for (const s1 of roles) {
       const { value, context } = s1;
@@ -75,7 +75,7 @@ const standing: Cases = {
 };
 
 const together: Cases = {
-  'the others vote for it, though they hear their leader (thesis §4.2.3)': (start) => {
+  'the target wins votes despite stickiness (thesis §4.2.3)': (start) => {
     const [s1, s2, s3] = ['S1', 'S2', 'S3'].map((id) => start({ id })) as [Stage, Stage, Stage];
     converse(s1.asLeader(), s2, s3);
     converse(s1.isAsked(1), s2, s3);
@@ -85,7 +85,7 @@ const together: Cases = {
     for (const server of [s1, s2, s3]) expect(server.logTerms).toEqual([1, 2, 2, 3]);
   },
 
-  'who was told and cannot win costs a term, and the old leader may stand again': (start) => {
+  'the old leader can be re-elected after a failed transfer': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
     s1.receives(vote({ from: 'S3', term: 3, granted: false }));
     expect(s1.role).toBe('follower');

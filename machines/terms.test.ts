@@ -1,7 +1,4 @@
-/**
- * Terms: a newer one is adopted by everybody from whatever carries it, an older one by nobody
- * (§5.1).
- */
+/** Terms: every role adopts a newer term from any message, and never an older one (§5.1). */
 import { expect } from 'vitest';
 import { type Case, type Cases, runCases } from '../properties/support/cases.js';
 import {
@@ -17,7 +14,7 @@ import {
 import type { Stage, Start } from '../properties/support/stage.js';
 import type { Message } from './messages.js';
 
-/** A server in each role and state of a role, in term 4, long after it has heard of anybody. */
+/** Factories for a server in each role and substate, in term 4. */
 const inEachState: Readonly<Record<string, (start: Start) => Stage>> = {
   follower: (start) => start({ term: 4, votedFor: 'S3' }),
   'follower of a leader': (start) => start({ term: 4 }).receives(appendEntries({ term: 4 })),
@@ -32,23 +29,23 @@ const inEachState: Readonly<Record<string, (start: Start) => Stage>> = {
   leader: (start) => start({ term: 3 }).asServing(),
 };
 
-/** What a server may be told in a term; the candidate's log is too old to be voted for. */
+/** Factories for each message in a given term. The candidate's log is too old to get a vote. */
 const ofTerm: Readonly<Record<string, (term: number) => Message>> = {
   AppendEntriesRequest: (term) => appendEntries({ term }),
   RequestVoteRequest: (term) => requestVote({ term, lastIndex: 0, lastTerm: 0 }),
   RequestVoteResponse: (term) => vote({ term, granted: false }),
   PreVoteResponse: (term) => preVote({ term, forTerm: 5, granted: false }),
   'successful AppendEntriesResponse': (term) => appended({ term, match: 1 }),
-  'refusing AppendEntriesResponse': (term) =>
+  'rejecting AppendEntriesResponse': (term) =>
     conflicted({ term, prevIndex: 1, conflictTerm: 0, conflictIndex: 1 }),
   InstallSnapshotRequest: (term) => installSnapshot({ term, index: 9 }),
   'InstallSnapshotResponse of a whole snapshot': (term) => installed({ term, index: 9 }),
-  'InstallSnapshotResponse of a piece': (term) => installed({ term, index: 9, offset: 10 }),
+  'InstallSnapshotResponse of a chunk': (term) => installed({ term, index: 9, offset: 10 }),
 };
 
 type Play = (s1: Stage, message: (term: number) => Message) => void;
 
-/** A case for each message: it is said to a server in each state. */
+/** Builds one case per message, which delivers it to a server in each state. */
 function forEachMessage(sentence: (message: string) => string, play: Play): Cases {
   const cases: Record<string, Case> = {};
   for (const [name, message] of Object.entries(ofTerm)) {
@@ -64,7 +61,7 @@ function forEachMessage(sentence: (message: string) => string, play: Play): Case
 }
 
 const newer = forEachMessage(
-  (message) => `whoever gets a newer ${message} is a follower of its term (§5.1)`,
+  (message) => `a newer ${message} makes any server a follower of its term (§5.1)`,
   (s1, message) => {
     s1.receives(message(5));
     expect(s1.role).toBe('follower');
@@ -77,7 +74,7 @@ const newer = forEachMessage(
 );
 
 const older = forEachMessage(
-  (message) => `nobody learns anything from an older ${message}; a sender that asks is told (§5.1)`,
+  (message) => `an older ${message} changes no state; a request gets the current term (§5.1)`,
   (s1, message) => {
     const { value, context } = s1;
     s1.receives(message(3));
@@ -91,7 +88,7 @@ const older = forEachMessage(
 );
 
 const ofOneTerm: Cases = {
-  'a newer AppendEntriesRequest is taken up in its own term (raft.tla UpdateTerm)': (start) => {
+  'a newer AppendEntriesRequest is handled in the new term (raft.tla UpdateTerm)': (start) => {
     for (const bring of Object.values(inEachState)) {
       const s1 = bring(start);
       const { lastIndex: prevIndex, lastTerm: prevTerm } = s1.context.log;
@@ -102,7 +99,7 @@ const ofOneTerm: Cases = {
     }
   },
 
-  'a newer RequestVoteRequest is answered in its own term (raft.tla UpdateTerm)': (start) => {
+  'a newer RequestVoteRequest is handled in the new term (raft.tla UpdateTerm)': (start) => {
     for (const bring of Object.values(inEachState)) {
       const s1 = bring(start);
       s1.nowMs = 1_000_000;
@@ -112,7 +109,7 @@ const ofOneTerm: Cases = {
     }
   },
 
-  'a leader that steps down stops its heartbeats, and waits for another leader': (start) => {
+  'a leader that steps down stops heartbeats and starts its election timer': (start) => {
     const s1 = start()
       .asServing()
       .receives(appended({ term: 9, match: 1 }));
@@ -122,7 +119,7 @@ const ofOneTerm: Cases = {
     ]);
   },
 
-  'a leader takes no entries of one of an older term': (start) => {
+  'a leader rejects entries from an older term': (start) => {
     const s1 = start().asLeader();
     s1.receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1, 1] }));
     expect(s1.role).toBe('leader');
@@ -130,7 +127,7 @@ const ofOneTerm: Cases = {
     expect(s1.answer).toMatchObject({ term: 2, success: false });
   },
 
-  'term, vote and log survive a restart, and the rest begins anew (raft.tla Restart)': (start) => {
+  'only term, vote and log survive a restart (raft.tla Restart)': (start) => {
     const s1 = start({ log: [1, 1, 2], term: 4, votedFor: 'S3' });
     expect(s1.role).toBe('follower');
     expect(s1.logTerms).toEqual([1, 1, 2]);

@@ -1,6 +1,6 @@
 /**
- * Timers: what a follower's patience is renewed by, and what it is not (§5.2; thesis §4.2.3, §9.6).
- * Were it renewed by anything else, servers that cannot win could keep one that can from standing.
+ * Which events restart a follower's election timer (§5.2; thesis §4.2.3, §9.6). If other events
+ * did, servers that cannot win could keep an electable one from campaigning.
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
@@ -17,18 +17,15 @@ import type { ServerEvent } from './context.js';
 const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 const untilHeartbeat = { type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 };
 
-/**
- * All that may happen to a follower of term 4 whose log is 1, 4, and whether it waits anew after
- * it.
- */
+/** Events for a follower in term 4 with log [1, 4], and whether each restarts its timer. */
 const happenings: readonly { event: ServerEvent; renews: boolean }[] = [
-  // its leader's messages
+  // requests from a leader
   { event: appendEntries({ term: 4, prevIndex: 2, prevTerm: 4 }), renews: true },
   { event: appendEntries({ term: 4, prevIndex: 2, prevTerm: 4, terms: [4] }), renews: true },
   { event: appendEntries({ term: 4, prevIndex: 7, prevTerm: 4 }), renews: true },
   { event: appendEntries({ term: 5, prevIndex: 2, prevTerm: 4 }), renews: true },
   { event: appendEntries({ term: 3, prevIndex: 2, prevTerm: 3 }), renews: false },
-  // candidates
+  // requests from candidates
   { event: requestVote({ term: 4 }), renews: true },
   { event: requestVote({ term: 5 }), renews: true },
   { event: requestVote({ term: 4, lastTerm: 1, lastIndex: 9 }), renews: false },
@@ -37,14 +34,14 @@ const happenings: readonly { event: ServerEvent; renews: boolean }[] = [
   { event: requestPreVote({ term: 5 }), renews: false },
   { event: requestPreVote({ term: 5, lastTerm: 1, lastIndex: 9 }), renews: false },
   { event: requestPreVote({ term: 3 }), renews: false },
-  // answers to what it was once
+  // responses meant for an earlier role
   { event: vote({ term: 4, granted: true }), renews: false },
   { event: vote({ term: 5, granted: false }), renews: false },
   { event: preVote({ term: 4, forTerm: 5, granted: true }), renews: false },
   { event: preVote({ term: 5, forTerm: 5, granted: false }), renews: false },
   { event: appended({ term: 4, match: 2 }), renews: false },
   { event: appended({ term: 5, match: 2 }), renews: false },
-  // what is not for a follower
+  // events that a follower ignores
   { event: { type: 'timer.heartbeat', atMs: 0 }, renews: false },
   { event: { type: 'persisted', number: 1, lastIndex: 2, atMs: 0 }, renews: false },
   { event: { type: 'ClientRequest', proposals: [], wallMs: 0, atMs: 0 }, renews: false },
@@ -52,9 +49,7 @@ const happenings: readonly { event: ServerEvent; renews: boolean }[] = [
 ];
 
 export const timers: Cases = {
-  'a follower waits anew after a granted vote and its leader’s messages, and after nothing else': (
-    start,
-  ) => {
+  'only leader requests and granted votes restart a follower’s election timer': (start) => {
     for (const { event, renews } of happenings) {
       const s1 = start({ log: [1, 4] }).step(event);
       expect(s1.role).toBe('follower');
@@ -62,7 +57,7 @@ export const timers: Cases = {
     }
   },
 
-  'a candidate that is ignored, or refused, does not keep a follower from standing': (start) => {
+  'an ignored or rejected candidate does not restart the election timer': (start) => {
     const s1 = start({ log: [1, 4] }).receives(appendEntries({ term: 4 }));
     s1.receives(requestVote({ term: 5 }));
     expect(s1.timers).toEqual([]);
@@ -72,7 +67,7 @@ export const timers: Cases = {
     expect(s1.timers).toEqual([]);
   },
 
-  'whoever becomes a follower waits for an election timeout': (start) => {
+  'becoming a follower starts the election timer': (start) => {
     const messages = [appended({ term: 9, match: 1 }), requestVote({ term: 9, lastTerm: 0 })];
     for (const message of messages) {
       for (const s1 of [start().asPreCandidate(), start().asCandidate(), start().asLeader()]) {
@@ -82,13 +77,13 @@ export const timers: Cases = {
     }
   },
 
-  'a new leader waits for no election, and keeps up its heartbeats': (start) => {
+  'a new leader stops the election timer and starts the heartbeat timer': (start) => {
     const s1 = start().asLeader();
     expect(s1.timers).toEqual([{ type: 'clearTimer', timer: 'election' }, untilHeartbeat]);
     expect(s1.beats().timers).toEqual([untilHeartbeat]);
   },
 
-  'every follower hears from its leader with each heartbeat (§5.2)': (start) => {
+  'each heartbeat goes to every follower (§5.2)': (start) => {
     const s1 = start({ voters: ['S1', 'S2'], learners: ['S3'] })
       .asServing()
       .beats();
@@ -98,7 +93,7 @@ export const timers: Cases = {
     ]);
   },
 
-  'a heartbeat does not wait for what is still being written': (start) => {
+  'a heartbeat does not wait for pending entry writes': (start) => {
     const s1 = start().asServing().isAsked(1);
     const writing = s1.context.writeNumber;
     for (const { awaits } of s1.beats().sends) expect(awaits).toBeLessThan(writing);

@@ -1,13 +1,13 @@
 /**
- * Leadership transfer, on the leader's side: it lets another server catch up, and tells it to stand
- * for election at once (thesis §3.10).
+ * Leadership transfer from the leader's side: it lets the target catch up, then sends TimeoutNow
+ * (thesis §3.10).
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appended, logOfTerms, members, requestVote } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 
-/** Who is told to stand for election. */
+/** Returns the recipients of TimeoutNow in the last step. */
 const told = (s1: Stage) => s1.sent('TimeoutNowRequest').map(({ to }) => to);
 
 const holds = (s1: Stage, from: string, match: number) =>
@@ -19,7 +19,7 @@ const beatsAt = (s1: Stage, ms: number) => {
 };
 
 const choosing: Cases = {
-  'the server that is named is told at once, if it has everything': (start) => {
+  'an up-to-date target gets TimeoutNow immediately': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
     expect(s1.value).toEqual({ leader: 'transferring' });
     expect(s1.sends).toEqual([
@@ -33,7 +33,7 @@ const choosing: Cases = {
     expect(s1.context.leadership!.transfer).toEqual({ to: 'S3', sinceMs: 0, isTold: true });
   },
 
-  'one that lacks entries is told once it has them, durably, and not before': (start) => {
+  'a lagging target gets TimeoutNow once it has caught up': (start) => {
     const s1 = start().asServing().isAsked(1).isAsked(1);
     expect(told(s1.isToHandOver('S3'))).toEqual([]);
     expect(told(holds(s1, 'S2', 4))).toEqual([]);
@@ -42,9 +42,7 @@ const choosing: Cases = {
     expect(told(holds(s1, 'S3', 4))).toEqual([]);
   },
 
-  'what clients ask for meanwhile is not appended, or the successor would never have it': (
-    start,
-  ) => {
+  'proposals are dropped during a transfer': (start) => {
     const s1 = start().asServing().isAsked(1).isToHandOver('S3').saves();
     const { log } = s1.context;
     expect(s1.isAsked(1, 2).effects).toEqual([]);
@@ -57,7 +55,7 @@ const choosing: Cases = {
     expect(s1.isAsked(1).context.log.lastIndex).toBe(4);
   },
 
-  'if none is named, the one whose log is furthest takes over': (start) => {
+  'the default target is the most up-to-date follower': (start) => {
     const s1 = start({ voters: ['S1', 'S2', 'S3', 'S4'] }).asServing();
     s1.isAsked(1).isAsked(1).saves();
     holds(s1, 'S2', 3);
@@ -65,9 +63,7 @@ const choosing: Cases = {
     expect(told(s1.isToHandOver())).toEqual(['S3']);
   },
 
-  'of those that have answered in the shortest election timeout: one that is down never stands': (
-    start,
-  ) => {
+  'the default target must have responded within the minimum election timeout': (start) => {
     const s1 = start().asServing().isAsked(1).saves();
     s1.nowMs = 100;
     holds(s1, 'S3', 3);
@@ -86,7 +82,7 @@ const choosing: Cases = {
     expect(later.context.leadership!.transfer).toMatchObject({ to: 'S2', isTold: false });
   },
 
-  'if none is named and none answers, nothing is handed over': (start) => {
+  'no transfer starts without a requested or responsive target': (start) => {
     const s1 = start().asServing();
     s1.nowMs = 200;
     s1.isToHandOver();
@@ -95,22 +91,20 @@ const choosing: Cases = {
     expect(s1.context.leadership!.transfer).toBeUndefined();
   },
 
-  'the one that is named is taken at its name, silent as it may be': (start) => {
+  'a requested target is used even if it is unresponsive': (start) => {
     const s1 = start().asServing();
     s1.nowMs = 300;
     expect(told(s1.isToHandOver('S3'))).toEqual(['S3']);
   },
 
-  'a learner that answers does not stand in for a voter that is silent (thesis §4.2.1)': (
-    start,
-  ) => {
+  'a responsive learner is never the default target (thesis §4.2.1)': (start) => {
     const s1 = start({ learners: ['L1'] }).asServing();
     s1.nowMs = 300;
     holds(s1, 'L1', 2);
     expect(s1.isToHandOver().value).toEqual({ leader: 'serving' });
   },
 
-  'only a voter may take over, and only another one (thesis §4.2.1)': (start) => {
+  'the target must be another voter (thesis §4.2.1)': (start) => {
     const s1 = start({ learners: ['L1'] }).asServing();
     for (const to of ['L1', 'S1', 'S9']) {
       const { context } = s1.isToHandOver(to);
@@ -123,7 +117,7 @@ const choosing: Cases = {
     expect(alone.isToHandOver().value).toEqual({ leader: 'serving' });
   },
 
-  'a voter of either half of a joint configuration may (§6)': (start) => {
+  'the target may be in either half of a joint configuration (§6)': (start) => {
     const founders = members(['S1', 'S2']);
     const joint = { to: members(['S1', 'S4']), outgoing: founders };
     for (const to of ['S2', 'S4']) {
@@ -132,7 +126,7 @@ const choosing: Cases = {
     }
   },
 
-  'a leader hands over to one at a time, and only when it serves': (start) => {
+  'only a serving leader starts a transfer, one at a time': (start) => {
     const s1 = start().asServing().isToHandOver('S3').isToHandOver('S2');
     expect(s1.effects).toEqual([]);
     expect(s1.context.leadership!.transfer).toMatchObject({ to: 'S3' });
@@ -141,7 +135,7 @@ const choosing: Cases = {
     expect(fresh.effects).toEqual([]);
   },
 
-  'who does not lead hands nothing over': (start) => {
+  'only a leader starts a transfer': (start) => {
     for (const s1 of [start(), start().asPreCandidate(), start().asCandidate()]) {
       const { value, context } = s1;
       s1.isToHandOver('S2');
@@ -153,7 +147,7 @@ const choosing: Cases = {
 };
 
 const lasting: Cases = {
-  'who was told is told again with each heartbeat, since a message may be lost': (start) => {
+  'TimeoutNow is resent with each heartbeat': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
     expect(told(s1.beats())).toEqual(['S3']);
     expect(told(s1.beats())).toEqual(['S3']);
@@ -161,7 +155,7 @@ const lasting: Cases = {
     expect(told(waiting.beats())).toEqual([]);
   },
 
-  'the leader leads on meanwhile: it beats, commits, and has reads confirmed': (start) => {
+  'heartbeats, commits and reads continue during a transfer': (start) => {
     const s1 = start().asServing().isAsked(1).isToHandOver('S3').saves();
     holds(s1, 'S2', 3);
     expect(s1.context.commitIndex).toBe(3);
@@ -169,7 +163,7 @@ const lasting: Cases = {
     expect(s1.isRead(1).sent('AppendEntriesRequest')).toHaveLength(2);
   },
 
-  'it gives up after an election timeout, and serves on': (start) => {
+  'a transfer is aborted after an election timeout': (start) => {
     const s1 = start().asServing();
     s1.nowMs = 100;
     s1.isToHandOver('S3');
@@ -184,7 +178,7 @@ const lasting: Cases = {
     expect(s1.timers).toEqual([{ type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 }]);
   },
 
-  'then it may be asked again': (start) => {
+  'a new transfer can start after an aborted one': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
     s1.nowMs = 399;
     holds(s1, 'S2', 2);
@@ -193,7 +187,7 @@ const lasting: Cases = {
     expect(s1.context.leadership!.transfer).toEqual({ to: 'S2', sinceMs: 400, isTold: true });
   },
 
-  'whoever changes its role has handed over, or not, and is done with it': (start) => {
+  'losing leadership ends the transfer': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
     s1.receives(requestVote({ from: 'S3', term: 3, isTransfer: true }));
     expect(s1.role).toBe('follower');

@@ -1,6 +1,4 @@
-/**
- * Elections from the side of those who are asked (§5.2, §5.4.1; pre-vote, thesis §9.6).
- */
+/** Elections from the voter's side (§5.2, §5.4.1; pre-vote, thesis §9.6). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { requestPreVote, requestVote } from '../properties/support/script.js';
@@ -25,7 +23,7 @@ function eachLog(check: (log: (typeof upToDate)[number]) => void) {
   for (const log of upToDate) check(log);
 }
 
-/** Who may be asked, each in term 3, with a log that ends at index 3 with an entry of term 2. */
+/** Servers in each role, in term 3, whose log ends at index 3 with an entry of term 2. */
 const voter = (start: Start) => start({ log: [1, 1, 2], term: 3 });
 const candidate = (start: Start) => start({ log: [1, 1, 2], term: 2 }).asCandidate();
 const leader = (start: Start) => start({ log: [1, 1, 2], term: 2 }).asLeader();
@@ -33,7 +31,7 @@ const leader = (start: Start) => start({ log: [1, 1, 2], term: 2 }).asLeader();
 const granted = { type: 'RequestVoteResponse', voteGranted: true };
 const refused = { type: 'RequestVoteResponse', voteGranted: false };
 
-/** A question of a pre-vote leaves no trace. */
+/** Asserts that a pre-vote request changes no state and starts no write or timer. */
 function expectNoTrace(server: Stage, ask: () => void) {
   const { value, context } = server;
   ask();
@@ -44,7 +42,7 @@ function expectNoTrace(server: Stage, ask: () => void) {
 }
 
 const voting: Cases = {
-  'a vote goes to whoever’s log is at least as up-to-date: term first, then length (§5.4.1)': (
+  'a vote requires a log at least as up-to-date: by last term, then by length (§5.4.1)': (
     start,
   ) => {
     eachLog(({ lastTerm, lastIndex, grants }) => {
@@ -57,13 +55,13 @@ const voting: Cases = {
     });
   },
 
-  'a server without entries votes for anybody': (start) => {
+  'a server with an empty log votes for any candidate': (start) => {
     const s1 = start({ entries: [] });
     s1.receives(requestVote({ term: 1, lastIndex: 0, lastTerm: 0 }));
     expect(s1.context.votedFor).toBe('S2');
   },
 
-  'one vote a term, to whoever comes first (Figure 2, RequestVote 2)': (start) => {
+  'a server votes once per term, for the first candidate (Figure 2, RequestVote 2)': (start) => {
     const s1 = voter(start).receives(requestVote({ from: 'S2', term: 3 }));
     s1.receives(requestVote({ from: 'S3', term: 3 }));
     expect(s1.answer).toMatchObject({ ...refused, term: 3 });
@@ -72,7 +70,7 @@ const voting: Cases = {
     expect(s1.timers).toEqual([]);
   },
 
-  'the same candidate is granted its vote again, and nothing is written': (start) => {
+  'a repeated request from the same candidate is granted without a write': (start) => {
     const s1 = voter(start).receives(requestVote({ term: 3 }));
     s1.receives(requestVote({ term: 3 }));
     expect(s1.sends[0]!.message).toMatchObject({ ...granted, term: 3 });
@@ -80,13 +78,13 @@ const voting: Cases = {
     expect(s1.timers).toEqual([untilElection]);
   },
 
-  'a vote that was given before a restart still binds': (start) => {
+  'a vote survives a restart': (start) => {
     const s1 = start({ term: 3, votedFor: 'S3' });
     expect(s1.receives(requestVote({ from: 'S2', term: 3 })).answer).toMatchObject(refused);
     expect(s1.receives(requestVote({ from: 'S3', term: 3 })).answer).toMatchObject(granted);
   },
 
-  'a candidate of an older term learns the newer one (Figure 2, RequestVote 1)': (start) => {
+  'a candidate of an older term is rejected with the current term (RequestVote 1)': (start) => {
     for (const server of [voter(start), voter(start).asPreCandidate(), candidate(start)]) {
       const { value, context } = server;
       server.receives(requestVote({ term: 2 }));
@@ -102,14 +100,14 @@ const voting: Cases = {
     expect(s1.context).toMatchObject({ currentTerm: 4, votedFor: 'S2' });
   },
 
-  'a newer term is adopted also from a candidate who gets no vote': (start) => {
+  'a newer term is adopted even if the vote is rejected': (start) => {
     const s1 = start({ log: [1, 1, 2], term: 3 });
     s1.receives(requestVote({ term: 4, lastIndex: 1, lastTerm: 1 }));
     expect(s1.answer).toMatchObject({ ...refused, term: 4 });
     expect(s1.context).toMatchObject({ currentTerm: 4, votedFor: undefined });
   },
 
-  'a pre-candidate that grants a vote is a follower again': (start) => {
+  'a pre-candidate that grants a vote becomes a follower': (start) => {
     const s1 = voter(start)
       .asPreCandidate()
       .receives(requestVote({ term: 3 }));
@@ -118,7 +116,7 @@ const voting: Cases = {
     expect(s1.answer).toMatchObject({ ...granted, term: 3 });
   },
 
-  'a pre-candidate that refuses a vote goes on asking (§5.4.1)': (start) => {
+  'a pre-candidate that rejects a vote remains a pre-candidate (§5.4.1)': (start) => {
     eachLog(({ lastTerm, lastIndex, grants }) => {
       const s1 = voter(start).asPreCandidate();
       s1.receives(requestVote({ term: 3, lastTerm, lastIndex }));
@@ -127,14 +125,14 @@ const voting: Cases = {
     });
   },
 
-  'a candidate has voted for itself': (start) => {
+  'a candidate rejects rivals, since it has voted for itself': (start) => {
     const s1 = candidate(start).receives(requestVote({ term: 3 }));
     expect(s1.answer).toMatchObject({ ...refused, term: 3 });
     expect(s1.role).toBe('candidate');
     expect(s1.context.votedFor).toBe('S1');
   },
 
-  'a leader refuses a rival of its own term': (start) => {
+  'a leader rejects a candidate of its own term': (start) => {
     const s1 = leader(start);
     s1.nowMs = 200;
     s1.receives(requestVote({ from: 'S3', term: 3 }));
@@ -142,16 +140,14 @@ const voting: Cases = {
     expect(s1.role).toBe('leader');
   },
 
-  'a candidate may be of a configuration that this server has not heard of (thesis §4.1)': (
-    start,
-  ) => {
+  'a server votes for a candidate outside its configuration (thesis §4.1)': (start) => {
     const s1 = voter(start).receives(requestVote({ from: 'S9', term: 3 }));
     expect(s1.context.votedFor).toBe('S9');
   },
 };
 
 const preVoting: Cases = {
-  'a pre-vote is given by the same rule, and leaves no trace (thesis §9.6)': (start) => {
+  'a pre-vote uses the same log check, and changes no state (thesis §9.6)': (start) => {
     eachLog(({ lastTerm, lastIndex, grants }) => {
       for (const server of [voter(start), voter(start).asPreCandidate(), candidate(start)]) {
         expectNoTrace(server, () =>
@@ -167,7 +163,7 @@ const preVoting: Cases = {
     });
   },
 
-  'however new the term of a pre-vote is, nobody adopts it': (start) => {
+  'the term of a pre-vote is never adopted': (start) => {
     const everybody = [
       voter(start),
       voter(start).asPreCandidate(),
@@ -180,14 +176,14 @@ const preVoting: Cases = {
     }
   },
 
-  'any number may be encouraged': (start) => {
+  'pre-votes can be granted to several servers': (start) => {
     const s1 = voter(start).receives(requestPreVote({ from: 'S2', term: 4 }));
     expect(s1.answer).toMatchObject({ voteGranted: true });
     s1.receives(requestPreVote({ from: 'S3', term: 4 }));
     expect(s1.answer).toMatchObject({ voteGranted: true });
   },
 
-  'who would stand in a term that is not newer is not encouraged, and learns the term': (start) => {
+  'a pre-vote for a term that is not newer is rejected with the current term': (start) => {
     for (const server of [voter(start), voter(start).asPreCandidate(), candidate(start)]) {
       for (const term of [2, 3]) {
         server.receives(requestPreVote({ term }));
@@ -196,7 +192,7 @@ const preVoting: Cases = {
     }
   },
 
-  'a leader whom no quorum answers would let another stand': (start) => {
+  'a leader without a responsive quorum grants pre-votes': (start) => {
     const s1 = leader(start);
     s1.nowMs = 200;
     s1.receives(requestPreVote({ term: 4 }));

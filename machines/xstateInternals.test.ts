@@ -19,21 +19,21 @@ import {
   stateIn,
   stopChild,
 } from 'xstate';
-import * as inside from './xstateInternals.js';
+import * as internals from './xstateInternals.js';
 
 const work = fromPromise(async () => 1);
 
-/** Steps a machine without an actor, and answers what it wanted to be done. */
+/** Steps a machine without an actor, and returns its snapshots and executed actions. */
 function stepped(machine: AnyStateMachine, type = 'go') {
-  const performed: inside.Performed[] = [];
-  const scope = inside.inertScope(machine, undefined, (action) => performed.push(action));
+  const performed: internals.Performed[] = [];
+  const scope = internals.inertScope(machine, undefined, (action) => performed.push(action));
   const before = machine.getInitialSnapshot(scope);
   const after = machine.transition(before, { type }, scope);
   return { before, after, performed, scope };
 }
 
-describe('of the inside of XState we know', () => {
-  it('what `transition` reads of a scope: `actionExecutor`, `self`, `system`', () => {
+describe('XState internals: machines and snapshots', () => {
+  it('`transition` needs only `actionExecutor`, `self` and `system` from its scope', () => {
     const go = { target: 'b', actions: ['pay', raise({ type: 'on' }, { delay: 5, id: 'later' })] };
     const machine = createMachine({ initial: 'a', states: { a: { on: { go } }, b: {} } });
     const { after, performed } = stepped(machine);
@@ -42,7 +42,7 @@ describe('of the inside of XState we know', () => {
     expect(performed[1]?.params).toMatchObject({ event: { type: 'on' }, delay: 5, id: 'later' });
   });
 
-  it('`_transitions` of `@xstate.microstep`: the lines of a step, also those without event', () => {
+  it('`@xstate.microstep` lists all transitions in `_transitions`, eventless ones too', () => {
     const b = { always: 'c' };
     const machine = createMachine({
       initial: 'a',
@@ -50,70 +50,73 @@ describe('of the inside of XState we know', () => {
     });
     const { scope, before } = stepped(machine);
     const taken: unknown[] = [];
-    inside.onLinesTaken(scope, (lines) => taken.push(...lines.map((line) => line.eventType)));
+    internals.onLinesTaken(scope, (lines) => taken.push(...lines.map((line) => line.eventType)));
     machine.transition(before, { type: 'go' }, scope);
     expect(taken).toEqual(['go', '']);
   });
 
-  it('`_nodes` of a snapshot: the active states, with `after` and `invoke`', () => {
+  it('`_nodes` lists the active states with their `after` and `invoke`', () => {
     const a = { after: { 5: 'b' }, invoke: { id: 'job', src: work } };
     const machine = createMachine({ id: 'm', initial: 'a', states: { a, b: {} } });
-    const [, node] = inside.activeNodes(createActor(machine).getSnapshot());
+    const [, node] = internals.activeNodes(createActor(machine).getSnapshot());
     expect(node).toMatchObject({
       after: [{ eventType: 'xstate.after.5.m.a', delay: 5 }],
       invoke: [{ id: 'job' }],
     });
   });
 
-  it('`_nodes` of a snapshot: the innermost state, unless there are several', () => {
+  it('`_nodes` yields the innermost state, unless the machine is parallel', () => {
     const states = { a: { initial: 'x', states: { x: {} } }, b: {} };
     const nested = createMachine({ id: 'm', initial: 'a', states });
-    expect(inside.innermostNode(stepped(nested).before)?.id).toBe('m.a.x');
+    expect(internals.innermostNode(stepped(nested).before)?.id).toBe('m.a.x');
     const parallel = createMachine({ type: 'parallel', states });
-    expect(inside.innermostNode(stepped(parallel).before)).toBeUndefined();
+    expect(internals.innermostNode(stepped(parallel).before)).toBeUndefined();
   });
 
-  it('that a snapshot is a plain object, and goes on from what it holds', () => {
+  it('a snapshot is a plain object that can be copied with another context', () => {
     const machine = createMachine({
       context: { n: 1 },
       on: { go: { actions: assign({ n: ({ context }) => context.n + 1 }) } },
     });
     const { before, scope } = stepped(machine);
-    const other = inside.withContext(before, { n: 5 });
+    const other = internals.withContext(before, { n: 5 });
     expect(Object.entries(other)).toEqual(Object.entries({ ...before, context: { n: 5 } }));
     expect(other.can({ type: 'go' })).toBe(true);
     expect(machine.transition(other, { type: 'go' }, scope).context).toEqual({ n: 6 });
   });
 
-  it('`historyValue` of a snapshot: the states to go back to', () => {
+  it('`historyValue` holds the states that a history state restores', () => {
     const a = {
       initial: 'x',
       states: { x: {}, back: { type: 'history' } },
       on: { go: 'b' },
     } as const;
     const machine = createMachine({ id: 'm', initial: 'a', states: { a, b: {} } });
-    expect(inside.remembered(stepped(machine).after)).toEqual({ 'm.a.back': ['m.a.x'] });
+    expect(internals.remembered(stepped(machine).after)).toEqual({ 'm.a.back': ['m.a.x'] });
   });
 
-  it('`transitions` of a state: its lines by event, with `delay` where they have one', () => {
+  it('`transitions` maps event types to transitions, with their `delay`', () => {
     const machine = createMachine({ id: 'm', after: { 5: { actions: 'pay' } } });
-    expect(inside.linesByEvent(machine.root).get('xstate.after.5.m')).toMatchObject([
+    expect(internals.linesByEvent(machine.root).get('xstate.after.5.m')).toMatchObject([
       { eventType: 'xstate.after.5.m', actions: ['pay'], delay: 5, reenter: false },
     ]);
   });
 
-  it('`implementations` and `config` of a machine, from which the same is made again', () => {
+  it('a machine can be rebuilt from its `config` and `implementations`', () => {
     const given = { actions: { pay() {} }, guards: { isUp: () => true }, delays: { soon: 5 } };
     const first = createMachine({ context: { n: 1 } }, { ...given, actors: { work } } as never);
-    const machine = inside.reconfigured(first, { context: { n: 2 } });
-    expect(inside.implementationsOf(machine)).toMatchObject({ ...given, actors: { work } });
+    const machine = internals.reconfigured(first, { context: { n: 2 } });
+    expect(internals.implementationsOf(machine)).toMatchObject({ ...given, actors: { work } });
     expect(createActor(machine).getSnapshot().context).toEqual({ n: 2 });
-    expect(inside.implementationsOf(createMachine({}))).toMatchObject({ actions: {}, guards: {} });
+    expect(internals.implementationsOf(createMachine({}))).toMatchObject({
+      actions: {},
+      guards: {},
+    });
   });
 });
 
-describe('of what XState makes itself we know', () => {
-  const { ownActions } = inside;
+describe('XState internals: built-in actions, guards and events', () => {
+  const { ownActions } = internals;
   const event = { type: 'on' };
 
   it.each([
@@ -126,13 +129,16 @@ describe('of what XState makes itself we know', () => {
     ['sendTo', sendTo('other', event), { event, to: 'other' }],
     ['spawnChild', spawnChild('work', { id: 'job' }), { src: 'work', id: 'job' }],
     ['stopChild', stopChild('job'), { actorRef: 'job' }],
-  ] as const)('the action `%s`: its type, its parts, and `resolve`', (name, action, parts) => {
-    expect({ ...(action as object) }).toMatchObject({ type: ownActions[name], ...parts });
-    expect(inside.isOwnAction(action)).toBe(true);
-    expect(inside.isOwnAction(() => {})).toBe(false);
-  });
+  ] as const)(
+    'the action `%s` exposes its type, its arguments and `resolve`',
+    (name, action, parts) => {
+      expect({ ...(action as object) }).toMatchObject({ type: ownActions[name], ...parts });
+      expect(internals.isOwnAction(action)).toBe(true);
+      expect(internals.isOwnAction(() => {})).toBe(false);
+    },
+  );
 
-  it('with what actions are performed: `sendId`, `event`, and `src`, `id`, `input`', () => {
+  it('actions are executed with `sendId`, `event`, `src`, `id` and `input`', () => {
     const spawn = spawnChild('work', { id: 'job', input: 3 } as never);
     const go = { actions: [cancel('later'), emit(event), spawn] as never };
     const machine = createMachine({ on: { go } }, { actors: { work } });
@@ -143,9 +149,9 @@ describe('of what XState makes itself we know', () => {
     ]);
   });
 
-  it('the guards `and`, `or`, `not`, `stateIn`: their `name`, `guards` and `stateValue`', () => {
+  it('`and`, `or`, `not` and `stateIn` expose `name`, `guards` and `stateValue`', () => {
     const parts = (guard: unknown) => {
-      const { name, guards, stateValue } = guard as inside.Made;
+      const { name, guards, stateValue } = guard as internals.Made;
       return [name, guards ?? stateValue];
     };
     expect(parts(and(['a', 'b']))).toEqual(['and', ['a', 'b']]);
@@ -154,39 +160,39 @@ describe('of what XState makes itself we know', () => {
     expect(parts(stateIn('#m.a'))[1]).toBe('#m.a');
   });
 
-  it('the types of its events', () => {
+  it('generated event types can be parsed', () => {
     const invoke = { id: 'job', src: work, onDone: 'b', onError: 'b', onSnapshot: 'b' };
     const a = { initial: 'x', states: { x: {} }, invoke, onDone: 'b', after: { state: 'b' } };
     const machine = createMachine({ id: 'm', initial: 'a', states: { a, b: {} } } as never);
-    const types = [...inside.linesByEvent(machine.root.states['a']!).keys()];
-    expect(types.map(inside.ownEvent)).toEqual([
+    const types = [...internals.linesByEvent(machine.root.states['a']!).keys()];
+    expect(types.map(internals.ownEvent)).toEqual([
       { kind: 'done', about: 'm.a', isOfActor: false },
       { kind: 'done', about: 'job', isOfActor: true },
       { kind: 'error', about: 'job', isOfActor: true },
       { kind: 'snapshot', about: 'job', isOfActor: true },
       { kind: 'after', about: 'state.m.a', isOfActor: false },
     ]);
-    expect(inside.ownEvent('done')).toBeUndefined();
+    expect(internals.ownEvent('done')).toBeUndefined();
   });
 
-  it('the names of what is invoked without any: `xstate.invoke.…`, and the place as id', () => {
+  it('unnamed invocations get `xstate.invoke.…` as source and their index as id', () => {
     const { root } = createMachine({ id: 'm', invoke: [{ src: 'work' }, { src: work }] } as never);
-    expect(root.invoke.map(({ src }) => inside.isInline(src))).toEqual([false, true]);
-    expect(root.invoke.map(({ id }) => id)).toEqual([0, 1].map((n) => inside.idByPlace('m', n)));
-    expect(inside.invokedBy(root)).toEqual(['work', work]);
+    expect(root.invoke.map(({ src }) => internals.isInline(src))).toEqual([false, true]);
+    expect(root.invoke.map(({ id }) => id)).toEqual([0, 1].map((n) => internals.idByPlace('m', n)));
+    expect(internals.invokedBy(root)).toEqual(['work', work]);
   });
 
-  it('`xstate.promise.resolve`: the event by which a promise is done', () => {
-    expect(inside.isPromiseLogic(work)).toBe(true);
-    expect(inside.isPromiseLogic(fromCallback(() => {}))).toBe(false);
-    expect(inside.isPromiseLogic(createMachine({}))).toBe(false);
+  it('promise logic finishes on `xstate.promise.resolve`', () => {
+    expect(internals.isPromiseLogic(work)).toBe(true);
+    expect(internals.isPromiseLogic(fromCallback(() => {}))).toBe(false);
+    expect(internals.isPromiseLogic(createMachine({}))).toBe(false);
   });
 
-  it('`observers` of an actor: those who subscribed', () => {
+  it('`observers` lists an actor’s subscribers', () => {
     const actor = createActor(createMachine({}));
     actor.subscribe({ next() {} });
     actor.subscribe({ error() {} });
-    const takesErrors = [...inside.observersOf(actor)].map(({ error }) => error !== undefined);
+    const takesErrors = [...internals.observersOf(actor)].map(({ error }) => error !== undefined);
     expect(takesErrors).toEqual([false, true]);
   });
 });

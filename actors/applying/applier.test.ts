@@ -1,6 +1,4 @@
-/**
- * Tests of the applier: every index once and in order, and nothing that only one server could know.
- */
+/** Tests that the applier applies each index once, in order and deterministically. */
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
 import { type Entry, type EntryKind, entryKinds, proposal } from '../../machines/entry.js';
@@ -12,7 +10,7 @@ import { Applier } from './applier.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { AppliedEntry } from './stateMachine.js';
 
-/** A state machine that does what `apply` does, or nothing, and leaves out the rest. */
+/** Returns a no-op state machine with the given overrides. */
 function machine(parts: Partial<BytesStateMachine> = {}): BytesStateMachine {
   return { apply: () => undefined, snapshot: () => [], restore: () => {}, ...parts };
 }
@@ -25,7 +23,7 @@ function commands(count: number): Entry[] {
   return Array.from({ length: count }, (_, i) => entry(i + 1, 1));
 }
 
-/** An applier, and what its listener heard: index, value or error. */
+/** Returns an applier and the outcomes that it reports: index, and value or error. */
 function startApplier(
   parts: Partial<BytesStateMachine> = {},
   lastApplied = 0,
@@ -43,14 +41,14 @@ function startApplier(
   return { applier, heard };
 }
 
-/** What a snapshot of everything up to `index` says of itself. */
+/** Returns the header of a snapshot at `index`. */
 function headAt(index: number): SnapshotHead {
   const base = { index, term: 1, stampMs: 0 };
   return { base, configuration: noConfiguration, sessions: [] };
 }
 
 describe('the applier', () => {
-  it('applies what is committed, each index once and in order', () => {
+  it('applies each committed index once, in order', () => {
     const seen: number[] = [];
     const { applier, heard } = startApplier({
       apply: (bytes, { index }) => {
@@ -68,14 +66,14 @@ describe('the applier', () => {
     expect(applier.lastApplied).toBe(5);
   });
 
-  it('begins behind the snapshot that the state came from', () => {
+  it('resumes after a restored snapshot', () => {
     const { applier, heard } = startApplier({}, 3);
     expect(applier.lastApplied).toBe(3);
     applier.apply(logOf(commands(5)), 5);
     expect(heard.map(([index]) => index)).toEqual([4, 5]);
   });
 
-  it('says when it is through with what the log had at the start', () => {
+  it('ends replay after the last recovered entry', () => {
     const heard: unknown[] = [];
     const replaying = () => {
       const { applier } = startApplier({
@@ -93,12 +91,12 @@ describe('the applier', () => {
     expect(heard.splice(0)).toEqual(['replay', 1, 2, 3]);
     applier.apply(logOf(commands(5)), 5);
     expect(heard.splice(0)).toEqual(['end', 4, 5]);
-    // Another leader has put its own in the place of what was there.
+    // A new leader has overwritten the recovered entries.
     replaying().apply(logOf([entry(1, 1), entry(2, 2), entry(3, 2)]), 3);
     expect(heard).toEqual(['replay', 1, 'end', 2, 3]);
   });
 
-  it('applies at most 4,096 entries in a turn, and says whether more are left', () => {
+  it('applies at most 4,096 entries per slice, and returns whether more remain', () => {
     const { applier, heard } = startApplier();
     const log = logOf(commands(3 * 4_096));
     expect(applier.apply(log, log.lastIndex)).toBe(true);
@@ -108,7 +106,7 @@ describe('the applier', () => {
     expect(heard.map(([index]) => index)).toEqual(commands(3 * 4_096).map(({ index }) => index));
   });
 
-  it('applies no longer than about 4 ms in a turn, and always something', () => {
+  it('limits a slice to about 4 ms, but always makes progress', () => {
     for (const msPerEntry of [0.1, 1, 1_000]) {
       let nowMs = 0;
       const apply = () => {
@@ -122,14 +120,14 @@ describe('the applier', () => {
         const isMore = applier.apply(log, log.lastIndex);
         expect(applier.lastApplied).toBeGreaterThan(before.lastApplied);
         expect(isMore).toBe(applier.lastApplied < 1_000);
-        // It looks at the clock once in 64 entries, and never gives up its turn earlier than that.
+        // The clock is read only every 64 entries, so a slice can overrun by that many.
         expect(nowMs - before.nowMs).toBeLessThanOrEqual(4 + 64 * msPerEntry);
       }
       expect(heard.map(([index]) => index)).toEqual(commands(1_000).map(({ index }) => index));
     }
   });
 
-  it('takes what a state machine throws for an answer, and goes on', () => {
+  it('reports a thrown error as the outcome, and continues', () => {
     const error = new Error('no such account');
     const { applier, heard } = startApplier({
       apply: (_bytes, { index }) => {
@@ -145,7 +143,7 @@ describe('the applier', () => {
     ]);
   });
 
-  it('says apart what was thrown and what is undefined', () => {
+  it('distinguishes a thrown undefined from a result', () => {
     const { applier, heard } = startApplier({
       apply: () => {
         throw undefined;
@@ -155,7 +153,7 @@ describe('the applier', () => {
     expect(heard).toEqual([[1, 'threw', undefined]]);
   });
 
-  it('gives a state machine its commands, and of every other entry only the time', () => {
+  it('applies commands, and passes only the time of other entries', () => {
     const got: string[] = [];
     const nobody = { members: [], outgoing: [] };
     const { applier, heard } = startApplier({
@@ -181,13 +179,13 @@ describe('the applier', () => {
     expect(heard.slice(1, 6).map(([, value]) => value)).toEqual(Array(5).fill(undefined));
   });
 
-  it('needs no state machine that knows of time', () => {
+  it('works with a state machine that has no tick', () => {
     const { applier } = startApplier();
     applier.apply(logOf([entry(1, 1, undefined, 'noOp')]), 1);
     expect(applier.lastApplied).toBe(1);
   });
 
-  it('tells log time by the stamp of the entry that is being applied', () => {
+  it('sets log time to the timestamp of the entry being applied', () => {
     const times: number[][] = [];
     const { applier } = startApplier({
       apply: (_bytes, { at }) => times.push([at, applier.logTimeMs, applier.lastApplied]),
@@ -202,7 +200,7 @@ describe('the applier', () => {
     ]);
   });
 
-  it('counts what it has applied since the last snapshot that is in place', () => {
+  it('counts the entries and bytes applied since the last stored snapshot', () => {
     const { applier } = startApplier();
     const log = logOf([entry(1, 1, new Uint8Array(1_000)), entry(2, 1, new Uint8Array(0))]);
     expect(applier.since).toEqual({ entries: 0, bytes: 0 });
@@ -222,27 +220,27 @@ describe('the applier', () => {
     expect(applier.since).toEqual({ entries: 0, bytes: 0 });
   });
 
-  it('counts anew when its state was replaced', () => {
+  it('resets those counts after restoring a snapshot', () => {
     const { applier } = startApplier();
     applier.apply(logOf(commands(2)), 2);
     applier.become(headAt(7));
     expect(applier.since).toEqual({ entries: 0, bytes: 0 });
   });
 
-  it('takes no state back: a snapshot of what is behind it breaks a law', () => {
+  it('throws on a snapshot older than the applied state', () => {
     const { applier } = startApplier({}, 7);
     expect(() => applier.become(headAt(6))).toThrow('State Machine Safety');
     expect(applier.lastApplied).toBe(7);
   });
 
-  it('stops at an index that its log does not hold, by the name of the law', () => {
+  it('throws if a committed index is missing from the log', () => {
     const { applier } = startApplier();
     expect(() => applier.apply(logOf(commands(2)), 3)).toThrow('State Machine Safety');
   });
 });
 
-describe('the chance of an entry', () => {
-  /** The first `count` numbers that the command of this entry draws. */
+describe('an entry’s random numbers', () => {
+  /** Returns the first `count` random numbers that this entry's command draws. */
   function drawn(count: number, of: Entry): number[] {
     const numbers: number[] = [];
     const apply = (_bytes: Uint8Array, applied: AppliedEntry) => {
@@ -253,7 +251,7 @@ describe('the chance of an entry', () => {
     return numbers;
   }
 
-  it('is the same on every server, whatever else the entry holds', () => {
+  it('depend only on index and term', () => {
     const other: Entry = {
       ...entry(7, 2, Uint8Array.of(9, 9)),
       stampMs: 99,
@@ -262,12 +260,12 @@ describe('the chance of an entry', () => {
     expect(drawn(100, entry(7, 2))).toEqual(drawn(100, other));
   });
 
-  it('differs between indexes, terms and draws', () => {
+  it('differ between indexes, terms and draws', () => {
     const numbers = [entry(7, 2), entry(8, 2), entry(7, 3)].flatMap((one) => drawn(100, one));
     expect(new Set(numbers).size).toBe(300);
   });
 
-  it('lies in [0, 1), and is spread over all of it', () => {
+  it('are uniformly distributed in [0, 1)', () => {
     const counts = Array<number>(10).fill(0);
     for (let index = 1; index <= 100; index++) {
       for (const number of drawn(100, entry(index, 3))) {
@@ -276,7 +274,7 @@ describe('the chance of an entry', () => {
         counts[Math.floor(number * 10)]!++;
       }
     }
-    // Of 10,000 draws 1,000 are expected in each tenth; five deviations (30) are 150.
+    // Each tenth expects 1,000 of the 10,000 draws; 150 is five standard deviations.
     for (const count of counts) expect(Math.abs(count - 1_000)).toBeLessThan(150);
   });
 });

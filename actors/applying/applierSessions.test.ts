@@ -1,7 +1,6 @@
 /**
- * Tests of the applier with sessions (§8, thesis §6.3): a command takes effect once, however often
- * it stands in the log, and is answered alike each time; also on a server that has its state from a
- * snapshot.
+ * Tests deduplication in the applier (§8, thesis §6.3): a retried command takes effect once and
+ * returns the same result, also after restoring a snapshot.
  */
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../../machines/configuration.js';
@@ -18,7 +17,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 const hour = 60 * 60 * 1_000;
 
-/** A server's state, which is the sum of all bytes that it was told; 13 it does not like. */
+/** A state machine that sums bytes. It throws on 13, and returns an unencodable result for 99. */
 function adder() {
   let sum = 0;
   const ticks: number[] = [];
@@ -37,7 +36,7 @@ function adder() {
   return { stateMachine, ticks, sum: () => sum };
 }
 
-/** An applier over a log that is written as it goes. */
+/** Returns an applier with a helper that appends and applies entries. */
 function startApplier(log = Log.empty()) {
   const { stateMachine, ticks, sum } = adder();
   const outcomes: EntryOutcome[] = [];
@@ -55,7 +54,7 @@ function startApplier(log = Log.empty()) {
     monotonicMs: () => 0,
   });
   let written = log;
-  /** Appends an entry and applies it; answers how it ended. */
+  /** Appends an entry, applies it and returns its outcome. */
   const apply = (what: Partial<Proposal>, stampMs = written.lastStampMs): EntryOutcome => {
     const index = written.lastIndex + 1;
     const entry = { ...proposal('command'), ...what, index, term: 1, stampMs };
@@ -66,12 +65,12 @@ function startApplier(log = Log.empty()) {
   return { applier, apply, outcomes, applied, ticks, sum, stateMachine };
 }
 
-/** The request of a session, whose command is one byte. */
+/** Returns a session request with a one-byte command. */
 function request(sessionId: number, sequence: number, byte: number, firstUnacknowledged = 1) {
   return { sessionId, sequence, firstUnacknowledged, bytes: Uint8Array.of(byte) };
 }
 
-/** What an outcome says to its client. */
+/** Formats an outcome as the client would see it. */
 function textOf(outcome: EntryOutcome): string {
   if (outcome.type !== 'answered') return outcome.type;
   const { threw, index, bytes } = outcome.answer;
@@ -79,7 +78,7 @@ function textOf(outcome: EntryOutcome): string {
 }
 
 describe('a command of a session', () => {
-  it('that is in the log twice is applied once, and answered both times as the first was', () => {
+  it('is applied once if logged twice, and returns the same result both times', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' });
     expect(textOf(apply(request(1, 1, 5)))).toBe('done at 2: 5');
@@ -88,7 +87,7 @@ describe('a command of a session', () => {
     expect(sum()).toBe(12);
   });
 
-  it('may overtake an earlier one of its session', () => {
+  it('may be applied before an earlier sequence number', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' });
     apply(request(1, 2, 7));
@@ -97,7 +96,7 @@ describe('a command of a session', () => {
     expect(sum()).toBe(12);
   });
 
-  it('is not taken for one of another session with the same sequence', () => {
+  it('is independent of the same sequence in another session', () => {
     const { apply, sum, applier } = startApplier();
     apply({ kind: 'openSession' });
     apply({ kind: 'openSession' });
@@ -106,14 +105,14 @@ describe('a command of a session', () => {
     expect([applier.sessions, sum()]).toEqual([2, 12]);
   });
 
-  it('that threw has thrown for its duplicate as well, and is not tried again', () => {
+  it('returns its cached error for a duplicate', () => {
     const { apply } = startApplier();
     apply({ kind: 'openSession' });
     expect(textOf(apply(request(1, 1, 13)))).toBe('threw at 2: unlucky');
     expect(textOf(apply(request(1, 1, 13)))).toBe('threw at 2: unlucky');
   });
 
-  it('whose answer cannot be encoded is an error to its client, and not to the server', () => {
+  it('reports an unencodable result as an error, without stopping the server', () => {
     const { apply, applier, sum } = startApplier();
     apply({ kind: 'openSession' });
     expect(textOf(apply(request(1, 1, 99)))).toBe('threw at 2: a BigInt has no bytes');
@@ -122,7 +121,7 @@ describe('a command of a session', () => {
     expect([applier.lastApplied, sum()]).toEqual([4, 100]);
   });
 
-  it('is expired, and has no effect, when its session was closed or never was', () => {
+  it('is expired and not applied if its session is closed or unknown', () => {
     const { apply, applier, sum } = startApplier();
     apply({ kind: 'openSession' });
     apply(request(1, 1, 5));
@@ -135,7 +134,7 @@ describe('a command of a session', () => {
     expect([applier.sessions, sum()]).toEqual([0, 5]);
   });
 
-  it('is expired when its session was not used for an hour of log time', () => {
+  it('is expired after an hour of idle log time', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' }, 1_000);
     expect(textOf(apply(request(1, 1, 5), 1_000 + hour))).toBe('done at 2: 5');
@@ -143,7 +142,7 @@ describe('a command of a session', () => {
     expect(sum()).toBe(5);
   });
 
-  it('that its client waits for no longer is unknown, and has no effect', () => {
+  it('is unknown and not applied if the client has acknowledged it', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' });
     apply(request(1, 3, 5, 3));
@@ -151,7 +150,7 @@ describe('a command of a session', () => {
     expect(sum()).toBe(5);
   });
 
-  it('that is too far ahead of what its client waits for has no effect, and says so', () => {
+  it('is notDone if it is beyond the in-flight window', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' });
     expect(apply(request(1, 257, 5))).toMatchObject({ type: 'notDone' });
@@ -159,7 +158,7 @@ describe('a command of a session', () => {
     expect(sum()).toBe(5);
   });
 
-  it('that is not applied still lets log time pass', () => {
+  it('advances log time even if it is not applied', () => {
     const { apply, ticks } = startApplier();
     apply({ kind: 'openSession' }, 100);
     apply(request(1, 1, 5), 200);
@@ -169,7 +168,7 @@ describe('a command of a session', () => {
     expect(ticks).toEqual([100, 300, 400]);
   });
 
-  it('without a session is applied each time that it is in the log', () => {
+  it('is not deduplicated without a session', () => {
     const { apply, sum } = startApplier();
     apply({ bytes: Uint8Array.of(5) });
     expect(apply({ bytes: Uint8Array.of(5) })).toEqual({ type: 'done', index: 2, value: '10' });
@@ -178,7 +177,7 @@ describe('a command of a session', () => {
 });
 
 describe('a snapshot', () => {
-  /** Reads a snapshot from its bytes, and makes another applier go on from it. */
+  /** Decodes a snapshot and restores a new applier from it. */
   function restored(pieces: Iterable<Uint8Array>) {
     let head: SnapshotHead | undefined;
     const state: Uint8Array[] = [];
@@ -196,7 +195,7 @@ describe('a snapshot', () => {
     return other;
   }
 
-  it('holds state, sessions, configuration and log time: another server goes on with it', () => {
+  it('restores state, sessions, configuration and log time on another server', () => {
     const first = startApplier();
     const configuration = { members: members(threeServers), outgoing: [] };
     first.apply({ kind: 'configuration', bytes: encodeConfiguration(configuration) });
@@ -218,7 +217,7 @@ describe('a snapshot', () => {
     expect(second.applier.freeze().configuration).toEqual(content.configuration);
   });
 
-  it('is of the moment at which it was frozen, whatever is applied after that', () => {
+  it('is not affected by entries applied after it was frozen', () => {
     const first = startApplier();
     first.apply({ kind: 'openSession' });
     first.apply(request(1, 1, 5));

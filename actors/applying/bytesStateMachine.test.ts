@@ -1,4 +1,4 @@
-/** Tests of a user's state machine that is fed with bytes. */
+/** Tests the adapter from a typed state machine to the byte-level interface. */
 import { describe, expect, it } from 'vitest';
 import { onBytes } from './bytesStateMachine.js';
 import { type AppliedEntry, jsonCodec, type StateMachine } from './stateMachine.js';
@@ -19,8 +19,8 @@ function startWords(parts: Partial<Words> = {}) {
   return { words, bytes: onBytes(machine, jsonCodec) };
 }
 
-describe('a state machine on bytes', () => {
-  it('gets its commands and queries as they were before they were encoded', () => {
+describe('a byte-level state machine', () => {
+  it('decodes commands and queries', () => {
     const { words, bytes } = startWords();
     expect(bytes.apply(jsonCodec.encode('Ilias'), entry)).toBe(1);
     expect(bytes.query!(jsonCodec.encode('Ilias'))).toBe(true);
@@ -28,7 +28,7 @@ describe('a state machine on bytes', () => {
     expect(words).toEqual(['Ilias']);
   });
 
-  it('needs neither queries nor time', () => {
+  it('works without query, tick and dueMs', () => {
     const machine = { apply: () => 0, snapshot: () => [], restore: () => {} };
     const bytes = onBytes(machine, jsonCodec);
     expect(bytes.query!(jsonCodec.encode('x'))).toBeUndefined();
@@ -36,14 +36,14 @@ describe('a state machine on bytes', () => {
     bytes.tick!(7);
   });
 
-  it('hears of time, and says what is due', () => {
+  it('forwards tick and dueMs', () => {
     const ticks: number[] = [];
     const { bytes } = startWords({ tick: (at) => ticks.push(at), dueMs: () => 9 });
     bytes.tick!(7);
     expect([ticks, bytes.dueMs!()]).toEqual([[7], 9]);
   });
 
-  it('restores in steps where it can, and only there', () => {
+  it('has beginRestore only if the typed machine does', () => {
     expect('beginRestore' in startWords().bytes).toBe(false);
     const steps: string[] = [];
     const { bytes } = startWords({
@@ -55,7 +55,7 @@ describe('a state machine on bytes', () => {
     expect(steps).toEqual(['push', 'finish']);
   });
 
-  it('is watched where it can be, and only there', () => {
+  it('has watch only if the typed machine does', () => {
     expect('watch' in startWords().bytes).toBe(false);
     const taken: string[] = [];
     const watch: Words['watch'] = (word, answer) => {
@@ -69,7 +69,7 @@ describe('a state machine on bytes', () => {
     expect([answers, taken]).toEqual([[true], ['back']]);
   });
 
-  it('lets what cannot be decoded out as an error of its command', () => {
+  it('throws if a command cannot be decoded', () => {
     const { words, bytes } = startWords();
     expect(() => bytes.apply(Uint8Array.of(123), entry)).toThrow(SyntaxError);
     expect(words).toEqual([]);

@@ -1,4 +1,4 @@
-/** Tests of state machines that are made of a state and a function. */
+/** Tests state machines built from a reducer. */
 import { describe, expect, it } from 'vitest';
 import { fromReducer } from './fromReducer.js';
 import type { AppliedEntry } from './stateMachine.js';
@@ -24,7 +24,7 @@ const shelf = fromReducer({
 });
 
 describe('a reducer as a state machine', () => {
-  it('answers each command with its result, and each query with the state', () => {
+  it('returns the result for a command, and the state for a query', () => {
     const machine = counter('a');
     expect(machine.query!()).toBe(0);
     expect(machine.apply(41, at(1))).toBe('at 0');
@@ -32,14 +32,14 @@ describe('a reducer as a state machine', () => {
     expect(machine.query!()).toBe(42);
   });
 
-  it('begins anew on every server', () => {
+  it('starts from the initial state on every server', () => {
     const [a, b] = [shelf('a'), shelf('b')];
     a.apply('Ilias', at(1));
     expect(b.query!()).toEqual({ books: [] });
     expect(shelf('a').query!()).toEqual({ books: [] });
   });
 
-  describe('that changes its state in place', () => {
+  describe('that mutates its state', () => {
     const list = fromReducer({
       initial: { items: ['first'] },
       apply(state, item: string) {
@@ -48,7 +48,7 @@ describe('a reducer as a state machine', () => {
       },
     });
 
-    it('has a state for each server, and leaves the initial one alone', () => {
+    it('gives each server its own copy of the initial state', () => {
       const [a, b] = [list('a'), list('b')];
       for (const machine of [a, b]) expect(machine.apply('second', at(1))).toBe(2);
       expect(a.apply('third', at(2))).toBe(3);
@@ -56,7 +56,7 @@ describe('a reducer as a state machine', () => {
       expect(list('c').query!()).toEqual({ items: ['first'] });
     });
 
-    it('is in its snapshot as it was when that was taken', () => {
+    it('snapshots the state as of the call', () => {
       const machine = list('a');
       const snapshot = machine.snapshot();
       machine.apply('later', at(1));
@@ -65,20 +65,20 @@ describe('a reducer as a state machine', () => {
     });
   });
 
-  it('hands the entry on', () => {
+  it('passes the entry to the reducer', () => {
     const machine = shelf('a');
     machine.apply('Ilias', at(7));
     expect(machine.query!()).toEqual({ books: ['Ilias 7'] });
   });
 
-  it('stays as it was when a command throws', () => {
+  it('keeps its state when a command throws', () => {
     const machine = shelf('a');
     machine.apply('Ilias', at(1));
     expect(() => machine.apply('', at(2))).toThrow('a book has a title');
     expect(machine.query!()).toEqual({ books: ['Ilias 1'] });
   });
 
-  it('is the same after its snapshot was restored elsewhere, however the bytes are cut', () => {
+  it('restores a snapshot regardless of chunk boundaries', () => {
     const machine = shelf('a');
     machine.apply('Οδύσσεια', at(1));
     const snapshot = [...machine.snapshot()];
@@ -92,7 +92,7 @@ describe('a reducer as a state machine', () => {
     }
   });
 
-  it('is in its snapshot as it was when that was taken, though it is encoded later', () => {
+  it('is not affected by commands applied before the snapshot is read', () => {
     const machine = shelf('a');
     machine.apply('Ilias', at(1));
     const snapshot = machine.snapshot();
@@ -102,7 +102,7 @@ describe('a reducer as a state machine', () => {
     expect(other.query!()).toEqual({ books: ['Ilias 1'] });
   });
 
-  it('restores a state of nothing', () => {
+  it('restores an undefined state', () => {
     const nothing = fromReducer({
       initial: undefined as number | undefined,
       apply: (_state, to: number | undefined) => ({ state: to, result: to }),

@@ -4,7 +4,7 @@ import { appended } from '../../properties/support/script.js';
 import type { Office } from './office.js';
 import { CannotApply } from './stateMachine.js';
 
-/** A server whose state machine writes down when it is in office. */
+/** Returns a server whose state machine records its `lead` and cleanup calls. */
 function stage() {
   const offices: Office<Uint8Array>[] = [];
   const left: number[] = [];
@@ -19,8 +19,8 @@ function stage() {
   return { s1: new ActorStage({ stateMachine }), offices, left, applied };
 }
 
-describe('the office of a leader', () => {
-  it('begins once an entry of its own term is applied, and not with the election', () => {
+describe('the leader context', () => {
+  it('starts once an entry of the leader’s term is applied', () => {
     const { s1, offices } = stage();
     s1.asLeader();
     expect(offices).toEqual([]);
@@ -33,7 +33,7 @@ describe('the office of a leader', () => {
     expect(offices).toHaveLength(1);
   });
 
-  it('lets the state machine propose, and tells it when that was applied', () => {
+  it('proposes commands, and reports when they are applied', () => {
     const { s1, offices, applied } = stage();
     s1.asServing();
     const ended: boolean[] = [];
@@ -44,7 +44,7 @@ describe('the office of a leader', () => {
     expect([applied, ended]).toEqual([[7], [true]]);
   });
 
-  it('has what earlier releases would read otherwise in an entry that they refuse', () => {
+  it('proposes a newer command as a newerCommand entry', () => {
     const offices: Office<Uint8Array>[] = [];
     const stateMachine = stateMachineOf({
       isNewer: ([code]) => code === 8,
@@ -61,7 +61,7 @@ describe('the office of a leader', () => {
     expect(kinds).toEqual(['command', 'newerCommand']);
   });
 
-  it('ends with leadership: what was proposed is not known to be applied, and no more is', () => {
+  it('ends with leadership, and then reports proposals as not applied', () => {
     const { s1, offices, left } = stage();
     s1.asServing();
     const { term } = s1.status;
@@ -69,7 +69,7 @@ describe('the office of a leader', () => {
     offices[0]!.propose(Uint8Array.of(7), (isApplied) => ended.push(isApplied));
     s1.clock.settle();
     expect(left).toEqual([]);
-    s1.clock.advance(6_000); // nobody answers
+    s1.clock.advance(6_000); // no follower responds
     expect(left).toEqual([term]);
     expect(ended).toEqual([false]);
     const { lastIndex } = s1.log;
@@ -80,7 +80,7 @@ describe('the office of a leader', () => {
     expect(s1.log.lastIndex).toBe(lastIndex);
   });
 
-  it('ends with the server, once', () => {
+  it('ends once when the server stops', () => {
     const { s1, left } = stage();
     s1.asServing();
     s1.actor.stop(() => {});
@@ -89,11 +89,11 @@ describe('the office of a leader', () => {
     expect(left).toHaveLength(1);
   });
 
-  it('begins anew with the next term that it wins', () => {
+  it('starts again in the next term that the server wins', () => {
     const { s1, offices, left } = stage();
     s1.asServing();
     const { term } = s1.status;
-    s1.clock.advance(2_000); // nobody answers
+    s1.clock.advance(2_000); // no follower responds
     expect(s1.status.role).not.toBe('leader');
     s1.asServing();
     expect(s1.status.term).toBeGreaterThan(term);
@@ -103,7 +103,7 @@ describe('the office of a leader', () => {
 });
 
 describe('a state machine that cannot apply an entry', () => {
-  it('stops its server, which says why, and answers nothing', () => {
+  it('stops its server with the error, and leaves the outcome unknown', () => {
     const stateMachine = stateMachineOf({
       apply() {
         throw new CannotApply('RAFT_VERSION', 'an entry of tomorrow');

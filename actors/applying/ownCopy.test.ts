@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ownCopy } from './ownCopy.js';
 
-it('is the same, and shares nothing that can be changed', () => {
+it('returns an equal value that shares no mutable data', () => {
   const original = {
     list: [1, [2, { deep: true }]],
     map: new Map([['key', { of: 'map' }]]),
@@ -22,7 +22,7 @@ it('is the same, and shares nothing that can be changed', () => {
   expect(original.bare.none).toBeUndefined();
 });
 
-it('keeps what occurs twice, or in itself', () => {
+it('preserves shared references and cycles', () => {
   const inner = { value: 1 };
   const original: Record<string, unknown> = { one: inner, other: inner };
   original['self'] = original;
@@ -32,7 +32,7 @@ it('keeps what occurs twice, or in itself', () => {
   expect(copy['self']).toBe(copy);
 });
 
-it('leaves alone what is no data', () => {
+it('shares functions and class instances', () => {
   class Board {
     #cells = 9;
     get size() {

@@ -1,11 +1,11 @@
-/** Tests of the session table: what is asked twice is applied once, and answered twice. */
+/** Tests deduplication, acknowledgement and eviction in the session table. */
 import { describe, expect, it } from 'vitest';
 import { resultOverheadBytes, type SessionLimits, Sessions } from './sessions.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
 
-/** A table, and a log for it that counts by itself. */
+/** Returns a session table, with helpers that assign consecutive log indexes. */
 function table(limits: Partial<SessionLimits> = {}) {
   const sessions = new Sessions([], limits);
   let index = 0;
@@ -17,7 +17,7 @@ function table(limits: Partial<SessionLimits> = {}) {
       return index;
     },
     close: (sessionId: number, stampMs = 0) => sessions.close({ sessionId, stampMs }),
-    /** Applies a command if it is fresh, with `answer`; says what came of it. */
+    /** Submits a command. Returns the table's decision, or the cached result of a duplicate. */
     command: (sessionId: number, sequence: number, more: CommandOptions = {}): string => {
       const { firstUnacknowledged = 0, stampMs = 0, answer = 'ok', threw = false } = more;
       const command = { ...entry(stampMs), sessionId, sequence, firstUnacknowledged };
@@ -41,13 +41,13 @@ interface CommandOptions {
 }
 
 describe('a session', () => {
-  it('is named by the index of the entry that opened it', () => {
+  it('takes its id from the index of its openSession entry', () => {
     const { open, ids } = table();
     expect([open(), open()]).toEqual([1, 2]);
     expect(ids()).toEqual([1, 2]);
   });
 
-  it('applies a command once, and answers its duplicates as the first was answered (§8)', () => {
+  it('applies a command once, and returns the cached result for duplicates (§8)', () => {
     const { open, command } = table();
     const id = open();
     expect(command(id, 1, { answer: 'first' })).toBe('fresh');
@@ -55,28 +55,28 @@ describe('a session', () => {
     expect(command(id, 1)).toBe('2 first');
   });
 
-  it('remembers what the state machine threw as well', () => {
+  it('caches errors too', () => {
     const { open, command } = table();
     const id = open();
     command(id, 1, { answer: 'no such account', threw: true });
     expect(command(id, 1)).toBe('2 threw no such account');
   });
 
-  it('applies commands in whatever order they come', () => {
+  it('accepts commands out of order', () => {
     const { open, command } = table();
     const id = open();
     for (const sequence of [3, 1, 256, 2]) expect(command(id, sequence)).toBe('fresh');
     for (const sequence of [1, 2, 3, 256]) expect(command(id, sequence)).toMatch(/ ok$/);
   });
 
-  it('knows nothing of the commands of another one', () => {
+  it('is independent of other sessions', () => {
     const { open, command } = table();
     const [one, other] = [open(), open()];
     expect(command(one, 1)).toBe('fresh');
     expect(command(other, 1)).toBe('fresh');
   });
 
-  it('forgets an answer once its client has it, and never applies the command again', () => {
+  it('discards an acknowledged result, and never reapplies its command', () => {
     const { sessions, open, command } = table();
     const id = open();
     for (const sequence of [1, 2, 3]) command(id, sequence);
@@ -86,7 +86,7 @@ describe('a session', () => {
     expect(command(id, 3)).toBe('4 ok');
   });
 
-  it('takes back no acknowledgement for an entry that comes late', () => {
+  it('ignores an older acknowledgement in a delayed entry', () => {
     const { open, command } = table();
     const id = open();
     command(id, 1);
@@ -94,12 +94,12 @@ describe('a session', () => {
     expect(command(id, 1, { firstUnacknowledged: 1 })).toBe('forgotten');
   });
 
-  it('has no sequence 0', () => {
+  it('does not accept sequence 0', () => {
     const { open, command } = table();
     expect(command(open(), 0)).toBe('forgotten');
   });
 
-  it('refuses what is 256 or more beyond the first that is not acknowledged', () => {
+  it('rejects a sequence 256 or more beyond firstUnacknowledged', () => {
     const { open, command } = table();
     const id = open();
     expect(command(id, 257)).toBe('tooFar');
@@ -108,7 +108,7 @@ describe('a session', () => {
     expect(command(id, 258)).toBe('tooFar');
   });
 
-  it('forgets all that was acknowledged, also when that is further than it ever counted', () => {
+  it('discards all results on an acknowledgement far beyond its window', () => {
     const { sessions, open, command } = table();
     const id = open();
     for (let sequence = 1; sequence <= 256; sequence++) command(id, sequence);
@@ -116,7 +116,7 @@ describe('a session', () => {
     expect(sessions.answerBytes).toBe('ok'.length + resultOverheadBytes);
   });
 
-  it('is over once it is closed, and closing it again changes nothing', () => {
+  it('expires when closed, and ignores a second close', () => {
     const { sessions, open, close, command } = table();
     const id = open();
     command(id, 1);
@@ -126,7 +126,7 @@ describe('a session', () => {
     expect([sessions.size, sessions.answerBytes]).toEqual([0, 0]);
   });
 
-  it('keeps its answers in storage of their own', () => {
+  it('copies the bytes of a result', () => {
     const { sessions, open } = table();
     const id = open();
     const command = { index: 2, stampMs: 0, sessionId: id, sequence: 1, firstUnacknowledged: 0 };
@@ -137,7 +137,7 @@ describe('a session', () => {
     expect(sessions.admit(command)).toMatchObject({ answer: { bytes: bytes('kept') } });
   });
 
-  it('never has two answers to one command', () => {
+  it('throws on a second result for one command', () => {
     const { sessions, open, command } = table();
     command(open(), 1);
     const entry = { index: 3, sessionId: 1, sequence: 1 };
@@ -148,7 +148,7 @@ describe('a session', () => {
 });
 
 describe('a full table', () => {
-  it('expires sessions that log time has left behind, and never opens them again', () => {
+  it('expires idle sessions permanently', () => {
     const { open, command, ids } = table({ sessionExpiryMs: 100 });
     const [idle, busy] = [open(0), open(0)];
     command(busy, 1, { stampMs: 100 });
@@ -160,7 +160,7 @@ describe('a full table', () => {
     expect(ids()).toEqual([]);
   });
 
-  it('looks for expired sessions when one is opened or closed, too', () => {
+  it('also expires idle sessions on open and close', () => {
     const { open, close, ids } = table({ sessionExpiryMs: 100 });
     open(0);
     const second = open(101);
@@ -169,7 +169,7 @@ describe('a full table', () => {
     expect(ids()).toEqual([]);
   });
 
-  it('gives up the session that was applied least recently, by log position', () => {
+  it('evicts the least recently used session', () => {
     const { open, command, ids } = table({ sessionsMax: 2 });
     const [one, two] = [open(), open()];
     command(one, 1);
@@ -178,7 +178,7 @@ describe('a full table', () => {
     expect(command(two, 1)).toBe('expired');
   });
 
-  it('counts a duplicate as use: its client is there', () => {
+  it('counts a duplicate as use', () => {
     const { open, command, ids } = table({ sessionsMax: 2 });
     const one = open();
     command(one, 1);
@@ -188,7 +188,7 @@ describe('a full table', () => {
     expect(ids()).toEqual([one, three]);
   });
 
-  it('keeps answers whole, and gives up whole sessions where they are too large together', () => {
+  it('evicts whole sessions when the cached results are too large', () => {
     const answerBytesMax = 2 * (100 + resultOverheadBytes);
     const { sessions, open, command, ids } = table({ answerBytesMax });
     const [one, two, three] = [open(), open(), open()];
@@ -202,7 +202,7 @@ describe('a full table', () => {
     expect(sessions.answerBytes).toBeLessThanOrEqual(answerBytesMax);
   });
 
-  it('gives up a session whose own answers are too large, at the one that was too much', () => {
+  it('evicts a session whose own results exceed the limit', () => {
     const { sessions, open, command } = table({ answerBytesMax: 1_000 });
     const id = open();
     expect(command(id, 1, { answer: 'x'.repeat(1_000) })).toBe('fresh');
@@ -210,7 +210,7 @@ describe('a full table', () => {
     expect([sessions.size, sessions.answerBytes]).toEqual([0, 0]);
   });
 
-  it('has the limits that are documented', () => {
+  it('has the documented default limits', () => {
     const { open, command, ids } = table();
     const first = open();
     for (let left = 4_095; left > 0; left--) open();

@@ -1,4 +1,4 @@
-/** Tests of the session table as bytes: cut anywhere, and in the hands of somebody hostile. */
+/** Tests the session table's binary format, with arbitrary chunking and malformed input. */
 import { describe, expect, it } from 'vitest';
 import { ByteFeed } from '../wire/byteFeed.js';
 import { ByteWriter } from '../wire/bytes.js';
@@ -23,7 +23,7 @@ const frozen: readonly Session[] = [
   ),
 ];
 
-/** A table by hand: what is said of it, and then its sessions and answers. */
+/** Returns the bytes that `write` produces. */
 function written(write: (writer: ByteWriter) => void): Uint8Array {
   const writer = new ByteWriter();
   write(writer);
@@ -55,8 +55,8 @@ function joined(slices: Iterable<Uint8Array>): Uint8Array {
   });
 }
 
-describe('sessions as bytes', () => {
-  it('are read as they were written, however they are cut', () => {
+describe('encoded sessions', () => {
+  it('round-trip with any chunk size', () => {
     const snapshot = joined(encodeSessions(frozen));
     expect(read(snapshot)).toEqual(frozen);
     for (const pieceBytes of [1, 7, 4_096]) {
@@ -65,13 +65,13 @@ describe('sessions as bytes', () => {
     }
   });
 
-  it('keep the order of sessions and of answers', () => {
+  it('keep the order of sessions and results', () => {
     const [first, second] = read(joined(encodeSessions(frozen)))!;
     expect([first!.id, second!.id]).toEqual([12, 3]);
     expect([...second!.answers.keys()]).toEqual([9, 5, 6]);
   });
 
-  it('come in slices of about 64 KiB, apart from an answer that is larger itself', () => {
+  it('come in slices of about 64 KiB, with a larger result as its own slice', () => {
     const answer = { index: 1, threw: false, bytes: new Uint8Array(1_000) };
     const answers = new Map(Array.from({ length: 256 }, (_, at) => [5 + at, answer]));
     const slices = [...encodeSessions([session(1, answers), session(2, answers)])];
@@ -80,7 +80,7 @@ describe('sessions as bytes', () => {
     expect([...encodeSessions(frozen)].some((slice) => slice === large)).toBe(true);
   });
 
-  it('come as they are taken: what nobody takes is not made', () => {
+  it('are produced lazily', () => {
     let made = 0;
     const counting = new Proxy(frozen, {
       get: (target, key) => (made++, Reflect.get(target, key)),
@@ -90,13 +90,13 @@ describe('sessions as bytes', () => {
     expect([...slices].length).toBeGreaterThan(1);
   });
 
-  it('have no end before all of them are there', () => {
+  it('yield nothing if truncated, and throw on trailing bytes', () => {
     const snapshot = joined(encodeSessions(frozen));
     expect(read(snapshot.subarray(0, -1))).toBeUndefined();
     expect(() => read(joined([snapshot, Uint8Array.of(0)]))).toThrow('1 bytes after the end');
   });
 
-  it('keep answers in storage of their own', () => {
+  it('decode results into their own buffers', () => {
     const snapshot = joined(encodeSessions(frozen));
     const sessions = read(snapshot)!;
     const before = Buffer.from(snapshot);
@@ -105,42 +105,42 @@ describe('sessions as bytes', () => {
   });
 });
 
-describe('sessions that no server has written', () => {
+describe('malformed sessions', () => {
   const { sessionsMax, requestsInFlightMax, answerBytesMax } = sessionLimits;
   const hostile: Readonly<Record<string, (writer: ByteWriter) => void>> = {
-    [`${sessionsMax + 1} sessions, where ${sessionsMax} are allowed`](writer) {
+    [`${sessionsMax + 1} sessions exceed the limit of ${sessionsMax}`](writer) {
       writer.u32(sessionsMax + 1);
     },
-    [`${requestsInFlightMax + 1} answers of a session`](writer) {
+    [`${requestsInFlightMax + 1} results in a session`](writer) {
       writer.u32(1);
       writeSession(writer, 1, requestsInFlightMax + 1);
     },
-    [`bytes of answers, where ${answerBytesMax} are allowed`](writer) {
+    [`bytes of results exceed the limit of ${answerBytesMax}`](writer) {
       writer.u32(1);
       writeSession(writer, 1, 1);
       writeAnswer(writer, 1, 0, answerBytesMax);
     },
-    'an answer is marked 2': (writer) => {
+    'invalid threw flag 2': (writer) => {
       writer.u32(1);
       writeSession(writer, 1, 1);
       writeAnswer(writer, 1, 2, 0);
     },
-    'session 1 is there twice': (writer) => {
+    'duplicate session 1': (writer) => {
       writer.u32(2);
       writeSession(writer, 1, 0);
       writeSession(writer, 1, 0);
     },
-    'session 1 cannot have an answer to 0': (writer) => {
+    'session 1 has a duplicate or out-of-range sequence 0': (writer) => {
       writer.u32(1);
       writeSession(writer, 1, 1);
       writeAnswer(writer, 0, 0, 0);
     },
-    [`session 1 cannot have an answer to ${requestsInFlightMax + 1}`](writer) {
+    [`session 1 has a duplicate or out-of-range sequence ${requestsInFlightMax + 1}`](writer) {
       writer.u32(1);
       writeSession(writer, 1, 1);
       writeAnswer(writer, requestsInFlightMax + 1, 0, 0);
     },
-    'session 1 cannot have an answer to 1': (writer) => {
+    'session 1 has a duplicate or out-of-range sequence 1': (writer) => {
       writer.u32(1);
       writeSession(writer, 1, 2);
       writeAnswer(writer, 1, 0, 0);
@@ -148,12 +148,12 @@ describe('sessions that no server has written', () => {
     },
   };
 
-  it.each(Object.entries(hostile))('are refused: %s', (message, write) => {
+  it.each(Object.entries(hostile))('are rejected: %s', (message, write) => {
     expect(() => read(written(write))).toThrow(RangeError);
     expect(() => read(written(write))).toThrow(message);
   });
 
-  it('are refused where all answers together are too large, though none is alone', () => {
+  it('are rejected if the results exceed the limit only in total', () => {
     const most = answerBytesMax - 128 - 100;
     const feed = new ByteFeed(decodeSessions());
     const push = (write: (writer: ByteWriter) => void) => feed.push(written(write));
@@ -163,6 +163,6 @@ describe('sessions that no server has written', () => {
       writeAnswer(writer, 1, 0, most);
     });
     feed.push(new Uint8Array(most));
-    expect(() => push((writer) => writeAnswer(writer, 2, 0, 0))).toThrow('where 100 are allowed');
+    expect(() => push((writer) => writeAnswer(writer, 2, 0, 0))).toThrow('exceed the limit of 100');
   });
 });

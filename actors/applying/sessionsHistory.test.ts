@@ -1,4 +1,4 @@
-/** Tests of the session table over any history: one answer to a command, on every server. */
+/** Property tests of the session table over random histories. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteFeed } from '../wire/byteFeed.js';
@@ -15,7 +15,7 @@ function decoded(snapshot: Uint8Array): readonly Session[] {
   return feed.result!;
 }
 
-/** One entry for the table. */
+/** One operation on the table. */
 interface Step {
   readonly kind: 'open' | 'close' | 'command' | 'freeze' | 'restore';
   readonly session: number;
@@ -43,7 +43,7 @@ const steps = fc.array(
   { maxLength: 80, size: 'max' },
 );
 
-describe('the table, whatever happens', () => {
+describe('the session table under random operations', () => {
   const limits = {
     sessionsMax: 3,
     sessionExpiryMs: 100,
@@ -51,7 +51,7 @@ describe('the table, whatever happens', () => {
     requestsInFlightMax: 4,
   };
 
-  it('applies no command twice, answers duplicates truly, keeps its bounds, and restores', () => {
+  it('deduplicates, respects its limits, and keeps frozen views unchanged', () => {
     const seen = new Set<string>();
     const check = (happened: readonly Step[]) => {
       let sessions = new Sessions([], limits);
@@ -92,7 +92,7 @@ describe('the table, whatever happens', () => {
     expect([...seen].sort()).toEqual(['answered', 'expired', 'forgotten', 'fresh', 'tooFar']);
   });
 
-  it('is the same on a server that was restored as on one that saw the whole log', () => {
+  it('is the same after restores as after applying the whole log', () => {
     const check = (happened: readonly Step[]) => {
       let restoring = new Sessions([], limits);
       const whole = new Sessions([], limits);

@@ -1,4 +1,4 @@
-/** Tests of watches at the server that holds them. */
+/** Tests the server side of watches. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
@@ -6,7 +6,7 @@ import { Watches, type WatchLimits } from './watches.js';
 
 const asked = Uint8Array.of(1, 2, 3);
 
-/** Watches of a state machine whose news are made by hand. */
+/** Returns watches over a state machine whose changes the test triggers. */
 function startWatches(limits: Partial<WatchLimits> = {}) {
   const clock = new ManualClock();
   const waiting = new Map<number, (value: unknown) => void>();
@@ -35,7 +35,7 @@ function startWatches(limits: Partial<WatchLimits> = {}) {
 }
 
 describe('a watch', () => {
-  it('is answered with the news of the state machine, once', () => {
+  it('completes once, when the state machine reports a change', () => {
     const { clock, watches, waiting, answers, ask } = startWatches();
     ask();
     const [tell] = waiting.values();
@@ -46,7 +46,7 @@ describe('a watch', () => {
     expect([waiting.size, watches.size, clock.timers]).toEqual([0, 0, 0]);
   });
 
-  it('may be answered inside the call', () => {
+  it('may complete synchronously', () => {
     const clock = new ManualClock();
     const watches = new Watches({
       stateMachine: {
@@ -65,7 +65,7 @@ describe('a watch', () => {
     expect([watches.size, clock.timers]).toEqual([0, 0]);
   });
 
-  it('that has waited for long is answered with what there is', () => {
+  it('completes with the current result after holdMs', () => {
     const { clock, waiting, present, answers, ask, types } = startWatches({ holdMs: 100 });
     ask();
     clock.advance(60);
@@ -82,7 +82,7 @@ describe('a watch', () => {
     expect([waiting.size, clock.timers]).toEqual([0, 0]);
   });
 
-  it('waits 25 seconds unless it is said otherwise', () => {
+  it('has a default hold time of 25 seconds', () => {
     const { clock, ask, types } = startWatches();
     ask();
     clock.advance(24_999);
@@ -91,7 +91,7 @@ describe('a watch', () => {
     expect(types()).toEqual(['done']);
   });
 
-  it('that is taken back leaves nothing, and is not answered', () => {
+  it('is removed without a response when cancelled', () => {
     const { clock, watches, waiting, answers, ask } = startWatches();
     const cancel = ask();
     cancel();
@@ -99,7 +99,7 @@ describe('a watch', () => {
     expect([waiting.size, watches.size, clock.timers, answers]).toEqual([0, 0, 0, []]);
   });
 
-  it('is answered with what the state machine throws, and with what cannot be written', () => {
+  it('reports errors from the state machine and the encoder', () => {
     const answers: ForwardAnswer[] = [];
     const failing = (what: 'watch' | 'encode') => {
       const watches = new Watches({
@@ -126,7 +126,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('is refused by a state machine that has none', () => {
+  it('fails if the state machine does not implement watch', () => {
     const answers: ForwardAnswer[] = [];
     const watches = new Watches({
       stateMachine: {},
@@ -140,7 +140,7 @@ describe('a watch', () => {
 });
 
 describe('watches', () => {
-  it('are bounded in number, until one is answered', () => {
+  it('are limited in number', () => {
     const { waiting, answers, ask, types } = startWatches({ watchesMax: 2 });
     for (let n = 0; n < 3; n++) ask();
     expect(answers).toMatchObject([
@@ -151,7 +151,7 @@ describe('watches', () => {
     expect(types()).toEqual(['notDone', 'done']);
   });
 
-  it('are bounded in bytes, all together', () => {
+  it('are limited in total size', () => {
     const { answers, ask, types } = startWatches({ bytesMax: 6 });
     ask();
     const cancel = ask();
@@ -164,7 +164,7 @@ describe('watches', () => {
     expect(types()).toEqual(['notDone']);
   });
 
-  it('are not done when the server stops, nor after', () => {
+  it('end as notDone during and after a stop', () => {
     const { clock, watches, waiting, answers, ask } = startWatches();
     ask();
     ask();
@@ -175,7 +175,7 @@ describe('watches', () => {
     expect([waiting.size, watches.size, clock.timers]).toEqual([0, 0, 0]);
   });
 
-  it('may be asked for, and stopped, from within an answer', () => {
+  it('may be added or stopped from a callback', () => {
     const { clock, watches, waiting, ask, types } = startWatches({ holdMs: 10 });
     watches.add(asked, () => ask());
     watches.add(asked, () => watches.stop());
@@ -185,7 +185,7 @@ describe('watches', () => {
     expect([waiting.size, watches.size, clock.timers]).toEqual([0, 0, 0]);
   });
 
-  it('have one timer for all', () => {
+  it('share one timer', () => {
     const { clock, ask } = startWatches();
     for (let n = 0; n < 100; n++) ask();
     expect(clock.timers).toBe(1);

@@ -4,7 +4,7 @@ import { jsonCodec } from '../applying/stateMachine.js';
 import type { ForwardRequest } from '../transport/transport.js';
 import { type ClientOptions, createClient } from './createClient.js';
 
-/** A way to a cluster that answers each command with itself. */
+/** Returns a port that echoes each request's payload. */
 function echo() {
   const asked: ForwardRequest[] = [];
   let closed = 0;
@@ -21,7 +21,7 @@ function echo() {
   return { asked, port, closed: () => closed };
 }
 
-it('carries typed commands in a session, and typed answers back', async () => {
+it('sends typed commands in a session, and decodes the results', async () => {
   const { asked, port } = echo();
   const client = createClient<{ add: number }, { add: number }>({ port, clock: new ManualClock() });
   expect(await client.execute({ add: 1 })).toEqual({ add: 1 });

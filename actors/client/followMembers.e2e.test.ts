@@ -1,4 +1,4 @@
-/** A client over TCP whose whole cluster is replaced: it goes where its servers are now. */
+/** A TCP client follows its cluster while every server is replaced. */
 import { expect, it, onTestFinished } from 'vitest';
 import { fromReducer } from '../applying/fromReducer.js';
 import { createServer, foundServer, joinServer, type Server } from '../server.js';
@@ -18,7 +18,7 @@ type Counter = Server<number, number, void, number>;
 
 const patient = { timeoutMs: 60_000 };
 
-/** Three servers on real sockets, and what replaces each of them by another. */
+/** Starts three servers on real sockets, and returns a function that replaces them all. */
 async function cluster() {
   const clock = systemClock();
   const ports = await freePorts(6);
@@ -63,7 +63,7 @@ function clientOf(servers: readonly string[]): ClientOf<typeof counter> {
   return client;
 }
 
-it('finds the new servers, be it busy or idle meanwhile, and counts each command', async () => {
+it('busy and idle clients find the new servers, and each command applies once', async () => {
   const { founders, replaceAll } = await cluster();
   const busy = clientOf(Object.values(founders));
   const idle = Object.values(founders).map((address) => clientOf([address]));

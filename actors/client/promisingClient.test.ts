@@ -1,4 +1,4 @@
-/** Tests of the client's edge: promises, signals, codecs and typed errors. */
+/** Tests the promise-based client: signals, codecs and typed errors. */
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
@@ -8,7 +8,7 @@ import { type AsyncClientOptions, PromisingClient } from './promisingClient.js';
 
 const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 
-/** A client whose session is opened at once, and whose other calls wait for the test. */
+/** Returns a client whose session opens immediately. The test responds to all other calls. */
 function edge(options: Partial<AsyncClientOptions> = {}) {
   const clock = new ManualClock();
   const calls: { what: ForwardRequest; done: (answer: ForwardAnswer) => void }[] = [];
@@ -30,13 +30,13 @@ const done = (value: unknown): ForwardAnswer => ({ type: 'done', index: 8, bytes
 
 function caught(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
-    () => new Error('it was answered'),
+    () => new Error('expected a rejection'),
     (error: unknown) => error,
   );
 }
 
-describe('PromisingClient', () => {
-  it('sends commands and queries through its codec, and answers with what comes back', async () => {
+describe('AsyncClient', () => {
+  it('encodes commands and queries, and decodes their results', async () => {
     const { calls, client } = edge();
     const executed = client.execute({ add: 1 });
     const queried = client.query('total');
@@ -49,13 +49,13 @@ describe('PromisingClient', () => {
     expect(await queried).toBe(1);
   });
 
-  it('sends in the order of the calls, before anything is awaited', () => {
+  it('sends synchronously, in call order', () => {
     const { calls, client } = edge();
     for (const each of [1, 2, 3]) void client.execute(each);
     expect(calls.map(({ what }) => new TextDecoder().decode(what.bytes))).toEqual(['1', '2', '3']);
   });
 
-  it('rejects with what the state machine threw, which was applied', async () => {
+  it('rejects with the state machine’s error and the outcome done', async () => {
     const { calls, client } = edge();
     const error = caught(client.execute(1));
     calls[0]!.done({ type: 'threw', message: 'no such account' });
@@ -66,7 +66,7 @@ describe('PromisingClient', () => {
     });
   });
 
-  it('gives up after five seconds, or when it is told to', async () => {
+  it('times out after five seconds by default, or after timeoutMs', async () => {
     const { clock, client } = edge();
     const [usual, short] = [
       caught(client.execute(1)),
@@ -79,7 +79,7 @@ describe('PromisingClient', () => {
     expect(await usual).toMatchObject({ ...error, message: 'no answer within 5000 ms' });
   });
 
-  it('says when its session has expired', async () => {
+  it('rejects when its session has expired', async () => {
     const { calls, client } = edge();
     const error = caught(client.execute(1));
     calls[0]!.done({ type: 'expired', reason: 'session 7 has expired' });
@@ -90,7 +90,7 @@ describe('PromisingClient', () => {
     });
   });
 
-  it('says when there is too much, and when there will be nothing any more', async () => {
+  it('rejects when overloaded or stopped', async () => {
     const { client } = edge({ settings: { unansweredMax: 1 } });
     const first = caught(client.execute(1));
     expect(await caught(client.execute(2))).toMatchObject({
@@ -104,7 +104,7 @@ describe('PromisingClient', () => {
     await client[Symbol.asyncDispose]();
   });
 
-  it('refuses commands and queries that are too large, before they are sent', async () => {
+  it('rejects oversized commands and queries without sending them', async () => {
     const { calls, client } = edge({ commandBytesMax: 4 });
     const tooLarge = { code: 'RAFT_TOO_LARGE', outcome: 'notDone' };
     expect(await caught(client.execute('abc'))).toMatchObject({
@@ -115,7 +115,7 @@ describe('PromisingClient', () => {
     expect(calls).toEqual([]);
   });
 
-  it('rejects where the codec cannot read or write', async () => {
+  it('rejects if encoding or decoding fails', async () => {
     const { calls, client } = edge();
     expect(await caught(client.execute(1n))).toBeInstanceOf(TypeError);
     const error = caught(client.query(1));
@@ -124,8 +124,8 @@ describe('PromisingClient', () => {
   });
 });
 
-describe('a signal', () => {
-  it('that was given before sends nothing: its reason is thrown', async () => {
+describe('an abort signal', () => {
+  it('rejects with its reason, without sending, if already aborted', async () => {
     const { calls, client } = edge();
     const reason = new Error('changed my mind');
     const signal = AbortSignal.abort(reason);
@@ -133,7 +133,7 @@ describe('a signal', () => {
     expect(calls).toEqual([]);
   });
 
-  it('throws its reason when the command certainly has no effect', async () => {
+  it('rejects with its reason if the command definitely has no effect', async () => {
     const { calls, client } = edge({ settings: { requestsInFlightMax: 1 } });
     const [refused, unsent] = [new AbortController(), new AbortController()];
     const first = caught(client.execute(1, { signal: refused.signal }));
@@ -145,7 +145,7 @@ describe('a signal', () => {
     expect(await first).toBe('refused');
   });
 
-  it('leaves the outcome unknown when the command was sent; its reason is the cause', async () => {
+  it('gives the outcome unknown, with its reason as cause, if the command was sent', async () => {
     const { client } = edge();
     const controller = new AbortController();
     const reason = new Error('changed my mind');
@@ -155,7 +155,7 @@ describe('a signal', () => {
     expect(await error).toMatchObject({ code: 'RAFT_ABORTED', outcome: 'unknown', cause: reason });
   });
 
-  it('throws its reason for a query, sent or not', async () => {
+  it('rejects a query with its reason', async () => {
     const { client } = edge();
     const controller = new AbortController();
     const error = caught(client.query(1, { signal: controller.signal }));
@@ -163,7 +163,7 @@ describe('a signal', () => {
     expect(await error).toBe('enough');
   });
 
-  it('is let go of once there is an answer, also one that comes at once', async () => {
+  it('has no listener left after a call settles', async () => {
     const { calls, client } = edge({ settings: { unansweredMax: 1 } });
     const { signal } = new AbortController();
     const first = client.execute(1, { signal });
@@ -175,7 +175,7 @@ describe('a signal', () => {
 });
 
 describe('a watch', () => {
-  it('is answered through the codec, however late, and asked again where it was lost', async () => {
+  it('decodes its result, and retries after a lost connection', async () => {
     const { clock, calls, client } = edge();
     const watched = client.watch({ after: 3 });
     calls[0]!.done({ type: 'unknown', reason: 'the connection ended' });
@@ -188,7 +188,7 @@ describe('a watch', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('rejects with what the state machine threw, and when the client is stopped', async () => {
+  it('rejects on a state machine error, and when the client stops', async () => {
     const { calls, client } = edge();
     const errors = [caught(client.watch('a')), caught(client.watch('b'))];
     calls[0]!.done({ type: 'threw', message: 'no such machine' });
@@ -198,7 +198,7 @@ describe('a watch', () => {
     expect(await caught(client.watch('c'))).toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
-  it('rejects with the reason of its signal, and asks no more', async () => {
+  it('rejects with its signal’s reason, and stops retrying', async () => {
     const { clock, calls, client } = edge();
     const controller = new AbortController();
     const { signal } = controller;
@@ -212,7 +212,7 @@ describe('a watch', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('leaves no listener on its signal once it is answered', async () => {
+  it('leaves no listener on its signal after completing', async () => {
     const { calls, client } = edge();
     const { signal } = new AbortController();
     const watched = client.watch(1, { signal });
@@ -221,7 +221,7 @@ describe('a watch', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('is refused where it is too large', async () => {
+  it('is rejected if it is too large', async () => {
     const { calls, client } = edge({ commandBytesMax: 4 });
     expect(await caught(client.watch('12345'))).toMatchObject({ code: 'RAFT_TOO_LARGE' });
     expect(calls).toEqual([]);

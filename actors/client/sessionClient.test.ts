@@ -1,6 +1,6 @@
 /**
- * Tests of the client at work: against a port that is scripted, and against the session table
- * behind a port that loses, delays, doubles and reorders.
+ * Tests the session client against a scripted port, and against a real session table behind a
+ * network that loses, delays, duplicates and reorders.
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -13,7 +13,7 @@ import { SessionClient } from './sessionClient.js';
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
 
-/** A client whose port does nothing but wait for the test. */
+/** Returns a client whose port records calls for the test to respond to. */
 function scripted(settings = {}) {
   const clock = new ManualClock();
   const calls: { what: ForwardRequest; done: (answer: ForwardAnswer) => void }[] = [];
@@ -43,7 +43,7 @@ const done = (index: number, content = ''): ForwardAnswer => ({
 });
 
 describe('SessionClient', () => {
-  it('sends over its port, and tells whoever asked what came back', () => {
+  it('sends requests through its port, and reports their outcomes', () => {
     const { calls, outcomes, ask } = scripted();
     ask('command', 'a');
     ask('query', 'b');
@@ -58,14 +58,14 @@ describe('SessionClient', () => {
     expect(outcomes).toEqual(['a: done A', 'b: threw no']);
   });
 
-  it('tells each outcome once, however often the port answers', () => {
+  it('reports an outcome once, even if the port responds twice', () => {
     const { calls, outcomes, ask } = scripted();
     ask('query', 'a');
     for (const content of ['1', '2']) calls[0]!.done(done(7, content));
     expect(outcomes).toEqual(['a: done 1']);
   });
 
-  it('keeps the time: sends again after a rest, and ends at the deadline', () => {
+  it('retries after a backoff, and fails at the deadline', () => {
     const { clock, calls, outcomes, ask } = scripted({ retryMinMs: 20 });
     ask('query', 'a', 100);
     calls[0]!.done({ type: 'unknown', reason: 'lost' });
@@ -77,7 +77,7 @@ describe('SessionClient', () => {
     expect(outcomes).toEqual(['a: notDone timeout']);
   });
 
-  it('has one timer, and none once it has stopped', () => {
+  it('uses one timer, and none after stopping', () => {
     const { clock, client, ask } = scripted();
     for (let count = 0; count < 10; count++) ask('query', 'a', 1_000 - count);
     expect(clock.timers).toBe(1);
@@ -85,7 +85,7 @@ describe('SessionClient', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('may be asked again from within an answer, and answered from within a request', () => {
+  it('handles submissions from callbacks, and synchronous responses', () => {
     const clock = new ManualClock();
     const seen: string[] = [];
     const port = {
@@ -110,13 +110,13 @@ describe('SessionClient', () => {
     ]);
   });
 
-  it('ends what is aborted', () => {
+  it('settles an aborted request', () => {
     const { client, outcomes, ask } = scripted();
     client.abort(ask('command', 'a'));
     expect(outcomes).toEqual(['a: notDone aborted']);
   });
 
-  it('stops once its session is closed, and says so to everyone who asks', () => {
+  it('calls every stop callback once its session is closed', () => {
     const { calls, client, outcomes, ask } = scripted();
     ask('command', 'a');
     calls[0]!.done(done(7));
@@ -131,13 +131,13 @@ describe('SessionClient', () => {
   });
 });
 
-/** What becomes of one call on its way; all times in ms. */
+/** What the network does to one call. Times are in ms. */
 interface Fate {
   readonly thereMs: number;
   readonly backMs: number;
-  /** A second copy, so much later. */
+  /** Delay of a duplicate, if there is one. */
   readonly copyAfterMs: number | undefined;
-  /** How the call is answered before, or instead of, the truth. */
+  /** A failure that is reported before, or instead of, the real response. */
   readonly lie: 'none' | 'unknown' | 'silence' | 'notDone';
 }
 
@@ -169,8 +169,8 @@ const load: fc.Arbitrary<readonly Asked[]> = fc.array(
 );
 
 /**
- * The servers, as one: a log whose entries are applied as they come, the session table, and a
- * network in between with these fates for its calls, over and over.
+ * A model of a whole cluster: a session table that applies entries on arrival, behind a network
+ * that cycles through the given behaviours.
  */
 class FaultyCluster {
   readonly clock: ManualClock;
@@ -178,7 +178,7 @@ class FaultyCluster {
   readonly #sessions = new Sessions([], { sessionsMax: 2, sessionExpiryMs: 400 });
   #calls = 0;
   #index = 0;
-  /** Contents of commands, as often as they were applied. */
+  /** The payload of each applied command, once per application. */
   readonly applied: string[] = [];
 
   constructor(clock: ManualClock, fateOfCalls: readonly Fate[]) {
@@ -190,7 +190,7 @@ class FaultyCluster {
     const fate = this.#fates[this.#calls++ % this.#fates.length]!;
     const { thereMs, backMs, copyAfterMs, lie } = fate;
     if (lie === 'unknown') this.#after(backMs, () => answer({ type: 'unknown', reason: 'lost' }));
-    // *Not done* is the truth: neither the call nor a copy of it arrives anywhere.
+    // `notDone` must be true, so neither the call nor a duplicate is delivered.
     if (lie === 'notDone')
       return this.#after(backMs, () => answer({ type: 'notDone', reason: 'no leader' }));
     const arrive = () => {
@@ -201,7 +201,7 @@ class FaultyCluster {
     if (copyAfterMs !== undefined) this.#after(thereMs + copyAfterMs, arrive);
   }
 
-  /** Another client opens a session: too many are one too many. */
+  /** Opens another client's session, which may evict this client's. */
   crowd(): void {
     this.#sessions.open({ index: ++this.#index, stampMs: this.clock.wallMs() });
   }
@@ -234,8 +234,8 @@ class FaultyCluster {
   }
 }
 
-describe('SessionClient and the session table, whatever the network does', () => {
-  it('have every command applied exactly once, or at most once and its outcome unknown', () => {
+describe('SessionClient with a session table and a faulty network', () => {
+  it('applies each command at most once, and reports true outcomes', () => {
     const seen = new Map<string, number>();
     const check = (fateOfCalls: readonly Fate[], asked: readonly Asked[], crowdEvery: number) => {
       const clock = new ManualClock();

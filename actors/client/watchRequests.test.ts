@@ -1,4 +1,4 @@
-/** Tests of the watches of a client: asked until somebody answers. */
+/** Tests the client side of watches, including retries. */
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
@@ -21,8 +21,8 @@ function scripted() {
   return { clock, calls, watches, outcomes, ask };
 }
 
-describe('a watch of a client', () => {
-  it('is a request without a session, and its answer is told once', () => {
+describe('a client’s watch', () => {
+  it('is sent without a session, and reports its result once', () => {
     const { calls, outcomes, ask } = scripted();
     ask();
     const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
@@ -32,7 +32,7 @@ describe('a watch of a client', () => {
     expect(outcomes).toEqual([done]);
   });
 
-  it('is asked again where it was refused or lost, sooner at first and later after', () => {
+  it('is retried with exponential backoff after a rejection or a lost connection', () => {
     const { clock, calls, outcomes, ask } = scripted();
     ask();
     const pauses: number[] = [];
@@ -48,14 +48,14 @@ describe('a watch of a client', () => {
     expect([outcomes, clock.timers]).toEqual([[done], 0]);
   });
 
-  it('is not asked again where the state machine threw', () => {
+  it('is not retried after a state machine error', () => {
     const { clock, outcomes, calls, ask } = scripted();
     ask();
     calls[0]!.answer({ type: 'threw', message: 'no' });
     expect([outcomes, clock.timers]).toEqual([[{ type: 'threw', message: 'no' }], 0]);
   });
 
-  it('that is taken back is asked no more, and its answer is dropped', () => {
+  it('stops retrying and drops its response when cancelled', () => {
     const { clock, calls, outcomes, ask } = scripted();
     const cancels = [ask(), ask()];
     calls[0]!.answer(refused);
@@ -66,7 +66,7 @@ describe('a watch of a client', () => {
     expect([calls.length, outcomes, clock.timers]).toEqual([2, [], 0]);
   });
 
-  it('is not done once the client is stopped', () => {
+  it('ends as notDone when the client stops', () => {
     const { clock, calls, watches, outcomes, ask } = scripted();
     ask();
     ask();

@@ -1,4 +1,4 @@
-/** A member's folder is put back from an older copy: what the others still have is not replaced. */
+/** Restoring one member from an old backup must not overwrite another's committed entries. */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -46,11 +46,11 @@ it('stops a server that would lose committed entries, and keeps its log', async 
   cpSync(folder('copy'), folder('s2'), { recursive: true });
   const [forgetful, late] = await Promise.all(['s2', 's3'].map(start));
   expect(await late!.execute(7, inTime)).toBe(7);
-  // Who forgot its vote may elect a second leader of the same term, whose entries look the same.
+  // A server that lost its vote can elect a second leader in the same term, so force a new term.
   while (late!.status().term <= term) {
     const leader = [forgetful!, late!].find((server) => server.status().role === 'leader');
     await leader?.transferLeadership().catch(() => {});
-    await late!.execute(0, inTime); // once there is a leader again
+    await late!.execute(0, inTime); // waits for a leader
   }
   await late!.execute(1, inTime);
 

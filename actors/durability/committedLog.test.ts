@@ -7,7 +7,7 @@ const write = { type: 'persist', number: 1, currentTerm: 9, votedFor: undefined 
 const keep = (changes: Pick<Persist, 'entries' | 'base'>) => () =>
   assertKeepsCommitted({ ...write, isVote: false, lastIndex: 9, ...changes }, 5, 's1', 's2');
 
-it('lets nothing be replaced that was committed, and names who would', () => {
+it('rejects a write that replaces committed entries, and names the leader', () => {
   const base = (index: number) => ({ index, term: 8, stampMs: 0 });
   for (const allowed of [
     { entries: [] },

@@ -1,4 +1,4 @@
-/** Tests of the watch over a disk: stalled, full, and well again; and never by mistake. */
+/** Tests detection of stalled and full disks, recovery, and the absence of false alarms. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { DiskMonitor } from './diskWatch.js';
@@ -22,8 +22,8 @@ function startWatch() {
   return { clock, watch, told, searches, synced, usual };
 }
 
-describe('a disk that answers', () => {
-  it('is ok, and nobody is told', () => {
+describe('a responsive disk', () => {
+  it('stays ok, without notifications', () => {
     const { clock, watch, told } = startWatch();
     for (let number = 1; number <= 20; number++) {
       watch.onWrite(number);
@@ -34,7 +34,7 @@ describe('a disk that answers', () => {
     expect([watch.condition, told, clock.timers]).toEqual(['ok', [], 0]);
   });
 
-  it('is ok however many writes are under way, as long as one after another is done', () => {
+  it('stays ok with many pending writes, as long as each completes in time', () => {
     const { clock, watch, told } = startWatch();
     for (let number = 1; number <= 20; number++) watch.onWrite(number);
     for (let number = 1; number <= 20; number++) {
@@ -44,7 +44,7 @@ describe('a disk that answers', () => {
     expect(told).toEqual([]);
   });
 
-  it('is looked after by one timer, however many writes there are', () => {
+  it('needs only one timer for many writes', () => {
     const { clock, watch } = startWatch();
     for (let number = 1; number <= 1_000; number++) {
       watch.onWrite(number);
@@ -56,7 +56,7 @@ describe('a disk that answers', () => {
 });
 
 describe('a disk whose write hangs', () => {
-  it('is stalled from then on, once, and ok when it answers', () => {
+  it('is reported as stalled once, and as ok when the write completes', () => {
     const { clock, watch, told } = startWatch();
     watch.onWrite(1);
     clock.advance(stallMs - 1);
@@ -71,7 +71,7 @@ describe('a disk whose write hangs', () => {
     expect([told.length, clock.timers]).toEqual([2, 0]);
   });
 
-  it('is stalled also where a write before it was done in time', () => {
+  it('is stalled even if the previous write completed in time', () => {
     const { clock, watch, told } = startWatch();
     watch.onWrite(1);
     clock.advance(300);
@@ -83,7 +83,7 @@ describe('a disk whose write hangs', () => {
     expect(told).toEqual(['stalled at 700']);
   });
 
-  it('stalls again, when it hangs again', () => {
+  it('is reported again if it hangs again', () => {
     const { clock, watch, told } = startWatch();
     for (const number of [1, 2]) {
       watch.onWrite(number);
@@ -94,10 +94,10 @@ describe('a disk whose write hangs', () => {
     expect(told.map((text) => text.split(' ')[0])).toEqual(['stalled', 'ok', 'stalled', 'ok']);
   });
 
-  it('is no stalled disk where the process stood still: its answer is heard first', () => {
+  it('is not reported as stalled after a process pause', () => {
     const { clock, watch, told } = startWatch();
     watch.onWrite(1);
-    clock.stall(60_000); // the disk has answered meanwhile, and nobody was there to hear it
+    clock.stall(60_000); // the write completed during the pause
     clock.wake();
     watch.onPersisted(1);
     clock.settle();
@@ -105,8 +105,8 @@ describe('a disk whose write hangs', () => {
   });
 });
 
-describe('a disk without room', () => {
-  it('is full, asked again every second, and ok when it has found some', () => {
+describe('a disk without free space', () => {
+  it('is reported as full, polled every second, and ok once it has space', () => {
     const { clock, watch, told, searches } = startWatch();
     clock.advance(500);
     watch.setHasFreeSpace(false);
@@ -124,7 +124,7 @@ describe('a disk without room', () => {
     expect(told).toEqual(['full at 500', 'ok at 2500']);
   });
 
-  it('is asked again once a second, though it says more often that it has none', () => {
+  it('is polled once a second despite repeated reports', () => {
     const { clock, watch, searches } = startWatch();
     for (let time = 0; time < 5; time++) watch.setHasFreeSpace(false);
     expect(clock.timers).toBe(1);
@@ -132,7 +132,7 @@ describe('a disk without room', () => {
     expect(searches).toEqual([1_000]);
   });
 
-  it('is not taken for slow because of what has waited for room', () => {
+  it('does not count the wait for space as latency', () => {
     const { clock, watch, synced } = startWatch();
     watch.onWrite(1);
     watch.setHasFreeSpace(false);
@@ -146,7 +146,7 @@ describe('a disk without room', () => {
     expect(synced).toEqual([3]);
   });
 
-  it('that is stalled as well is full: nothing may be given to it', () => {
+  it('is reported as full even if it is also stalled', () => {
     const { clock, watch, told } = startWatch();
     watch.onWrite(1);
     clock.advance(stallMs);
@@ -159,8 +159,8 @@ describe('a disk without room', () => {
   });
 });
 
-describe('a watch that is stopped', () => {
-  it('leaves no timer, and says nothing more', () => {
+describe('a stopped monitor', () => {
+  it('leaves no timer, and reports nothing more', () => {
     const { clock, watch, told } = startWatch();
     watch.onWrite(1);
     watch.setHasFreeSpace(false);
@@ -171,7 +171,7 @@ describe('a watch that is stopped', () => {
     expect(told).toEqual([]);
   });
 
-  it('says nothing more of what it was about to look at', () => {
+  it('drops a check that was already due', () => {
     const { clock, watch, told } = startWatch();
     watch.onWrite(1);
     clock.stall(stallMs);
@@ -181,7 +181,7 @@ describe('a watch that is stopped', () => {
     expect([told.length, clock.timers]).toEqual([0, 0]);
   });
 
-  it('leaves no timer either when its store has no room while it closes', () => {
+  it('starts no timer if the store reports a full disk while closing', () => {
     const { clock, watch, told } = startWatch();
     watch.stop();
     watch.setHasFreeSpace(false);
@@ -189,8 +189,8 @@ describe('a watch that is stopped', () => {
   });
 });
 
-describe('a disk that is slow', () => {
-  it('does not hang while it takes as long as it usually does', () => {
+describe('a slow disk', () => {
+  it('is stalled only after four times its recent latency', () => {
     const { clock, watch, told, usual } = startWatch();
     usual.ms = 500;
     watch.onWrite(1);
@@ -200,7 +200,7 @@ describe('a disk that is slow', () => {
     expect(watch.condition).toBe('stalled');
   });
 
-  it('hangs in any case after five times the usual patience', () => {
+  it('is always stalled after five times stallMs', () => {
     const { clock, watch, usual } = startWatch();
     usual.ms = 60_000;
     watch.onWrite(1);
@@ -208,7 +208,7 @@ describe('a disk that is slow', () => {
     expect(watch.condition).toBe('stalled');
   });
 
-  it('has more time for much, and only for that', () => {
+  it('gets extra time only while a large write is pending', () => {
     const { clock, watch, told } = startWatch();
     watch.onWrite(1, 8_000_000);
     clock.advance(1_199);
@@ -219,7 +219,7 @@ describe('a disk that is slow', () => {
     expect(watch.condition).toBe('stalled');
   });
 
-  it('is timed from the first write that waits until that is durable', () => {
+  it('has its latency sampled on one write at a time', () => {
     const { clock, watch, synced } = startWatch();
     watch.onWrite(1);
     clock.advance(5);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { vote } from '../../properties/support/script.js';
 import { DurabilityGate } from './durabilityGate.js';
 
-/** A gate, and the numbers of what it let through; each message's term is its number. */
+/** Returns a gate and the ids of the messages it released. A message's term serves as its id. */
 function openGate() {
   const left: number[] = [];
   const gate = new DurabilityGate(({ message }) => left.push(message.term));
@@ -26,7 +26,7 @@ function openGate() {
 }
 
 describe('the durability gate', () => {
-  it('lets through at once what waits for no write, or for one that is durable', () => {
+  it('immediately sends a message that awaits no write, or a durable one', () => {
     const { gate, left, send, write } = openGate();
     send(1, 0);
     write(1);
@@ -35,7 +35,7 @@ describe('the durability gate', () => {
     expect(left).toEqual([1, 2]);
   });
 
-  it('holds back what waits for a write until the gate is opened after it', () => {
+  it('holds a message until its write is durable and the gate is released', () => {
     const { gate, left, send, write } = openGate();
     write(1);
     send(1, 1);
@@ -49,7 +49,7 @@ describe('the durability gate', () => {
     expect(left).toEqual([1]);
   });
 
-  it('lets one sync free all that waited for the writes that shared it, in the old order', () => {
+  it('releases all messages covered by one sync, in their original order', () => {
     const { gate, left, send, write } = openGate();
     for (const number of [1, 2, 3, 4]) write(number);
     send(1, 2);
@@ -64,7 +64,7 @@ describe('the durability gate', () => {
     expect(left).toEqual([1, 3, 4, 2]);
   });
 
-  it('says where the log ended with the last write that is durable, not with a later one', () => {
+  it('returns the last log index of the latest durable write', () => {
     const { gate, write } = openGate();
     write(1, 7);
     write(2, 9);
@@ -73,7 +73,7 @@ describe('the durability gate', () => {
     expect(gate.persisted(3)).toBe(4);
   });
 
-  it('credits nothing when it hears of a write once more, or of an older one', () => {
+  it('ignores a repeated or older completion', () => {
     const { gate, left, send, write } = openGate();
     write(1, 5);
     write(2, 6);
@@ -85,7 +85,7 @@ describe('the durability gate', () => {
     expect(left).toEqual([1]);
   });
 
-  it('never lets anything out before its write, nor twice, and in the end everything', () => {
+  it('sends every message exactly once, and never before its write', () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant('write' as const) }),
       fc.record({ type: fc.constant('send' as const), back: fc.nat(5) }),

@@ -1,4 +1,4 @@
-/** Tests of the meetings with servers that are to be added. */
+/** Tests the handshakes with servers that are about to be added. */
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
@@ -6,7 +6,7 @@ import { handshakeWithLearners } from './meetNewcomers.js';
 
 type Meet = NonNullable<Transport['meet']>;
 
-/** Meets d and e over a transport that does as the test says, and collects how that ended. */
+/** Starts handshakes with d and e over a scripted transport, and collects the results. */
 function meeting(meet: Meet | undefined, servers = {}) {
   const clock = new ManualClock();
   const endings: [refusal: string | undefined, ids: string[]][] = [];
@@ -19,7 +19,7 @@ function meeting(meet: Meet | undefined, servers = {}) {
 
 const came = (id: string, featureLevel = 3): Newcomer => ({ storeId: `of ${id}`, featureLevel });
 
-it('end when all have come, in whatever order, and leave no timer', () => {
+it('completes once all servers respond, in any order, and leaves no timer', () => {
   const waiting = new Map<string, () => void>();
   const { clock, endings } = meeting((id, _address, done) =>
     waiting.set(id, () => done(undefined, came(id))),
@@ -31,7 +31,7 @@ it('end when all have come, in whatever order, and leave no timer', () => {
   expect(clock.timers).toBe(0);
 });
 
-it('end once with the first that cannot be added, and say why', () => {
+it('fails once, with the reason of the first server that cannot be added', () => {
   const { clock, endings } = meeting((id, _address, done) =>
     id === 'd' ? done(new Error('it belongs to another cluster')) : done(undefined, came(id)),
   );
@@ -39,14 +39,14 @@ it('end once with the first that cannot be added, and say why', () => {
   expect(endings).toEqual([['d at there cannot be added: it belongs to another cluster', []]]);
 });
 
-it('refuse who runs a release that knows no changes of members', () => {
+it('rejects a server whose release lacks membership changes', () => {
   const { endings } = meeting((id, _address, done) => done(undefined, came(id, 2)));
   expect(endings).toEqual([
     ['d at there cannot be added: it runs an older release; upgrade it', []],
   ]);
 });
 
-it('wait no longer than whoever asks for the change', () => {
+it('times out after three seconds', () => {
   const { clock, endings } = meeting(
     (id, _address, done) => id === 'd' && done(undefined, came(id)),
   );
@@ -58,7 +58,7 @@ it('wait no longer than whoever asks for the change', () => {
   ]);
 });
 
-it('are nothing to a transport that reaches all from the start, or never', () => {
+it('accepts only known servers if the transport has no handshakes', () => {
   expect(meeting(undefined, { d: 'there', e: 'here' }).endings).toEqual([
     [undefined, ['d: ', 'e: ']],
   ]);

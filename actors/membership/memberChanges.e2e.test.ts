@@ -1,4 +1,4 @@
-/** Members that change, over real sockets and on the clock of this machine. */
+/** Membership changes over real sockets, in real time. */
 import { describe, it } from 'vitest';
 import { eventually } from '../../testing/contracts/transportPair.js';
 import { systemRandom } from '../random.js';
@@ -27,11 +27,10 @@ async function tcpGround(): Promise<Ground> {
   };
 }
 
-describe('members that change, over TCP', () => {
-  it('let a newcomer take the place of one', async () => replacesOne(await tcpGround()));
-  it('are found by one that knows none of them any more', async () =>
-    findsStrangers(await tcpGround()));
-  it('are found by the log alone', async () => findsByLog(await tcpGround()));
-  it('are found where they are when all have moved', async () => findsMoved(await tcpGround()));
-  it('have a leader that hands over before it goes', async () => removesLeader(await tcpGround()));
+describe('membership changes over TCP', () => {
+  it('replace a server', async () => replacesOne(await tcpGround()));
+  it('reach a server that knows no current member', async () => findsStrangers(await tcpGround()));
+  it('let servers find their peers from the log', async () => findsByLog(await tcpGround()));
+  it('follow servers to new addresses', async () => findsMoved(await tcpGround()));
+  it('transfer leadership from a removed leader', async () => removesLeader(await tcpGround()));
 });

@@ -1,7 +1,4 @@
-/**
- * A change of members from its beginning to its end, over any network: a newcomer takes the place
- * of a server that is removed.
- */
+/** End-to-end membership scenarios that run over any transport. */
 import { expect } from 'vitest';
 import { membersLevel } from '../../machines/change.js';
 import type { ServerContext } from '../../machines/context.js';
@@ -23,24 +20,26 @@ const counter = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-/** What the servers stand on. */
+/** The network, clock and randomness that a scenario runs on. */
 export interface Ground {
-  /** Addresses by server id, of more servers than are founded; they may move. */
+  /**
+   * Addresses by server id, including spare ones for joining servers. Scenarios may change them.
+   */
   readonly addresses: Record<ServerId, string>;
   readonly transport: (id: ServerId) => Transport;
   readonly clock: Clock;
   readonly random: (id: ServerId) => Random;
-  /** Lets time pass until this has settled, or answers something that is true. */
+  /** `settled` and `eventually` advance time until a promise settles or a condition holds. */
   readonly settled: <T>(promise: Promise<T>) => Promise<T>;
   readonly eventually: (holds: () => boolean) => Promise<void>;
 }
 
-/** Some servers of one cluster, to which others can be added. */
+/** A test cluster whose membership can change. */
 export class ChangingCluster {
   readonly servers = new Map<ServerId, Counter>();
-  /** What happened to each server, with why it stood for election. */
+  /** Each server's event types, with the reason for each election that it started. */
   readonly events: Record<ServerId, string[]> = {};
-  /** What it was told of others. */
+  /** The reasons of rejected handshakes. */
   readonly refusals: string[] = [];
   readonly #ground: Ground;
   readonly #stores = new Map<ServerId, LogStore>();
@@ -49,7 +48,7 @@ export class ChangingCluster {
     this.#ground = ground;
   }
 
-  /** Founds these servers, and starts them. */
+  /** Bootstraps and starts these servers. */
   async found(...ids: readonly ServerId[]): Promise<void> {
     const servers = this.#addressesOf(ids);
     for (const id of ids) {
@@ -59,13 +58,13 @@ export class ChangingCluster {
     }
   }
 
-  /** Starts a server with an empty store, that knows itself alone. */
+  /** Starts a joining server, with an empty store and only its own address. */
   async join(id: ServerId): Promise<void> {
     await this.#ground.settled(joinServer({ id, cluster: 'main', store: this.#storeOf(id) }));
     await this.start(id, [id]);
   }
 
-  /** Starts it with the addresses of these servers. */
+  /** Starts a server with the addresses of `knownIds`. */
   async start(id: ServerId, known: readonly ServerId[]): Promise<void> {
     const { clock } = this.#ground;
     const transport = this.#ground.transport(id);
@@ -89,7 +88,7 @@ export class ChangingCluster {
     await this.#ground.settled(server.start());
   }
 
-  /** The leader, once there is one. */
+  /** Waits for a leader and returns it. */
   async leader(): Promise<ServerActor> {
     const find = () => [...this.servers.values()].find((one) => one.status().role === 'leader');
     await this.#ground.eventually(() => find() !== undefined);
@@ -97,8 +96,8 @@ export class ChangingCluster {
   }
 
   /**
-   * Has the leader change the members, until these are all that there are, each at its address.
-   * What a leader has begun may be lost with it: then the next one is asked again.
+   * Requests a change until the settled members are exactly `members`, at their current addresses.
+   * A change can be lost with its leader, so it is retried on the next one.
    */
   async change(change: MembersChange, members: string): Promise<void> {
     const wanted = members.split(' ').map((id) => `${id} at ${this.#ground.addresses[id]}`);
@@ -117,14 +116,14 @@ export class ChangingCluster {
   #begin(leader: ServerActor, change: MembersChange): Promise<void> {
     return new Promise((resolve, reject) =>
       leader.changeMembers(change, (refusal, _, isForLater = false) => {
-        // On a busy machine others answer late.
+        // On a busy machine, peers may look unreachable for a moment.
         if (refusal === undefined || isForLater || refusal.startsWith('too few')) resolve();
         else reject(new Error(refusal));
       }),
     );
   }
 
-  /** Lets it count one more, and answers the total. */
+  /** Increments the counter through a server, and returns the total. */
   count(id: ServerId): Promise<number> {
     return this.#ground.settled(this.servers.get(id)!.execute(1, { timeoutMs: 60_000 }));
   }
@@ -146,7 +145,7 @@ export class ChangingCluster {
   }
 }
 
-/** Who votes, and where, as it was changed last; undefined while that is not committed. */
+/** Formats the voters and their addresses; undefined unless settled and committed. */
 function membersAtRest(context: ServerContext | undefined): string | undefined {
   if (context === undefined || context.configuration.index > context.commitIndex) return undefined;
   const { outgoing, wanted, members, level } = context.configuration;
@@ -155,7 +154,7 @@ function membersAtRest(context: ServerContext | undefined): string | undefined {
   return level < membersLevel ? 'never changed' : places.sort().join();
 }
 
-/** A newcomer takes the place of a server, which hears it; the commands go on. */
+/** A new server replaces another, which learns of its removal. Commands keep working. */
 export async function replacesOne(ground: Ground): Promise<void> {
   const cluster = new ChangingCluster(ground);
   await cluster.found('s1', 's2', 's3');
@@ -172,7 +171,7 @@ export async function replacesOne(ground: Ground): Promise<void> {
   await cluster.stop();
 }
 
-/** A server that was down while all others were replaced learns who they are. */
+/** A server that was down while all its peers were replaced finds the new ones. */
 export async function findsStrangers(ground: Ground): Promise<void> {
   const cluster = new ChangingCluster(ground);
   await cluster.found('s1', 's2', 's3');
@@ -190,7 +189,7 @@ export async function findsStrangers(ground: Ground): Promise<void> {
   expect(cluster.refusals.filter((line) => /knows of no|store/u.test(line))).toEqual([]);
 }
 
-/** Servers that were told of nobody but themselves find each other by their logs. */
+/** Servers started with only their own address find their peers in the log. */
 export async function findsByLog(ground: Ground): Promise<void> {
   const cluster = new ChangingCluster(ground);
   await cluster.found('s1', 's2', 's3');
@@ -211,8 +210,8 @@ export async function findsByLog(ground: Ground): Promise<void> {
 }
 
 /**
- * All servers move at once: they find each other as they are started, and one that hears of it late
- * by what the others say.
+ * Servers move to new addresses and find each other through their startup options. A server that
+ * was down learns the new addresses from its peers.
  */
 export async function findsMoved(ground: Ground): Promise<void> {
   const { addresses } = ground;
@@ -231,7 +230,7 @@ export async function findsMoved(ground: Ground): Promise<void> {
   await cluster.stop();
 }
 
-/** A leader that is removed hands over before it goes: nobody has to miss it. */
+/** A removed leader transfers leadership before it stops, so no election timeout is needed. */
 export async function removesLeader(ground: Ground): Promise<void> {
   const cluster = new ChangingCluster(ground);
   await cluster.found('s1', 's2', 's3');

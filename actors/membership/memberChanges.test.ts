@@ -1,4 +1,4 @@
-/** Members that change, over the memory network and in virtual time. */
+/** Membership changes over the in-memory network, in virtual time. */
 import { describe, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { serverRandom } from '../../sim/chance.js';
@@ -20,7 +20,7 @@ function memoryGround(seed: number): Ground {
       clock.advance(10);
       await Promise.resolve();
     }
-    throw new Error(`it never comes that ${String(holds)}`);
+    throw new Error(`condition never held: ${String(holds)}`);
   };
   return {
     addresses: { s1: 's1', s2: 's2', s3: 's3', s4: 's4', s5: 's5' },
@@ -40,11 +40,11 @@ function memoryGround(seed: number): Ground {
   };
 }
 
-describe.each([1, 2, 3, 4])('members that change, by seed %i', (seed) => {
+describe.each([1, 2, 3, 4])('membership changes with seed %i', (seed) => {
   const ground = () => memoryGround(seed);
 
-  it('let a newcomer take the place of one', () => replacesOne(ground()));
-  it('are found by one that knows none of them any more', () => findsStrangers(ground()));
-  it('are found by the log alone', () => findsByLog(ground()));
-  it('have a leader that hands over before it goes', () => removesLeader(ground()));
+  it('replace a server', () => replacesOne(ground()));
+  it('reach a server that knows no current member', () => findsStrangers(ground()));
+  it('let servers find their peers from the log', () => findsByLog(ground()));
+  it('transfer leadership from a removed leader', () => removesLeader(ground()));
 });

@@ -10,7 +10,7 @@ import { Log } from '../../machines/log.js';
 import { entry, members, snapshotAt } from '../../properties/support/script.js';
 import { peersOf } from './reach.js';
 
-/** A log with an entry for each of these configurations, of which nothing is known as committed. */
+/** Returns the context of a restarted server with these configurations and commit index 0. */
 function restartedWith(configurations: readonly Configuration[]): ServerContext {
   const entries = configurations.map((c, i) =>
     entry(i + 1, 1, encodeConfiguration(c), 'configuration'),
@@ -20,7 +20,7 @@ function restartedWith(configurations: readonly Configuration[]): ServerContext 
   return { ...known, configuration: latest } as ServerContext;
 }
 
-/** S1 is replaced by S4, then S2 by S5: all the steps of both changes. */
+/** Returns every configuration of two changes: S4 replaces S1, then S5 replaces S2. */
 function twoChanges(): readonly Configuration[] {
   const at = (c: Configuration) => ({
     ...c,
@@ -35,7 +35,7 @@ function twoChanges(): readonly Configuration[] {
   return [founded, ...first, ...replaced(first.at(-1)!, ['S3', 'S4', 'S5'])];
 }
 
-it('a server that starts again seeks nobody whose removal has to be committed', () => {
+it('a restarted server does not dial peers whose removal must have been committed', () => {
   const steps = twoChanges();
   const sought = (count: number) =>
     Object.keys(peersOf(restartedWith(steps.slice(0, count))).servers).toSorted();

@@ -228,7 +228,7 @@ export class MembershipManager {
     if (current?.leadership !== undefined) {
       const isNewLeader = current.commitIndex < current.leadership.noOpIndex;
       if (!isNewLeader && !this.isHandingOver(current)) return current;
-      reason = isNewLeader ? 'was elected only now; try again' : 'was only just elected; try again';
+      reason = isNewLeader ? 'was only just elected; try again' : 'was removed and is handing over; try again';
     }
     done(`server ${id} ${reason}`, undefined, true);
     return undefined;

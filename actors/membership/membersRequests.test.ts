@@ -1,4 +1,4 @@
-/** Tests of the requests about members: who they are, and to change them. */
+/** Tests the `members` and `changeMembers` requests. */
 import { describe, expect, it } from 'vitest';
 import { changingCluster } from '../../properties/support/changingCluster.js';
 import { decodeReport } from '../membersFormat.js';
@@ -12,8 +12,8 @@ function reportIn(answer: ForwardAnswer) {
   return decodeReport(answer.bytes);
 }
 
-describe('who the members are', () => {
-  it('is answered by any server, from its own log', async () => {
+describe('a membership report', () => {
+  it('is served by any server from its own log', async () => {
     const { asks, leader } = await changingCluster(three, ['d']);
     for (const id of three) {
       const report = reportIn(await asks(id, 'members'));
@@ -32,7 +32,7 @@ describe('who the members are', () => {
     expect(newcomer).toMatchObject({ cluster: 'proof', founding: '', index: 0, members: [] });
   });
 
-  it('has the addresses where servers are reached, not those of their founding', async () => {
+  it('has the startup addresses rather than the bootstrap addresses', async () => {
     const { asks, servers } = await changingCluster(['a'], []);
     expect(servers.get('a')!.status().members).toEqual([
       { id: 'a', address: 'old a', role: 'voter', lagEntries: 0 },
@@ -41,8 +41,8 @@ describe('who the members are', () => {
   });
 });
 
-describe('news of members', () => {
-  /** Asks as clients do that know the members up to `index`. */
+describe('a long-polling membership request', () => {
+  /** Sends the request of a client that knows the configuration at `index`. */
   async function follower(index: number) {
     const cluster = await changingCluster(['a'], ['b']);
     const { port } = insideOf(cluster.servers.get('a')!);
@@ -53,7 +53,7 @@ describe('news of members', () => {
     return { ...cluster, answers };
   }
 
-  it('is answered with the next configuration, before it is committed', async () => {
+  it('returns the next configuration before it is committed', async () => {
     const { answers, clock, servers } = await follower(1);
     clock.advance(10_000);
     expect(answers).toEqual([]);
@@ -64,20 +64,20 @@ describe('news of members', () => {
     expect(reportIn(answers[0]!)).toMatchObject({ isCommitted: false, wanted: ['a', 'b'] });
   });
 
-  it('is answered at once to whoever knows other members', async () => {
+  it('returns immediately if the client’s configuration differs', async () => {
     const { answers } = await follower(7);
     expect(reportIn(answers[0]!).index).toBe(1);
   });
 
-  it('will not come from a server that stops', async () => {
+  it('ends as notDone when the server stops', async () => {
     const { answers, servers, wait } = await follower(1);
     await wait(servers.get('a')!.stop());
     expect(answers).toEqual([{ type: 'notDone', reason: 'the server stopped' }]);
   });
 });
 
-describe('a change of members', () => {
-  it('is begun by the leader, whoever is asked, and goes on by itself', async () => {
+describe('a membership change', () => {
+  it('can be requested through a follower, and completes on its own', async () => {
     const { asks, clock, leader, servers } = await changingCluster(three, ['d']);
     const follower = three.find((id) => id !== leader().id)!;
     const [gone] = three.filter((id) => id !== leader().id && id !== follower);
@@ -94,7 +94,7 @@ describe('a change of members', () => {
     expect(servers.get('d')!.status().lastApplied).toBe(leader().status().lastApplied);
   });
 
-  it('that is none is refused in one line', async () => {
+  it('is rejected with a one-line message if it is malformed', async () => {
     const { asks, leader } = await changingCluster(['a'], []);
     const flaws = {
       'add d': 'a change of members is JSON, such as',

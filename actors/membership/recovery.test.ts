@@ -17,13 +17,13 @@ const sum = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 const newDisk = () => new SectorDisk((_kind, _file, run) => queueMicrotask(run));
-/** Of small files: these disks are in memory. */
+/** Uses small segments, since these disks are in memory. */
 const storeOn = (disk: SectorDisk) => walStore({ disk, segmentBytes: 65_536 });
-/** Beyond the usual five seconds, for a busy machine. */
+/** Longer than the default five seconds, for busy machines. */
 const timeoutMs = 60_000;
 const surveyed = async (disk: SectorDisk) => (await promisify(surveyFolder)(disk))!;
 
-/** What three servers leave that have added 1 so often, with snapshots. */
+/** The disks hold the logs and snapshots of three servers after this many increments. */
 const times = 12;
 const disks = ids.map(newDisk);
 
@@ -48,7 +48,7 @@ function started(id: string, disk: SectorDisk) {
   return createServer({ ...given, stateMachine: sum, timeoutMs });
 }
 
-it('lets a server that is left lead with all that it has, and nobody come back', async () => {
+it('lets a survivor lead with all its data, and retires the other ids', async () => {
   const [, disk] = disks;
   const survey = await surveyed(disk!);
   expect([isAlone(survey), objectionToRecovery(survey)]).toEqual([false, undefined]);
@@ -72,7 +72,7 @@ it('lets a server that is left lead with all that it has, and nobody come back',
   await server.stop();
 });
 
-it('writes nothing where the folder is another than was seen, or is in use', async () => {
+it('writes nothing if the folder has changed or is in use', async () => {
   const [disk] = disks;
   const survey = await surveyed(disk!);
   const older = { ...survey, last: { ...survey.last, index: survey.last.index - 1 } };
@@ -87,7 +87,7 @@ it('writes nothing where the folder is another than was seen, or is in use', asy
   });
 });
 
-it('has an objection to whoever belongs to no cluster', async () => {
+it('rejects a server that is not a member', async () => {
   const [, , disk] = disks;
   const survey = await surveyed(disk!);
   const identity = { ...survey.identity, serverId: 's9' };
@@ -98,6 +98,6 @@ it('has an objection to whoever belongs to no cluster', async () => {
   expect(objectionToRecovery({ ...survey, configuration })).toContain('was never added');
 });
 
-it('surveys nothing where nothing was founded', async () => {
+it('surveys an uninitialized folder as undefined', async () => {
   expect(await surveyed(newDisk())).toBe(undefined);
 });

@@ -1,4 +1,4 @@
-/** Tests of changes of members as programs make them: through any server, until they are done. */
+/** Tests membership changes through the public server API. */
 import { describe, expect, it } from 'vitest';
 import { changingCluster } from '../../properties/support/changingCluster.js';
 import type { RaftEvent } from '../server.js';
@@ -11,8 +11,8 @@ const refused = (message: string) => ({
   message: expect.stringContaining(message),
 });
 
-describe('a change of members', () => {
-  it('is made through any server, and is done when the new members decide alone', async () => {
+describe('a membership change', () => {
+  it('works through any server, and resolves once it is settled', async () => {
     const { servers, wait, leader } = await changingCluster(three, ['d', 'e']);
     const follower = three.find((id) => id !== leader().id)!;
     await wait(servers.get(follower)!.changeMembers({ add: { d: 'd', e: 'e' } }));
@@ -24,7 +24,7 @@ describe('a change of members', () => {
     expect(await wait(servers.get('e')!.execute(1))).toBe(2);
   });
 
-  it('replaces the leader itself, which then leaves', async () => {
+  it('can replace the leader, which then stops', async () => {
     const { servers, wait, leader, clock } = await changingCluster(three, ['d']);
     const gone = leader();
     const types: string[] = [];
@@ -36,7 +36,7 @@ describe('a change of members', () => {
     expect(await wait(servers.get('d')!.execute(1))).toBe(2);
   });
 
-  it('lets a removed leader go when it has handed over, though nobody tells it', async () => {
+  it('stops a removed leader after the transfer, even if it is cut off', async () => {
     const { network, servers, wait, leader } = await changingCluster(three, []);
     const gone = leader();
     const types: string[] = [];
@@ -51,7 +51,7 @@ describe('a change of members', () => {
     expect(types.slice(types.indexOf('transferStarted'))).toEqual(['transferStarted', 'removed']);
   });
 
-  it('can be new addresses alone', async () => {
+  it('can change only addresses', async () => {
     const { servers, wait } = await changingCluster(three, []);
     await wait(servers.get('a')!.changeMembers({ move: { b: 'elsewhere' } }));
     const addresses = servers
@@ -61,7 +61,7 @@ describe('a change of members', () => {
     expect(addresses).toEqual(['a', 'elsewhere', 'c']);
   });
 
-  it('is refused with the reason, and nothing has changed', async () => {
+  it('changes nothing when rejected, and gives the reason', async () => {
     const { servers, wait, leader } = await changingCluster(three, ['d']);
     const server = servers.get('a')!;
     const { membersIndex } = server.status();
@@ -82,7 +82,7 @@ describe('a change of members', () => {
     expect(leader().status().membersIndex).toBe(membersIndex);
   });
 
-  it('uses an id once', async () => {
+  it('cannot reuse a removed id', async () => {
     const { servers, wait, leader } = await changingCluster(three, ['d']);
     const [, gone] = three.filter((id) => id !== leader().id);
     await wait(leader().changeMembers({ add: { d: 'd' }, remove: [gone!] }));
@@ -90,16 +90,16 @@ describe('a change of members', () => {
     await expect(again).rejects.toMatchObject(refused(`${gone} was removed from this cluster`));
   });
 
-  it('waits for its newcomers, and keeps other changes out until it is taken back', async () => {
+  it('waits for its learners, and blocks other changes until it is cancelled', async () => {
     const { network, wait, leader, clock } = await changingCluster(three, ['d']);
     for (const id of three) network.cut('d', id);
     const waiting = leader().changeMembers({ add: { d: 'd' } });
-    const ended = expect(waiting).rejects.toMatchObject(refused('the change was taken back'));
+    const ended = expect(waiting).rejects.toMatchObject(refused('the change was cancelled'));
     clock.advance(1_000);
     const [, other] = three.filter((id) => id !== leader().id);
     await expect(wait(leader().changeMembers({ remove: [other!] }))).rejects.toMatchObject(
       refused(
-        'a change to a, b, c, d is under way; wait until it is done, or remove d to take it back',
+        'a change to a, b, c, d is under way; wait until it is done, or remove d to cancel it',
       ),
     );
     await wait(leader().changeMembers({ remove: ['d'] }));
@@ -111,7 +111,7 @@ describe('a change of members', () => {
     ).toEqual(three);
   });
 
-  it('goes on when nobody waits for it any more', async () => {
+  it('continues after the caller aborts', async () => {
     const { wait, leader, clock } = await changingCluster(three, ['d']);
     const caller = new AbortController();
     const waiting = leader().changeMembers({ add: { d: 'd' } }, caller);
@@ -129,7 +129,7 @@ describe('a change of members', () => {
     await wait(leader().changeMembers({ remove: ['d'] }));
   });
 
-  it('is asked for again where its leader was lost before it answered', async () => {
+  it('is retried if the leader is lost before it responds', async () => {
     const { network, servers, wait, leader, clock } = await changingCluster(three, ['d']);
     const first = leader().id;
     const others = three.filter((id) => id !== first);
@@ -149,8 +149,8 @@ describe('a change of members', () => {
   });
 });
 
-describe('a change that was begun and lost with its leader', () => {
-  it('is asked for again by whoever waits for it', async () => {
+describe('a change that is lost with its leader after starting', () => {
+  it('is retried by the waiting caller', async () => {
     const { network, servers, wait, leader, clock } = await changingCluster(three, ['d']);
     const first = leader();
     const others = three.filter((id) => id !== first.id);
@@ -169,7 +169,7 @@ describe('a change that was begun and lost with its leader', () => {
 });
 
 describe('events', () => {
-  it('tell each committed configuration once, on every server', async () => {
+  it('report each committed configuration once, on every server', async () => {
     const { servers, wait, leader, clock } = await changingCluster(three, ['d']);
     const told = new Map<string, number[]>();
     for (const [id, server] of servers) {
@@ -188,8 +188,8 @@ describe('events', () => {
   });
 });
 
-describe('a server that is removed', () => {
-  it('ends what was asked of it, and says why', async () => {
+describe('a removed server', () => {
+  it('rejects pending and later requests with the reason', async () => {
     const { servers, wait, leader, clock } = await changingCluster(three, ['d']);
     const gone = leader();
     await wait(servers.get('d')!.stop());

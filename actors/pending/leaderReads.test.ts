@@ -1,4 +1,4 @@
-/** Tests of reads at a leader, and of the ticks by which log time passes at one. */
+/** Tests reads at the leader, and the ticks that advance log time. */
 import { describe, expect, it } from 'vitest';
 import type { Proposal } from '../../machines/entry.js';
 import { stateMachineOf } from '../../properties/support/actorStage.js';
@@ -6,7 +6,7 @@ import { ManualClock } from '../../properties/support/manualClock.js';
 import type { Settle } from '../outcome.js';
 import { LeaderReads } from './leaderReads.js';
 
-/** A leader whose state machine has something due at `due.ms`; the test applies its proposals. */
+/** Returns a leader with a timer due at `due.ms`. The test settles its proposals. */
 function startReads(dueMs?: number) {
   const clock = new ManualClock();
   const due: { ms: number | undefined } = { ms: dueMs };
@@ -29,7 +29,7 @@ function startReads(dueMs?: number) {
       }
     },
   });
-  /** A read that is confirmed for `readIndex`; how it is answered. */
+  /** Adds a read confirmed at `readIndex`, and returns the list that receives its outcome. */
   const confirmed = (readIndex: number): string[] => {
     const answers: string[] = [];
     reads.queue.add((refusal) => answers.push(refusal ?? 'ok'));
@@ -40,7 +40,7 @@ function startReads(dueMs?: number) {
 }
 
 describe('a read', () => {
-  it('is answered from a state that has what it must see, without a tick', () => {
+  it('is served once its read index is applied, without a tick', () => {
     const { reads, confirmed, proposed } = startReads();
     const answers = confirmed(5);
     reads.serveReady(4);
@@ -50,7 +50,7 @@ describe('a read', () => {
     expect(proposed).toEqual([]);
   });
 
-  it('meets nothing that is overdue: a tick goes before it, one for all that are ready', () => {
+  it('waits for a tick if a timer is due, and shares it with other ready reads', () => {
     const { clock, reads, confirmed, proposed } = startReads(100);
     clock.stall(100);
     const answers = [confirmed(5), confirmed(5), confirmed(6)];
@@ -61,30 +61,30 @@ describe('a read', () => {
     expect(answers).toEqual([['ok'], ['ok'], []]);
   });
 
-  it('is refused, and safe to repeat, when its tick came to nothing', () => {
+  it('fails if its tick is not applied', () => {
     const { now, reads, confirmed, proposed } = startReads(0);
     const lost = confirmed(5);
     reads.serveReady(5);
     proposed[0]!.settle({ type: 'notDone', reason: 'another entry took its place' });
-    expect(lost).toEqual(['the read met a change of leader']);
+    expect(lost).toEqual(['the leader changed during the read']);
     now.mayPropose = false;
     const late = confirmed(5);
     reads.serveReady(5);
-    expect(late).toEqual(['the read met a change of leader']);
+    expect(late).toEqual(['the leader changed during the read']);
   });
 
-  it('is refused where its leader leaves or stops, unless what it must see is committed', () => {
+  it('survives losing leadership only if its read index is committed, and fails on stop', () => {
     const { reads, confirmed } = startReads();
     const [near, far] = [confirmed(5), confirmed(9)];
-    reads.onLeadershipLost('leads no more', 5);
-    expect([near, far]).toEqual([[], ['leads no more']]);
+    reads.onLeadershipLost('deposed', 5);
+    expect([near, far]).toEqual([[], ['deposed']]);
     reads.stop('stopped');
     expect(near).toEqual(['stopped']);
   });
 });
 
 describe('a tick', () => {
-  it('comes by itself when something is due, and not before', () => {
+  it('is proposed when a timer is due, and not before', () => {
     const { clock, reads, proposed } = startReads(1_000);
     reads.scheduleTick();
     clock.advance(999);
@@ -94,7 +94,7 @@ describe('a tick', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('is not put off by entries that come one after the other', () => {
+  it('is not postponed by a stream of entries', () => {
     const { clock, reads, proposed } = startReads(0);
     for (let entry = 0; entry < 10; entry++) {
       reads.scheduleTick();
@@ -103,7 +103,7 @@ describe('a tick', () => {
     expect(proposed.length).toBeGreaterThan(0);
   });
 
-  it('waits on when the wall clock was set back meanwhile', () => {
+  it('is rescheduled if the wall clock was set back', () => {
     const { clock, reads, proposed } = startReads(1_000);
     reads.scheduleTick();
     clock.wallAheadMs = -500;
@@ -113,7 +113,7 @@ describe('a tick', () => {
     expect(proposed).toHaveLength(1);
   });
 
-  it('is planned once, for what is due first', () => {
+  it('is scheduled once, for the earliest timer', () => {
     const { clock, due, reads, proposed } = startReads(1_000);
     reads.scheduleTick();
     due.ms = 400;
@@ -126,12 +126,12 @@ describe('a tick', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('is not proposed by a server that leads no more, or stops', () => {
+  it('is not proposed after losing leadership or stopping', () => {
     for (const end of ['leave', 'stop', 'silently'] as const) {
       const { clock, now, reads, proposed } = startReads(1_000);
       reads.scheduleTick();
       now.isLeader = false;
-      if (end === 'leave') reads.onLeadershipLost('leads no more', 0);
+      if (end === 'leave') reads.onLeadershipLost('deposed', 0);
       if (end === 'stop') reads.stop('stopped');
       if (end !== 'silently') expect(clock.timers).toBe(0);
       clock.advance(5_000);
@@ -139,7 +139,7 @@ describe('a tick', () => {
     }
   });
 
-  it('lets an error of the state machine out where errors are caught', () => {
+  it('passes a state machine error to runGuarded', () => {
     const { clock, due, reads, errors } = startReads(1_000);
     reads.scheduleTick();
     Object.defineProperty(due, 'ms', {

@@ -7,7 +7,7 @@ const step = fc.record({
   isTaken: fc.boolean(),
 });
 
-it('holds what a Map would, however far the numbers are apart', () => {
+it('behaves like a Map, however far apart the keys are', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const [numbered, map] = [new Numbered<{ at: number }>(), new Map<number, { at: number }>()];
@@ -30,7 +30,7 @@ it('holds what a Map would, however far the numbers are apart', () => {
   );
 });
 
-it('goes on quickly beside somebody who waits for ever', () => {
+it('keeps a long-lived entry while many others pass through', () => {
   const numbered = new Numbered<{ number: number }>();
   const waiting = { number: 0 };
   numbered.set(0, waiting);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { PassingMap } from './passingMap.js';
 
-it('is a Map, however much has passed through it', () => {
+it('behaves like a Map across its periodic copies', () => {
   const [passing, map] = [new PassingMap<number, string>(), new Map<number, string>()];
   for (let key = 0; key < 5_000; key++) {
     for (const one of [passing, map]) {

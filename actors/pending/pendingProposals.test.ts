@@ -1,4 +1,4 @@
-/** Tests of proposals that wait: definite means definite, and everything is settled once. */
+/** Tests that each proposal is settled exactly once, and that definite outcomes are true. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
@@ -8,7 +8,7 @@ import { PendingProposals } from './pendingProposals.js';
 
 const timeoutMs = 5_000;
 
-/** Proposals by name, and how they ended: each time that they did. */
+/** Returns a tracker and helpers that record every outcome by proposal name. */
 function startProposals() {
   const clock = new ManualClock();
   const proposals = new PendingProposals(clock, timeoutMs);
@@ -28,7 +28,7 @@ function startProposals() {
 }
 
 describe('a proposal', () => {
-  it('is done when its own entry is applied, with the answer of the state machine', () => {
+  it('is done, with the result, when its entry is applied', () => {
     const { ended, outcomes, propose, apply } = startProposals();
     propose('a', 7, 2);
     apply(6, 2);
@@ -37,7 +37,7 @@ describe('a proposal', () => {
     expect(outcomes).toEqual([{ type: 'done', index: 7, value: 'value' }]);
   });
 
-  it('has thrown when the state machine did', () => {
+  it('reports the state machine’s error', () => {
     const { proposals, outcomes, propose } = startProposals();
     const error = new Error('no');
     propose('a', 7, 2);
@@ -45,7 +45,7 @@ describe('a proposal', () => {
     expect(outcomes).toEqual([{ type: 'threw', index: 7, error }]);
   });
 
-  it('is whatever its own entry came to: the session of it may say otherwise than done', () => {
+  it('reports session outcomes unchanged', () => {
     const answer = { index: 3, threw: false, bytes: Uint8Array.of(1) };
     const outcomes: readonly EntryOutcome[] = [
       { type: 'answered', answer },
@@ -60,7 +60,7 @@ describe('a proposal', () => {
     }
   });
 
-  it('is unknown when a snapshot takes the place of its entry, and only then', () => {
+  it('is unknown only if a snapshot covers its index', () => {
     const { clock, proposals, ended, propose, apply } = startProposals();
     propose('older', 7, 2);
     propose('same', 7, 5);
@@ -75,7 +75,7 @@ describe('a proposal', () => {
     expect([proposals.size, clock.timers]).toEqual([0, 0]);
   });
 
-  it('is not done when an entry of another term is applied in its place, older or newer', () => {
+  it('is notDone if an entry of another term is applied at its index', () => {
     for (const term of [1, 3]) {
       const { ended, propose, apply } = startProposals();
       propose('a', 7, 2);
@@ -84,7 +84,7 @@ describe('a proposal', () => {
     }
   });
 
-  it('waits on when another term proposes at its index, since either may yet be committed', () => {
+  it('stays pending when a later term proposes at the same index', () => {
     for (const [term, ends] of [
       [2, { old: ['done'], new: ['notDone'] }],
       [5, { old: ['notDone'], new: ['done'] }],
@@ -99,7 +99,7 @@ describe('a proposal', () => {
     }
   });
 
-  it('is unknown at its deadline, not before, and what comes later changes nothing', () => {
+  it('is unknown at its deadline, and ignores later events', () => {
     const { clock, proposals, ended, propose, apply } = startProposals();
     clock.advance(123);
     propose('a', 7, 2);
@@ -113,7 +113,7 @@ describe('a proposal', () => {
     expect(proposals.size).toBe(0);
   });
 
-  it('has a deadline of its own', () => {
+  it('has its own deadline', () => {
     const { clock, ended, propose, apply } = startProposals();
     propose('a', 7, 2);
     clock.advance(1_000);
@@ -142,7 +142,7 @@ describe('a proposal', () => {
     expect(ended).toEqual({ old: ['unknown'], other: ['unknown'], new: ['done'] });
   });
 
-  it('is unknown when nothing more will be applied', () => {
+  it('is unknown when the server stops', () => {
     const { clock, proposals, ended, outcomes, propose, apply } = startProposals();
     propose('old', 7, 2);
     propose('new', 7, 5);
@@ -158,7 +158,7 @@ describe('a proposal', () => {
 });
 
 describe('pending proposals', () => {
-  it('are looked after by one timer, however many there are', () => {
+  it('share one timer', () => {
     const { clock, propose, apply } = startProposals();
     for (let index = 1; index <= 10_000; index++) {
       propose('a', index, 1);
@@ -171,7 +171,7 @@ describe('pending proposals', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('may be added while others are settled, and leave no timer behind', () => {
+  it('may be added from a callback, and leave no timer behind', () => {
     const clock = new ManualClock();
     const proposals = new PendingProposals(clock, timeoutMs);
     const ended: string[] = [];
@@ -189,7 +189,7 @@ describe('pending proposals', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('are settled exactly once each, as what was applied says, whatever happens', () => {
+  it('are each settled once, according to the applied entry, under random events', () => {
     const place = { index: fc.integer({ min: 1, max: 6 }), term: fc.integer({ min: 1, max: 3 }) };
     const happening = fc.oneof(
       fc.record({ type: fc.constant('propose' as const), ...place }),
@@ -211,7 +211,7 @@ describe('pending proposals', () => {
               expect(ended[name]).toEqual([term === one.term ? 'done' : 'notDone']);
             }
           } else if (proposed.every(({ index, term }) => index !== one.index || term < one.term)) {
-            // A leader appends once at an index in its term, and terms only grow.
+            // A leader appends at an index once per term, and terms only increase.
             const name = `${proposed.length}`;
             proposed.push({ name, index: one.index, term: one.term, atMs: clock.monotonicMs() });
             propose(name, one.index, one.term);

@@ -1,12 +1,9 @@
-/**
- * Tests of reads that wait: for a round that confirms their leader, and for the state that they
- * must see.
- */
+/** Tests how reads wait for a confirmation round and for their read index. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ReadQueue } from './readQueue.js';
 
-/** A queue, and how its reads were answered, by name: with `ok`, or with why not. */
+/** Returns a queue and helpers that record each read's outcome by name: `ok` or a reason. */
 function startQueue() {
   const queue = new ReadQueue();
   const answers: Record<string, string[]> = {};
@@ -22,12 +19,12 @@ function startQueue() {
 }
 
 describe('reads', () => {
-  it('ask for a round only when there are any', () => {
+  it('start no round while none is queued', () => {
     const { queue } = startQueue();
     expect(queue.nextBatch()).toBeUndefined();
   });
 
-  it('that come before the round is asked for share it', () => {
+  it('share a round if they arrive before it starts', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     read('b');
@@ -36,7 +33,7 @@ describe('reads', () => {
     expect(answers).toEqual({ a: ['ok'], b: ['ok'] });
   });
 
-  it('that come while a round is under way share the next one, and not this one', () => {
+  it('share the next round if they arrive during one', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     const first = queue.nextBatch()!;
@@ -53,7 +50,7 @@ describe('reads', () => {
     expect(answers).toEqual({ a: ['ok'], b: ['ok'], c: ['ok'] });
   });
 
-  it('that are confirmed wait until what they must see is applied', () => {
+  it('wait for their read index after confirmation', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     queue.confirm(queue.nextBatch()!, 5);
@@ -67,53 +64,53 @@ describe('reads', () => {
     expect(answers).toEqual({ a: ['ok'], b: ['ok'] });
   });
 
-  it('are not confirmed by a round that was given up', () => {
+  it('are not confirmed by an abandoned round', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     const first = queue.nextBatch()!;
-    queue.rejectPending('leads no more', 0);
+    queue.rejectPending('deposed', 0);
     read('b');
     const second = queue.nextBatch()!;
     queue.confirm(first, 5);
     apply(9);
-    expect(answers).toEqual({ a: ['leads no more'], b: [] });
+    expect(answers).toEqual({ a: ['deposed'], b: [] });
     queue.confirm(second, 5);
     queue.confirm(second, 5);
     apply(9);
-    expect(answers).toEqual({ a: ['leads no more'], b: ['ok'] });
+    expect(answers).toEqual({ a: ['deposed'], b: ['ok'] });
   });
 
-  it('that no round has confirmed are refused when their leader is deposed', () => {
+  it('fail on losing leadership if unconfirmed', () => {
     const { queue, answers, read } = startQueue();
     read('a');
     queue.nextBatch();
     read('b');
-    queue.rejectPending('leads no more', 0);
-    expect(answers).toEqual({ a: ['leads no more'], b: ['leads no more'] });
+    queue.rejectPending('deposed', 0);
+    expect(answers).toEqual({ a: ['deposed'], b: ['deposed'] });
   });
 
-  it('that were confirmed outlive their leader where what they wait for is committed', () => {
+  it('survive losing leadership if confirmed at a committed index', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     queue.confirm(queue.nextBatch()!, 5);
-    queue.rejectPending('leads no more', 5);
+    queue.rejectPending('deposed', 5);
     apply(5);
     expect(answers).toEqual({ a: ['ok'] });
   });
 
-  it('that wait for an entry that may never be committed do not outlive their leader', () => {
+  it('fail on losing leadership if their read index is uncommitted', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
-    queue.confirm(queue.nextBatch()!, 100); // the no-op of a leader that is deposed now
-    queue.rejectPending('leads no more', 50);
-    expect(answers).toEqual({ a: ['leads no more'] });
+    queue.confirm(queue.nextBatch()!, 100); // the no-op of a leader about to be deposed
+    queue.rejectPending('deposed', 50);
+    expect(answers).toEqual({ a: ['deposed'] });
     read('b');
     queue.confirm(queue.nextBatch()!, 60);
     apply(60);
-    expect(answers).toEqual({ a: ['leads no more'], b: ['ok'] });
+    expect(answers).toEqual({ a: ['deposed'], b: ['ok'] });
   });
 
-  it('are all refused when the server stops, also the confirmed ones', () => {
+  it('all fail when the server stops', () => {
     const { queue, answers, read, apply } = startQueue();
     read('a');
     queue.confirm(queue.nextBatch()!, 5);
@@ -125,15 +122,15 @@ describe('reads', () => {
     expect(answers).toEqual({ a: ['stopped'], b: ['stopped'], c: ['stopped'] });
   });
 
-  it('may be asked from within the answer to one', () => {
+  it('may be added from a callback', () => {
     const { queue, answers, read } = startQueue();
     queue.add(() => read('next'));
-    queue.rejectPending('leads no more', 0);
+    queue.rejectPending('deposed', 0);
     expect(answers).toEqual({ next: [] });
     expect(queue.nextBatch()).toBeDefined();
   });
 
-  it('are answered once each, and only by a state that has what they were confirmed for', () => {
+  it('complete once each, and never before their read index is applied', () => {
     const happening = fc.oneof(
       fc.constant({ type: 'read' } as const),
       fc.constant({ type: 'ask' } as const),
@@ -162,7 +159,7 @@ describe('reads', () => {
             apply(lastApplied);
             const answered = readIndexes.filter((_, n) => answers[n]![0] === 'ok');
             expect(Math.max(0, ...answered)).toBeLessThanOrEqual(lastApplied);
-          } else queue.rejectPending('leads no more', commitIndex);
+          } else queue.rejectPending('deposed', commitIndex);
         }
         queue.rejectPending('stopped');
         for (const answer of Object.values(answers)) expect(answer).toHaveLength(1);

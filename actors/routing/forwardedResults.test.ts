@@ -1,13 +1,13 @@
-/** Tests of commands that are forwarded, and whose long results stay where they are. */
+/** Tests that large results of forwarded commands are produced locally instead of being sent. */
 import { describe, expect, it } from 'vitest';
 import { requested, startRouter, timeoutMs } from '../../properties/support/routerStage.js';
 import { leftOutAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
 
-/** More than a leader sends to a server that has it, too. */
+/** A result above the size that a leader sends to a forwarding server. */
 const long = new Uint8Array(70_000);
 
-/** A router that has forwarded a command to `b`. */
+/** Returns a router that has forwarded a command to `b`. */
 function startForwarding() {
   const stage = startRouter();
   const answers: ForwardAnswer[] = [];
@@ -18,10 +18,10 @@ function startForwarding() {
   return { ...stage, answers, sequence: sent.sequence, answer };
 }
 
-describe('the long result of a command that was forwarded', () => {
-  it('is the very one that this server has come to itself, and is not sent', () => {
+describe('the large result of a forwarded command', () => {
+  it('comes from the local state machine, without a copy', () => {
     const { apply, answer, answers, sequence } = startForwarding();
-    apply({ index: 6, sequence }, new Uint8Array(1)); // of a server that has chosen the same number
+    apply({ index: 6, sequence }, new Uint8Array(1)); // another server chose the same tag
     apply({ index: 7, sequence }, long);
     answer(leftOutAt(7));
     expect(answers.length).toBe(1);
@@ -29,7 +29,7 @@ describe('the long result of a command that was forwarded', () => {
     expect((answers[0] as { bytes?: Uint8Array }).bytes).toBe(long);
   });
 
-  it('is waited for where the leader is ahead', () => {
+  it('waits until the entry is applied locally', () => {
     const { apply, answer, answers, sequence } = startForwarding();
     answer(leftOutAt(7));
     expect(answers).toEqual([]);
@@ -37,7 +37,7 @@ describe('the long result of a command that was forwarded', () => {
     expect(answers.map(({ type }) => type)).toEqual(['done']);
   });
 
-  it('is unknown where the state came with a snapshot, or does not come in time', () => {
+  it('is unknown if a snapshot covered the entry, or the wait times out', () => {
     for (const comes of [true, false]) {
       const { apply, answer, answers, clock } = startForwarding();
       answer(leftOutAt(7));
@@ -48,8 +48,8 @@ describe('the long result of a command that was forwarded', () => {
   });
 });
 
-describe('a leader that is asked by another server', () => {
-  /** How many bytes of a result of so many it sends. */
+describe('a leader that serves a forwarded command', () => {
+  /** Returns how many bytes the leader sends for a result of the given length. */
   function sentOf(length: number, asked: Partial<ForwardRequest>): number | 'left out' {
     const { follow, now, forwarded$, sent } = startRouter();
     follow('a');
@@ -64,12 +64,12 @@ describe('a leader that is asked by another server', () => {
     return given.isLeftOut ? 'left out' : given.bytes.length;
   }
 
-  it('leaves out what is long, and what that server comes to by itself', () => {
+  it('omits a large result of a tagged command', () => {
     expect(sentOf(70_000, { sequence: 5 })).toBe('left out');
     expect(sentOf(3, { sequence: 5 })).toBe(3);
   });
 
-  it('sends it to a server of an earlier release, and to one that asks for a session', () => {
+  it('sends a large result if the command is untagged or has a session', () => {
     expect(sentOf(70_000, {})).toBe(70_000);
     expect(sentOf(70_000, { sequence: 5, sessionId: 2 })).toBe(70_000);
   });

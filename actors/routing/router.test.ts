@@ -1,11 +1,11 @@
-/** Tests of the router: where requests go, and in which order. */
+/** Tests where the router sends requests, and in which order. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { done, refused, startRouter } from '../../properties/support/routerStage.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
 describe('a request', () => {
-  it('is handled by this very server when it leads', () => {
+  it('is handled locally if this server leads', () => {
     const { ask, follow, sent, streams, ended } = startRouter();
     follow('a');
     ask(1);
@@ -16,7 +16,7 @@ describe('a request', () => {
     expect(streams).toEqual([]);
   });
 
-  it('is sent to the leader, in order, on one stream for each leader and term', () => {
+  it('is sent to the leader in order, on one stream per leader and term', () => {
     const { ask, follow, sent, streams } = startRouter();
     follow('b');
     for (const name of [1, 2, 3]) ask(name, name === 2 ? 'query' : 'command');
@@ -35,7 +35,7 @@ describe('a request', () => {
     ]);
   });
 
-  it('waits while no leader is known, and goes in order when one is', () => {
+  it('is queued until a leader is known', () => {
     const { ask, follow, names, ended } = startRouter();
     ask(1);
     ask(2);
@@ -46,7 +46,7 @@ describe('a request', () => {
     expect(ended).toEqual({ 1: [], 2: [], 3: [] });
   });
 
-  it('that an older release would apply otherwise goes to no server of one', () => {
+  it('of kind newerCommand is not sent to a server of an older release', () => {
     const featureLevels = new Map([
       ['b', 2],
       ['c', 1],
@@ -55,7 +55,7 @@ describe('a request', () => {
     follow('c');
     ask(1, 'newerCommand');
     expect(ended).toEqual({ 1: ['threw'] });
-    // Another leader knows best whom it would send it to.
+    // A remote leader checks its own followers' levels.
     follow('b');
     ask(2, 'newerCommand');
     expect(names()).toEqual(['2']);
@@ -68,7 +68,7 @@ describe('a request', () => {
     expect(names('a')).toEqual(['4']);
   });
 
-  it('that earlier releases would read otherwise is none for them, whoever asks', () => {
+  it('becomes a newerCommand if the state machine says so', () => {
     const featureLevels = new Map([['b', 2]]);
     const isNewer = ([code]: Uint8Array) => code === 2;
     const { ask, follow, sent, ended } = startRouter({ featureLevels, isNewer });
@@ -81,7 +81,7 @@ describe('a request', () => {
     expect(ended[2]).toEqual(['threw']);
   });
 
-  it('about members goes to no server that is too old for them', () => {
+  it('to change members is not sent to a leader below feature level 3', () => {
     const featureLevels = new Map([['b', 2]]);
     const { ask, follow, names, ended } = startRouter({ featureLevels });
     follow('b');
@@ -92,7 +92,7 @@ describe('a request', () => {
     expect(names('b')).toEqual(['2']);
   });
 
-  it('that was refused is tried again, soon, and not at once', () => {
+  it('is retried after a delay when rejected', () => {
     const { ask, follow, sent, names, ended, clock } = startRouter();
     follow('b');
     ask(1);
@@ -104,7 +104,7 @@ describe('a request', () => {
     expect(ended).toEqual({ 1: ['done'] });
   });
 
-  it('that was refused goes to the next leader before all that was asked later', () => {
+  it('is retried on the next leader ahead of later requests', () => {
     const { ask, follow, sent, names, clock } = startRouter();
     follow('b');
     for (const name of [1, 2, 3, 4]) ask(name);
@@ -116,7 +116,7 @@ describe('a request', () => {
     expect(names('c')).toEqual(['1', '2', '3', '4', '5', '6']);
   });
 
-  it('keeps its place when the ones before it are refused while they are sent', () => {
+  it('keeps its order when earlier requests are rejected synchronously', () => {
     const { ask, follow, names, clock, atOnce } = startRouter();
     for (const name of [1, 2, 3]) ask(name);
     atOnce.answer = refused;
@@ -127,7 +127,7 @@ describe('a request', () => {
     expect(names('b').slice(1)).toEqual(['1', '2', '3']);
   });
 
-  it('keeps its place when it is asked from within the answer to another', () => {
+  it('keeps its order when it is submitted from a callback', () => {
     const { ask, follow, names, atOnce } = startRouter();
     ask(1, 'command', () => ask(4));
     ask(2);
@@ -137,7 +137,7 @@ describe('a request', () => {
     expect(names('b')).toEqual(['1', '2', '3', '4']);
   });
 
-  it('keeps its place when the leader changes within the answer to another', () => {
+  it('keeps its order when the leader changes inside a callback', () => {
     const { ask, follow, names, atOnce } = startRouter();
     ask(1, 'command', () => {
       ask(4);
@@ -151,7 +151,7 @@ describe('a request', () => {
     expect(names('c')).toEqual(['2', '3', '4']);
   });
 
-  it('waits until nothing is left of the leader before', () => {
+  it('waits until the previous leader’s route has drained', () => {
     const { ask, follow, sent, names } = startRouter();
     follow('a');
     ask(1);
@@ -162,7 +162,7 @@ describe('a request', () => {
     expect(names('b')).toEqual(['1', '2']);
   });
 
-  it('that may have taken effect is unknown, and never sent again', () => {
+  it('ends as unknown, without a retry, if it may have taken effect', () => {
     const { ask, follow, names, ended, clock } = startRouter();
     follow('b');
     ask(1);
@@ -172,7 +172,7 @@ describe('a request', () => {
     expect(names('c')).toEqual([]);
   });
 
-  it('that only reads is asked again, whatever became of it', () => {
+  it('is retried after a leader change if it is a query', () => {
     const { ask, follow, sent, names, ended, clock } = startRouter();
     follow('b');
     ask(1, 'query');
@@ -183,7 +183,7 @@ describe('a request', () => {
     expect(ended).toEqual({ 1: ['done'] });
   });
 
-  it('may still be answered by a leader that was deposed, for a short time', () => {
+  it('can be completed by a deposed leader during the grace period', () => {
     const { ask, follow, sent, names, ended, clock } = startRouter();
     follow('b');
     ask(1);
@@ -197,7 +197,7 @@ describe('a request', () => {
     expect([ended, names('c')]).toEqual([{ 1: ['done'], 2: ['unknown'], 3: [] }, ['3']]);
   });
 
-  it('that the state machine threw at is answered so', () => {
+  it('reports the state machine’s error', () => {
     const { ask, follow, sent, ended } = startRouter();
     follow('b');
     ask(1);
@@ -205,7 +205,7 @@ describe('a request', () => {
     expect(ended).toEqual({ 1: ['threw'] });
   });
 
-  it('leaves no stream behind that nothing is sent on any more', () => {
+  it('closes the streams of its failed attempts', () => {
     const { ask, follow, sent, streams, clock } = startRouter();
     follow('b');
     ask(1);
@@ -219,7 +219,7 @@ describe('a request', () => {
 });
 
 describe('the commands of one caller', () => {
-  it('take effect in their order, each at most once, over any change of leaders', () => {
+  it('take effect in order and at most once, across leader changes', () => {
     const happening = fc.oneof(
       { weight: 3, arbitrary: fc.constant('ask' as const) },
       { weight: 3, arbitrary: fc.constant('take' as const) },
@@ -235,7 +235,7 @@ describe('the commands of one caller', () => {
         const taken: number[] = [];
         let asked = 0;
         let answered = 0;
-        /** A leader takes what comes, in order, until it takes nothing any more. */
+        /** Responds to the oldest unanswered request. */
         const next = (answer: ForwardAnswer) => {
           const one = sent[answered];
           if (one === undefined) return;

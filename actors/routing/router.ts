@@ -206,25 +206,25 @@ export class Router {
   }
 
   #send(route: Route, request: RoutedRequest): void {
-    const answer = (a: ForwardAnswer) => this.#onResponse(route, request, a);
-    if (route.stream === undefined) return this.#localHandler.handle(request.what, answer);
+    const respond = (response: ForwardAnswer) => this.#onResponse(route, request, response);
+    if (route.stream === undefined) return this.#localHandler.handle(request.what, respond);
     const { what } = request;
     const { featureLevels } = this.#options.transport;
-    const refusal = tooNewAmong(featureLevels, what.kind, (id) => id === route.leaderId);
-    if (refusal !== undefined) answer(refusal);
-    else if (what.kind === 'query') route.stream.request(withResultLimit(what), answer);
-    else route.stream.request(this.#results.tag(request.number, what), answer);
+    const rejection = tooNewAmong(featureLevels, what.kind, (id) => id === route.leaderId);
+    if (rejection !== undefined) respond(rejection);
+    else if (what.kind === 'query') route.stream.request(withResultLimit(what), respond);
+    else route.stream.request(this.#results.tag(request.number, what), respond);
   }
 
-  #onResponse(route: Route, request: RoutedRequest, respond: ForwardAnswer): void {
+  #onResponse(route: Route, request: RoutedRequest, response: ForwardAnswer): void {
     if (route.inFlight.take(request.number) === undefined) return;
     const isRetryable =
-      respond.type === 'notDone' || (respond.type === 'unknown' && request.what.kind === 'query');
-    const isLeftOut = respond.type === 'done' && respond.isLeftOut === true;
+      response.type === 'notDone' || (response.type === 'unknown' && request.what.kind === 'query');
+    const isLeftOut = response.type === 'done' && response.isLeftOut === true;
     if (!isLeftOut) this.#results.forget(request.number);
-    if (isLeftOut) this.#completeLocally(respond.index, request);
-    else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(respond);
-    else this.#onRejected(route, request, respond.reason);
+    if (isLeftOut) this.#completeLocally(response.index, request);
+    else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(response);
+    else this.#onRejected(route, request, response.reason);
     if (route.isDraining && route.inFlight.size === 0) this.#pump();
   }
 

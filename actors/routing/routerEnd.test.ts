@@ -1,6 +1,4 @@
-/**
- * Tests of the router: how each request ends, at its deadline, at the leader, or with the router.
- */
+/** Tests how routed requests end: by timeout, by a stop, or with the leader's response. */
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import {
@@ -15,7 +13,7 @@ import {
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a deadline', () => {
-  it('ends a request that was never sent as not done', () => {
+  it('ends an unsent request as notDone', () => {
     const { ask, clock, ended } = startRouter();
     ask(1);
     clock.advance(timeoutMs - 1);
@@ -28,7 +26,7 @@ describe('a deadline', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('ends one that was sent as unknown, unless it only reads, and for good', () => {
+  it('ends a sent command as unknown and a query as notDone, ignoring late responses', () => {
     const { ask, follow, clock, sent, ended } = startRouter();
     follow('b');
     ask(1);
@@ -40,7 +38,7 @@ describe('a deadline', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('ends one that was refused until then as not done', () => {
+  it('ends a rejected request as notDone', () => {
     const { ask, follow, clock, sent, ended } = startRouter();
     follow('b');
     ask(1);
@@ -51,7 +49,7 @@ describe('a deadline', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('is kept for each, also where an earlier one waits behind a later one', () => {
+  it('applies to each request, whether queued or in flight', () => {
     const { ask, follow, clock, sent, ended } = startRouter();
     follow('a');
     ask(1);
@@ -60,14 +58,14 @@ describe('a deadline', () => {
     clock.advance(4_800);
     ask(3);
     follow('b');
-    sent[1]!.answer(refused); // 2 waits again, while 1 and 3 are in flight at the old leader
+    sent[1]!.answer(refused); // 2 is queued again; 1 and 3 are in flight to the old leader
     clock.advance(100);
     expect(ended).toEqual({ 1: ['unknown'], 2: [], 3: [] });
     clock.advance(100);
     expect(ended).toEqual({ 1: ['unknown'], 2: ['notDone'], 3: [] });
   });
 
-  it('sets free what waited for the last of an old leader’s requests', () => {
+  it('unblocks requests that waited for the old leader’s route to drain', () => {
     const { ask, follow, clock, sent, names, ended } = startRouter();
     follow('a');
     ask(1);
@@ -83,8 +81,8 @@ describe('a deadline', () => {
   });
 });
 
-describe('a router that is stopped', () => {
-  it('ends what was never sent as not done, and takes nothing more', () => {
+describe('a stopped router', () => {
+  it('ends unsent and later requests as notDone', () => {
     const { router, ask, clock, ended, streams, follow } = startRouter();
     ask(1);
     router.stop();
@@ -95,7 +93,7 @@ describe('a router that is stopped', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('leaves no timer either while a leader that was deposed may still answer', () => {
+  it('leaves no timer during a deposed leader’s grace period', () => {
     const { router, ask, clock, ended, sent, streams, follow } = startRouter();
     follow('b');
     ask(1);
@@ -112,7 +110,7 @@ describe('a router that is stopped', () => {
     expect([sent.length, streams.map(({ isOpen }) => isOpen)]).toEqual([1, [false]]);
   });
 
-  it('leaves neither stream nor timer, and what was sent is unknown', () => {
+  it('closes its stream, and ends sent commands as unknown', () => {
     const { router, ask, clock, ended, streams, follow } = startRouter();
     follow('b');
     ask(1);
@@ -122,7 +120,7 @@ describe('a router that is stopped', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('leaves nothing behind that was refused just before', () => {
+  it('ends a request that was waiting for a retry', () => {
     const { router, ask, clock, ended, sent, follow } = startRouter();
     follow('a');
     ask(1);
@@ -134,7 +132,7 @@ describe('a router that is stopped', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('answers everything also when it is stopped from within an answer', () => {
+  it('ends all requests when stopped from a callback', () => {
     const { router, ask, ended, follow, atOnce, names, clock } = startRouter();
     ask(1, 'command', () => router.stop());
     ask(2);
@@ -148,7 +146,7 @@ describe('a router that is stopped', () => {
 });
 
 describe('at the leader', () => {
-  /** Forwards a request to `a`, as the leader of `term`, and notes the answers. */
+  /** Forwards a request to `a` for `term`, and returns the list that receives the responses. */
   function forward(
     forwarded$: Subject<Forwarded>,
     kind: Kind,
@@ -161,7 +159,7 @@ describe('at the leader', () => {
     return answers;
   }
 
-  it('requests of others are answered with index and value', () => {
+  it('forwarded requests get an index and a result', () => {
     const { forwarded$, sent, follow } = startRouter();
     follow('a');
     const command = forward(forwarded$, 'command', 1);
@@ -172,7 +170,7 @@ describe('at the leader', () => {
     expect(query).toEqual([{ type: 'done', index: 1, bytes: Uint8Array.of(2) }]);
   });
 
-  it('requests of others are never passed on: whoever does not lead refuses them', () => {
+  it('a non-leader rejects forwarded requests instead of forwarding them again', () => {
     const { forwarded$, streams, sent, follow } = startRouter();
     follow('b');
     expect(forward(forwarded$, 'command', 1)).toMatchObject([{ type: 'notDone' }]);
@@ -183,7 +181,7 @@ describe('at the leader', () => {
     expect(sent.filter(({ to }) => to === 'b')).toEqual([]);
   });
 
-  it('requests of others are taken in the term that they were meant for, and in no other', () => {
+  it('forwarded requests are accepted only in the term that they address', () => {
     const { forwarded$, sent, follow, now } = startRouter();
     follow('a', 7);
     const kinds = ['command', 'query', 'openSession', 'closeSession'] as const;
@@ -200,7 +198,7 @@ describe('at the leader', () => {
     expect(taken).toMatchObject([{ type: 'done', index: 5 }]);
   });
 
-  it('a session is named by the index at which it was opened', () => {
+  it('openSession returns its entry’s index as the session id', () => {
     const { forwarded$, sent, follow } = startRouter();
     follow('a');
     const opened = forward(forwarded$, 'openSession', 1);
@@ -209,7 +207,7 @@ describe('at the leader', () => {
     expect(opened).toEqual([{ type: 'done', index: 9, bytes: new Uint8Array(0) }]);
   });
 
-  it('what a session was answered before is answered again, as it was', () => {
+  it('a cached session result is returned unchanged', () => {
     const { forwarded$, sent, follow } = startRouter();
     follow('a');
     const answered = (threw: boolean, text: string) => {
@@ -225,7 +223,7 @@ describe('at the leader', () => {
     ]);
   });
 
-  it('a session that is gone is an answer of its own', () => {
+  it('an expired session is reported as expired', () => {
     const { forwarded$, sent, follow } = startRouter();
     follow('a');
     const command = forward(forwarded$, 'command', 1);
@@ -233,7 +231,7 @@ describe('at the leader', () => {
     expect(command).toEqual([{ type: 'expired', reason: 'there is no session 4 any more' }]);
   });
 
-  it('what the state machine threw is an answer', () => {
+  it('a state machine error is reported as threw', () => {
     const { forwarded$, sent, follow } = startRouter();
     follow('a');
     const command = forward(forwarded$, 'command', 1);
@@ -241,7 +239,7 @@ describe('at the leader', () => {
     expect(command).toEqual([{ type: 'threw', message: 'no such account' }]);
   });
 
-  it('a result that cannot be written down is no failure: it was applied all the same', () => {
+  it('a command whose result cannot be encoded ends as unknown', () => {
     const { ask, follow, sent, ended } = startRouter({
       encodeValue: () => {
         throw new TypeError('a BigInt is not JSON');
@@ -251,13 +249,13 @@ describe('at the leader', () => {
     ask(1);
     ask(2, 'query');
     for (const one of sent) one.answer(done());
-    // Not `notDone`, which would say that it had no effect.
+    // `notDone` would wrongly claim that it had no effect.
     expect(ended).toEqual({ 1: ['unknown'], 2: ['threw'] });
   });
 });
 
 describe('a client of this server', () => {
-  it('is answered by whoever leads, and waits until somebody does', () => {
+  it('has its request queued until a leader is known, then forwarded', () => {
     const { clients$, follow, sent, names } = startRouter();
     const answers: ForwardAnswer[] = [];
     const answer = (one: ForwardAnswer) => void answers.push(one);

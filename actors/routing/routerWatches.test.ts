@@ -1,11 +1,11 @@
-/** Tests of the router: watches, which stay at the server that they reach. */
+/** Tests that the router serves watches locally. */
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { done, requested, startRouter, timeoutMs } from '../../properties/support/routerStage.js';
 import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a watch', () => {
-  it('of a client is answered by this very server, though another leads or none', () => {
+  it('from a client is served locally, with or without a leader', () => {
     const { clients$, follow, sent, watched } = startWatching();
     const answers = watch(clients$);
     follow('b');
@@ -15,14 +15,14 @@ describe('a watch', () => {
     expect([answers.taken, later.taken, sent]).toEqual([[done], [done], []]);
   });
 
-  it('of another server is, too, whatever term it names', () => {
+  it('from another server is served locally, whatever its term', () => {
     const { forwarded$, watched } = startWatching();
     const answers = watch(forwarded$, 99);
     for (const tell of watched) tell(Uint8Array.of(8));
     expect(answers.taken).toMatchObject([{ type: 'done' }]);
   });
 
-  it('is taken back when its connection ends', () => {
+  it('is cancelled when its connection closes', () => {
     const { clients$, watched } = startWatching();
     const { end } = watch(clients$);
     expect(watched.size).toBe(1);
@@ -30,7 +30,7 @@ describe('a watch', () => {
     expect(watched.size).toBe(0);
   });
 
-  it('is not done when the server stops, and leaves no timer', () => {
+  it('ends as notDone when the server stops, and leaves no timer', () => {
     const { clients$, router, watched, clock } = startWatching();
     const answers = watch(clients$);
     expect(clock.timers).toBe(1);
@@ -41,7 +41,7 @@ describe('a watch', () => {
     expect([watched.size, clock.timers]).toEqual([0, 0]);
   });
 
-  it('has no deadline but its own, and holds nothing up', () => {
+  it('has no request timeout, and does not block other requests', () => {
     const { clients$, ask, follow, sent, clock, ended } = startWatching();
     const answers = watch(clients$);
     clock.advance(2 * timeoutMs);
@@ -51,7 +51,7 @@ describe('a watch', () => {
     expect([answers.taken, ended]).toEqual([[], { 1: ['done'] }]);
   });
 
-  /** A router at a state machine whose news are made by hand. */
+  /** Returns a router over a state machine whose changes the test triggers. */
   function startWatching() {
     const watched = new Set<(value: unknown) => void>();
     const stage = startRouter({

@@ -1,4 +1,4 @@
-/** Tests of the client's chart: its session, from the first command to the last. */
+/** Tests the session lifecycle of the client statechart. */
 import { describe, expect, it } from 'vitest';
 import { clientStage, done, openedStage, refused } from '../../properties/support/clientStage.js';
 
@@ -11,7 +11,7 @@ describe('a client’s session', () => {
     expect([stepper.state, sent()]).toEqual(['opening', ['openSession']]);
   });
 
-  it('numbers the commands that waited for it, in the order in which they were asked for', () => {
+  it('numbers the queued commands in submission order', () => {
     const { stepper, command, answer, sent } = clientStage();
     command();
     command();
@@ -20,7 +20,7 @@ describe('a client’s session', () => {
     expect(sent()).toEqual(['openSession', 'command 10/1 from 1', 'command 10/2 from 1']);
   });
 
-  it.each(['notDone', 'unknown', 'expired'] as const)('is asked for again after *%s*', (type) => {
+  it.each(['notDone', 'unknown', 'expired'] as const)('is requested again after *%s*', (type) => {
     const { command, answer, advance, sent } = clientStage();
     command();
     answer(0, refused(type));
@@ -30,7 +30,7 @@ describe('a client’s session', () => {
     expect(sent()).toEqual(['openSession']);
   });
 
-  it('is asked for again when no answer comes, and whichever answer comes first is taken', () => {
+  it('is requested again on timeout, and the first response wins', () => {
     const { command, answer, advance, sent, sends } = clientStage({ patienceMs: 100 });
     command();
     advance(100);
@@ -40,7 +40,7 @@ describe('a client’s session', () => {
     expect(sent().at(-1)).toBe('command 10/1 from 1');
   });
 
-  it('that nobody waits for any more is opened all the same, for the next command', () => {
+  it('is kept for the next command if the first one has timed out', () => {
     const { stepper, command, answer, advance, outcomes } = clientStage();
     command(50);
     advance(50);
@@ -49,7 +49,7 @@ describe('a client’s session', () => {
     expect(stepper.state).toBe('open');
   });
 
-  it('is left for another one when it was not used for long', () => {
+  it('is replaced after a long idle time', () => {
     const { stepper, command, answer, advance, sent } = openedStage({ sessionUnusedMs: 1_000 });
     advance(1_000);
     command();
@@ -60,7 +60,7 @@ describe('a client’s session', () => {
     expect([stepper.state, sent()]).toEqual(['opening', ['openSession']]);
   });
 
-  it('is not left while a command of it is under way', () => {
+  it('is not replaced while a command is in flight', () => {
     const { command, answer, advance, sent } = openedStage({ sessionUnusedMs: 100 });
     command(9_999);
     command(9_999);
@@ -71,8 +71,8 @@ describe('a client’s session', () => {
   });
 });
 
-describe('a session that the servers have given up', () => {
-  it('leaves unknown what was sent in it, and never sends that again', () => {
+describe('an expired session', () => {
+  it('ends its in-flight commands as unknown, and never resends them', () => {
     const { stepper, command, answer, outcomes, advance, sent } = openedStage();
     command();
     command();
@@ -87,7 +87,7 @@ describe('a session that the servers have given up', () => {
     ]);
   });
 
-  it('is followed by another one for what waited, and for what was definitely refused', () => {
+  it('is replaced, and queued or rejected commands move to the new session', () => {
     const { stepper, command, answer, sent, outcomes } = openedStage({ requestsInFlightMax: 2 });
     const [, refusedOne, waiting] = [command(), command(), command()];
     answer(1, refused('notDone'));
@@ -99,7 +99,7 @@ describe('a session that the servers have given up', () => {
     expect(outcomes).toEqual(['2 unknown sessionExpired']);
   });
 
-  it('takes no query with it', () => {
+  it('does not affect queries', () => {
     const { command, query, answer, outcomes } = openedStage();
     command();
     query();
@@ -110,18 +110,15 @@ describe('a session that the servers have given up', () => {
 });
 
 describe('a query', () => {
-  it.each(['notDone', 'unknown', 'expired'] as const)(
-    'is simply asked again after *%s*',
-    (type) => {
-      const { query, answer, advance, sent } = clientStage();
-      query();
-      answer(0, refused(type));
-      advance(20);
-      expect(sent()).toEqual(['query', 'query']);
-    },
-  );
+  it.each(['notDone', 'unknown', 'expired'] as const)('is retried after *%s*', (type) => {
+    const { query, answer, advance, sent } = clientStage();
+    query();
+    answer(0, refused(type));
+    advance(20);
+    expect(sent()).toEqual(['query', 'query']);
+  });
 
-  it('has no effect, whatever became of it', () => {
+  it('ends as notDone on timeout or abort', () => {
     const { query, advance, tell, outcomes } = clientStage();
     query(50);
     advance(50);
@@ -131,7 +128,7 @@ describe('a query', () => {
 });
 
 describe('a client', () => {
-  it('refuses at once what is too much, in number and in bytes', () => {
+  it('rejects requests beyond its count and byte limits', () => {
     const { command, query, outcomes } = openedStage({ unansweredMax: 2, unansweredBytesMax: 100 });
     command(1_000, new Uint8Array(60));
     command(1_000, new Uint8Array(41));
@@ -140,7 +137,7 @@ describe('a client', () => {
     expect(outcomes).toEqual(['3 notDone overloaded', '5 notDone overloaded']);
   });
 
-  it('takes more again once there are answers', () => {
+  it('accepts requests again after earlier ones complete', () => {
     const { stepper, command, answer, outcomes } = openedStage({ unansweredBytesMax: 100 });
     command(1_000, new Uint8Array(100));
     answer(0, done(12));
@@ -149,7 +146,7 @@ describe('a client', () => {
     expect(stepper.context.unansweredBytes).toBe(100);
   });
 
-  it('that is stopped ends everything, and closes its session', () => {
+  it('fails all requests and closes its session on stop', () => {
     const { stepper, command, query, tell, outcomes, sent, hasStopped } = openedStage({
       requestsInFlightMax: 1,
     });
@@ -167,7 +164,7 @@ describe('a client', () => {
     expect([stepper.state, hasStopped()]).toEqual(['stopped', true]);
   });
 
-  it('does not wait for ever until its session is closed', () => {
+  it('stops after a timeout if closing the session gets no response', () => {
     const { stepper, tell, advance } = openedStage({ patienceMs: 100 });
     tell({ type: 'stop' });
     advance(99);
@@ -176,7 +173,7 @@ describe('a client', () => {
     expect(stepper.state).toBe('stopped');
   });
 
-  it('that has no session stops at once', () => {
+  it('stops immediately if it has no session', () => {
     const { stepper, command, tell, outcomes, hasStopped, answer } = clientStage();
     command();
     tell({ type: 'stop' });
@@ -189,7 +186,7 @@ describe('a client', () => {
     expect(stepper.state).toBe('stopped');
   });
 
-  it('that was stopped takes nothing any more', () => {
+  it('rejects requests after it has stopped', () => {
     const { command, query, tell, outcomes, sends } = clientStage();
     tell({ type: 'stop' });
     command();

@@ -1,4 +1,4 @@
-/** Tests of the client's chart on whatever may happen, line by line. */
+/** Property tests of the client statechart, with full transition coverage. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateNode, AnyTransitionDefinition } from 'xstate';
@@ -13,7 +13,7 @@ import {
 import { clientMachine } from './client.js';
 import type { ClientState } from './clientStepper.js';
 
-/** Every line of the chart, as text. */
+/** Lists every transition of the chart as text. */
 function linesOf(node: AnyStateNode): string[] {
   const own = [...(node.always ?? []), ...[...node.transitions.values()].flat()];
   return [...own.map(lineOf), ...Object.values(node.states).flatMap(linesOf)];
@@ -35,7 +35,7 @@ const settings = {
 
 type Stage = ReturnType<typeof clientStage>;
 
-/** Something that happens; commands and queries answer true. */
+/** A random action on the client. Those that submit a request return true. */
 type Happening = (stage: Stage) => unknown;
 
 const asking = fc
@@ -52,7 +52,7 @@ const asking = fc
       },
   );
 
-/** An answer to one of the latest calls; a session's index is never given twice. */
+/** Responds to one of the latest calls. Session ids are never reused. */
 const answering = fc
   .tuple(
     fc.integer({ min: 1, max: 6 }),
@@ -95,8 +95,8 @@ const happenings = fc.array(
   { maxLength: 60, size: 'max' },
 );
 
-describe('the chart, whatever happens', () => {
-  it('settles each request once, in time, in bounds and in order, and takes every line', () => {
+describe('the client chart under random events', () => {
+  it('settles each request once, keeps its invariants, and takes every transition', () => {
     const taken = new Set<string>();
     const states = new Set<ClientState>();
     const check = (happened: readonly Happening[]) => {
@@ -120,7 +120,7 @@ describe('the chart, whatever happens', () => {
   });
 });
 
-/** What does not hold of a client, of that which always must. */
+/** Returns the names of the invariants that the client violates. */
 function brokenIn({ stepper, wakeMs }: Stage): string[] {
   const { waiting, inFlight, unansweredBytes } = stepper.context;
   const all = [...waiting, ...inFlight];
@@ -128,8 +128,10 @@ function brokenIn({ stepper, wakeMs }: Stage): string[] {
   const laws = {
     'bytes are counted': unansweredBytes === all.reduce((sum, { bytes }) => sum + bytes.length, 0),
     'bytes are bounded': unansweredBytes <= settings.unansweredBytesMax,
-    'commands are in their order': sequences.every((it, at) => at === 0 || it > sequences[at - 1]!),
-    'it is woken in time': all.every(
+    'commands are in sequence order': sequences.every(
+      (it, at) => at === 0 || it > sequences[at - 1]!,
+    ),
+    'the timer covers every deadline': all.every(
       ({ state, deadlineMs, dueMs }) =>
         wakeMs() <= deadlineMs && (state === 'waiting' || wakeMs() <= dueMs),
     ),
@@ -141,7 +143,7 @@ interface Inspected {
   getTransitionData(snapshot: unknown, event: unknown): readonly AnyTransitionDefinition[];
 }
 
-/** Notes the lines that the chart takes from `state` with `event`. */
+/** Returns an observer that records the transitions taken. */
 function noteLines(taken: Set<string>): Heard {
   const machine = clientMachine as unknown as Inspected;
   return (value, context, event, after) => {
@@ -153,7 +155,7 @@ function noteLines(taken: Set<string>): Heard {
   };
 }
 
-/** Commands are first sent in the order of asking, under one sequence each, within the window. */
+/** Asserts that commands are first sent in order, each with one sequence inside the window. */
 function checkSends(sends: readonly Send[]): void {
   const bySequence = new Map<string, number>();
   let lastFirstSent = 0;

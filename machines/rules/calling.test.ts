@@ -1,4 +1,4 @@
-/** Tests of a client's commands: what is sent, when it is sent again, and how it ends. */
+/** Tests how a client sends, retries and completes commands. */
 import { describe, expect, it } from 'vitest';
 import {
   clientStage,
@@ -11,7 +11,7 @@ import {
 import { openRequestId } from '../client/clientRequests.js';
 
 describe('a command', () => {
-  it('is answered with what came back, also where that is what the state machine threw', () => {
+  it('completes with its result, or with the state machine’s error', () => {
     const { command, answer, outcomes } = openedStage();
     command();
     command();
@@ -21,7 +21,7 @@ describe('a command', () => {
   });
 
   it.each(['notDone', 'unknown'] as const)(
-    'is sent again after *%s*, as the same session and sequence (§8)',
+    'is retried after *%s*, with the same session and sequence (§8)',
     (type) => {
       const { command, answer, advance, sent } = openedStage();
       command();
@@ -32,7 +32,7 @@ describe('a command', () => {
     },
   );
 
-  it('is sent again when no answer comes', () => {
+  it('is retried when an attempt times out', () => {
     const { command, advance, sent } = openedStage({ patienceMs: 100 });
     command();
     advance(99);
@@ -41,7 +41,7 @@ describe('a command', () => {
     expect(sent()).toEqual(['command 10/2 from 2']);
   });
 
-  it('rests longer with each refusal, up to a bound', () => {
+  it('backs off exponentially, up to a limit', () => {
     const { command, answer, advance, sends } = openedStage();
     command(100_000);
     for (const restMs of [20, 40, 80, 80, 80]) {
@@ -54,7 +54,7 @@ describe('a command', () => {
     }
   });
 
-  it('takes the answer of an earlier attempt: it is the same', () => {
+  it('accepts the result of an earlier attempt', () => {
     const { command, answer, advance, outcomes } = openedStage({ patienceMs: 100 });
     command();
     advance(100);
@@ -63,7 +63,7 @@ describe('a command', () => {
     expect(outcomes).toEqual(['2 done']);
   });
 
-  it('does not rest because an earlier attempt was refused', () => {
+  it('ignores the rejection of an earlier attempt', () => {
     const { command, answer, advance, sends } = openedStage({ patienceMs: 100 });
     command();
     advance(100);
@@ -72,7 +72,7 @@ describe('a command', () => {
     expect(sends).toHaveLength(2);
   });
 
-  it('that is refused twice by one call rests once', () => {
+  it('backs off once if one attempt is rejected twice', () => {
     const { stepper, command, answer } = openedStage();
     command();
     answer(0, refused('unknown'));
@@ -81,7 +81,7 @@ describe('a command', () => {
     expect(stepper.context.inFlight).toBe(inFlight);
   });
 
-  it('says with each call which answer is the first that is still waited for', () => {
+  it('carries the lowest unacknowledged sequence', () => {
     const { command, answer, sent } = openedStage();
     for (let count = 0; count < 3; count++) command();
     answer(1, done(12));
@@ -91,7 +91,7 @@ describe('a command', () => {
     expect(sent().slice(3)).toEqual(['command 10/5 from 2', 'command 10/6 from 4']);
   });
 
-  it('waits when 256 are under way, counted from the first without an answer', () => {
+  it('is queued if it is 256 beyond the lowest unacknowledged sequence', () => {
     const { stepper, command, answer, sends, sent } = clientStage();
     for (let count = 0; count < 300; count++) command();
     answer(0, done(10));
@@ -103,7 +103,7 @@ describe('a command', () => {
     expect(stepper.context.waiting).toHaveLength(42);
   });
 
-  it('does not pass those that wait', () => {
+  it('does not overtake queued commands', () => {
     const { command, answer, sent } = openedStage({ requestsInFlightMax: 1 });
     command();
     command();
@@ -113,7 +113,7 @@ describe('a command', () => {
     expect(sent()).toEqual(['command 10/2 from 2', 'command 10/3 from 3', 'command 10/4 from 4']);
   });
 
-  it('past its deadline is *not done* if it was never sent', () => {
+  it('times out as notDone if it was never sent', () => {
     const { stepper, command, advance, outcomes, answer } = clientStage();
     command(50);
     command(70);
@@ -123,7 +123,7 @@ describe('a command', () => {
     expect(stepper.context.inFlight.map(({ number }) => number)).toEqual([2]);
   });
 
-  it('past its deadline is *not done* if every attempt was definitely refused', () => {
+  it('times out as notDone if every attempt was rejected', () => {
     const { command, answer, advance, outcomes } = openedStage();
     command(50);
     answer(-1, refused('notDone'));
@@ -134,9 +134,9 @@ describe('a command', () => {
   });
 
   it.each([
-    ['no attempt was answered', []],
-    ['an attempt before was not refused', ['unknown', 'notDone']],
-  ] as const)('past its deadline is *unknown* if %s', (_, answers) => {
+    ['no attempt got a response', []],
+    ['an earlier attempt was unknown', ['unknown', 'notDone']],
+  ] as const)('times out as unknown if %s', (_, answers) => {
     const { command, answer, advance, outcomes } = openedStage();
     command(50);
     for (const type of answers) {
@@ -147,7 +147,7 @@ describe('a command', () => {
     expect(outcomes).toEqual(['2 unknown timeout']);
   });
 
-  it('past its deadline says what was said last', () => {
+  it('reports the last rejection when it times out', () => {
     const { stepper } = clientStage();
     const ask = { type: 'ask', number: 1, kind: 'query', bytes: noBytes, timeoutMs: 50 } as const;
     stepper.step({ ...ask, atMs: 0 });
@@ -162,7 +162,7 @@ describe('a command', () => {
     });
   });
 
-  it('that waits for a session says why there is none', () => {
+  it('reports why the session failed to open when it times out unsent', () => {
     const { stepper } = clientStage();
     const ask = { type: 'ask', number: 1, kind: 'command', bytes: noBytes, timeoutMs: 50 } as const;
     stepper.step({ ...ask, atMs: 0 });
@@ -177,7 +177,7 @@ describe('a command', () => {
     );
   });
 
-  it('that was given up makes room for the next, and a late answer to it is nobody’s', () => {
+  it('frees its window slot on timeout, and ignores a late result', () => {
     const { command, answer, advance, outcomes, sent } = openedStage({ requestsInFlightMax: 1 });
     command(50);
     command();
@@ -187,7 +187,7 @@ describe('a command', () => {
     expect(sent()).toEqual(['command 10/2 from 2', 'command 10/3 from 3']);
   });
 
-  it('that is aborted is *not done* before it was sent, and *unknown* after', () => {
+  it('aborts as notDone before it is sent, and as unknown afterwards', () => {
     const { command, outcomes, tell, answer, sends } = openedStage({ requestsInFlightMax: 1 });
     const [sent, unsent, next] = [command(), command(), command()];
     tell({ type: 'abort', number: unsent });

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { fiveServers } from '../../properties/support/script.js';
 import { type Given, Stage } from '../../properties/support/stage.js';
 
-/** A leader whose entry 3 was committed by the answers of these; the others came later. */
+/** Returns a leader whose entry 3 was committed by `fastFollowers`; the others responded later. */
 function committedBy(quick: readonly string[], given: Given = {}): Stage {
   const s1 = new Stage({ settings: { thrifty: true }, ...given }).asServing().beats();
   return s1.isAsked(1).isReplicated(quick).isReplicated();
 }
 
-/** How many entries each follower is sent. */
+/** Returns the number of entries sent to each follower. */
 const entriesSent = (s1: Stage) =>
   Object.fromEntries(
     s1
@@ -18,17 +18,17 @@ const entriesSent = (s1: Stage) =>
   );
 
 describe('a thrifty leader', () => {
-  it('sends at once to those by whom it has committed', () => {
+  it('sends immediately only to the followers that formed the last quorum', () => {
     expect(entriesSent(committedBy(['S3']).isAsked(1))).toEqual({ S3: 1 });
     const ofFive = committedBy(['S2', 'S5'], { voters: fiveServers });
     expect(entriesSent(ofFive.isAsked(1))).toEqual({ S2: 1, S5: 1 });
   });
 
-  it('is none by default', () => {
+  it('is off by default', () => {
     expect(entriesSent(committedBy(['S3'], { settings: {} }).isAsked(1))).toEqual({ S2: 1, S3: 1 });
   });
 
-  it('sends to the others what is worth a message', () => {
+  it('sends to deferred followers once a batch is full', () => {
     const bytes = committedBy(['S3']).isAsked(20_000);
     expect(entriesSent(bytes.isAsked(20_000))).toEqual({ S2: 2, S3: 1 });
     const entries = committedBy(['S3']).isAsked(...Array<number>(255).fill(1));
@@ -39,11 +39,11 @@ describe('a thrifty leader', () => {
     ['heartbeats', (s1: Stage) => s1.beats()],
     ['a read', (s1: Stage) => s1.isRead(1)],
     ['a transfer', (s1: Stage) => s1.isToHandOver('S2')],
-  ])('sends them what they lack with %s', (_, happen) => {
+  ])('flushes deferred followers on %s', (_, happen) => {
     expect(entriesSent(happen(committedBy(['S3']).isAsked(1).isAsked(1)))).toEqual({ S2: 2 });
   });
 
-  it('waits 10 ms for a silent follower, however much is asked, and takes another', () => {
+  it('switches to another follower after 10 ms of silence, even under load', () => {
     const s1 = committedBy(['S3']);
     expect(s1.isAsked(1).timers).toMatchObject([{ timer: 'heartbeat', maxMs: 10 }]);
     expect(s1.isAsked(1).timers).toEqual([]);
