@@ -6,15 +6,19 @@ import type { Recovered } from './store/logStore.js';
 import { memoryStore } from './store/memoryStore.js';
 
 const main = { id: 'd', cluster: 'main' };
-const wrong = (message: string) => ({ code: 'RAFT_WRONG_CLUSTER', outcome: 'notDone', message });
+const wrongCluster = (message: string) => ({
+  code: 'RAFT_WRONG_CLUSTER',
+  outcome: 'notDone',
+  message,
+});
 
 /** Returns an empty store, with helpers to await its initialization and read it back. */
 function emptyStore() {
   const clock = new ManualClock();
   const store = memoryStore({ defer: (run) => clock.defer(run) });
-  const settled = async (prepared: Promise<void>) => {
+  const settled = async (initialization: Promise<void>) => {
     clock.settle();
-    await prepared;
+    await initialization;
   };
   const recovered = () => new Promise<Recovered>((resolve) => store.open((_, r) => resolve(r)));
   return { store, settled, recovered };
@@ -40,29 +44,33 @@ describe('a joining server’s store', () => {
     const { identity } = await recovered();
     store.close(() => {});
     await expect(settled(joinServer({ ...main, id: 'e', store }))).rejects.toMatchObject(
-      wrong(
+      wrongCluster(
         'the store holds server d of cluster main, a joining server; choose another one for e of main',
       ),
     );
     await expect(settled(joinServer({ ...main, cluster: 'c', store }))).rejects.toMatchObject(
-      wrong('the store holds server d of cluster main, a joining server; choose another one for d of c'),
+      wrongCluster(
+        'the store holds server d of cluster main, a joining server; choose another one for d of c',
+      ),
     );
     expect((await recovered()).identity).toEqual(identity);
   });
 
   it('cannot be bootstrapped, nor can a bootstrapped store join', async () => {
     const servers = { d: 'd', e: 'e' };
-    const founder = emptyStore();
-    await founder.settled(foundServer({ ...main, servers, store: founder.store }));
+    const bootstrapped = emptyStore();
+    await bootstrapped.settled(foundServer({ ...main, servers, store: bootstrapped.store }));
     await expect(
-      founder.settled(joinServer({ ...main, store: founder.store })),
+      bootstrapped.settled(joinServer({ ...main, store: bootstrapped.store })),
     ).rejects.toMatchObject(
-      wrong('the store holds server d of cluster main, with d,e; choose another one for d of main'),
+      wrongCluster(
+        'the store holds server d of cluster main, with d,e; choose another one for d of main',
+      ),
     );
-    const newcomer = emptyStore();
-    await newcomer.settled(joinServer({ ...main, store: newcomer.store }));
+    const joining = emptyStore();
+    await joining.settled(joinServer({ ...main, store: joining.store }));
     await expect(
-      newcomer.settled(foundServer({ ...main, servers, store: newcomer.store })),
+      joining.settled(foundServer({ ...main, servers, store: joining.store })),
     ).rejects.toMatchObject({ code: 'RAFT_WRONG_CLUSTER' });
   });
 });

@@ -17,32 +17,32 @@ import { memoryStore } from './store/memoryStore.js';
 
 const servers = { a: '127.0.0.1:7101', b: '127.0.0.1:7102', c: '127.0.0.1:7103' };
 
-function opened(store: LogStore): Recovered {
-  let found: Recovered | undefined;
+function openStore(store: LogStore): Recovered {
+  let result: Recovered | undefined;
   store.open((error, recovered) => {
     expect(error).toBeUndefined();
-    found = recovered;
+    result = recovered;
   });
-  return found!;
+  return result!;
 }
 
 /** Bootstraps a store, and returns it with the callback's results. */
-function foundStore(serverId: string, addresses: Record<string, string> = servers) {
+function bootstrappedStore(serverId: string, addresses: Record<string, string> = servers) {
   const clock = new ManualClock();
   const store = memoryStore({ defer: (run) => clock.defer(run) });
-  opened(store);
-  const endings: (Error | undefined)[] = [];
-  const founding = { clusterId: 'proof', serverId, servers: addresses };
-  found(store, founding, systemRandom(), (error) => endings.push(error));
+  openStore(store);
+  const results: (Error | undefined)[] = [];
+  const spec = { clusterId: 'proof', serverId, servers: addresses };
+  found(store, spec, systemRandom(), (error) => results.push(error));
   clock.settle();
-  return { store, endings, founding };
+  return { store, endings: results, founding: spec };
 }
 
 describe('bootstrap', () => {
   it('writes the server’s identity and a first entry in term 1', () => {
-    const { store, endings } = foundStore('b');
-    expect(endings).toEqual([undefined]);
-    const { identity, currentTerm, votedFor, entries } = opened(store);
+    const { store, endings: results } = bootstrappedStore('b');
+    expect(results).toEqual([undefined]);
+    const { identity, currentTerm, votedFor, entries } = openStore(store);
     expect(identity).toMatchObject({ clusterId: 'proof', serverId: 'b' });
     expect(identity!.storeId).toMatch(/^[0-9a-f]{24}$/);
     // The first leader is elected in term 2, so no leader owns this entry.
@@ -53,7 +53,7 @@ describe('bootstrap', () => {
   it('gives every server the same first entry, regardless of address order', () => {
     const { c, a, b } = servers;
     expect(firstEntry({ c, a, b })).toEqual(firstEntry(servers));
-    const entriesOf = (id: string) => opened(foundStore(id).store).entries;
+    const entriesOf = (id: string) => openStore(bootstrappedStore(id).store).entries;
     expect(entriesOf('a')).toEqual(entriesOf('c'));
   });
 
@@ -71,47 +71,47 @@ describe('bootstrap', () => {
 
   it('gives each store a unique id, so that a wiped folder can be detected', () => {
     const names = new Set(
-      ['a', 'b', 'a'].map((id) => opened(foundStore(id).store).identity!.storeId),
+      ['a', 'b', 'a'].map((id) => openStore(bootstrappedStore(id).store).identity!.storeId),
     );
     expect(names.size).toBe(3);
   });
 
   it('fails if the store is already bootstrapped', () => {
-    const { store, founding } = foundStore('a');
-    const { storeId } = opened(store).identity!;
+    const { store, founding: spec } = bootstrappedStore('a');
+    const { storeId } = openStore(store).identity!;
     const errors: (Error | undefined)[] = [];
-    found(store, founding, systemRandom(), (error) => errors.push(error));
+    found(store, spec, systemRandom(), (error) => errors.push(error));
     expect(errors[0]?.message).toContain('founded already');
-    expect(opened(store).identity!.storeId).toBe(storeId);
+    expect(openStore(store).identity!.storeId).toBe(storeId);
   });
 });
 
 describe('a store’s bootstrap fingerprint', () => {
-  const founding = (recovered: Recovered) =>
+  const fingerprintOf = (recovered: Recovered) =>
     recoveredFingerprint(recovered, recoveredConfiguration(recovered, noSnapshot));
 
   it('lists the initial members, regardless of their addresses', () => {
     const moved = { c: 'c:1', b: 'b:1', a: 'a:1' };
-    const names = [foundStore('a'), foundStore('b', moved)].map(({ store }) =>
-      founding(opened(store)),
+    const names = [bootstrappedStore('a'), bootstrappedStore('b', moved)].map(({ store }) =>
+      fingerprintOf(openStore(store)),
     );
     expect(names).toEqual(['a,b,c', 'a,b,c']);
-    expect(founding(opened(foundStore('a', { a: 'a:1' }).store))).toBe('a');
+    expect(fingerprintOf(openStore(bootstrappedStore('a', { a: 'a:1' }).store))).toBe('a');
   });
 
   it('is derived from the log or snapshot if the identity lacks it', () => {
-    const recovered = opened(foundStore('a').store);
+    const recovered = openStore(bootstrappedStore('a').store);
     const old = { ...recovered, identity: { ...recovered.identity!, founding: undefined } };
-    expect(founding(old)).toBe('a,b,c');
+    expect(fingerprintOf(old)).toBe('a,b,c');
     const latest = recoveredConfiguration(recovered, noSnapshot);
     const snapshot = { ...noSnapshot, configuration: latest };
     expect(recoveredConfiguration({ ...old, entries: [] }, snapshot)).toBe(latest);
   });
 
   it('is unchanged by membership changes', () => {
-    const { identity } = opened(foundStore('a').store);
+    const { identity } = openStore(bootstrappedStore('a').store);
     const old = {
-      ...opened(foundStore('a').store),
+      ...openStore(bootstrappedStore('a').store),
       identity: { ...identity!, founding: undefined },
     };
     const later = configuration(9, [], [], { founding: 'a,b,c', level: 3 });
@@ -132,13 +132,13 @@ describe('a random store id', () => {
     const always = (number: number) => ({ integer: () => number });
     expect(randomName(always(0))).toBe('0'.repeat(24));
     expect(randomName(always(2 ** 24 - 1))).toBe('f'.repeat(24));
-    const asked: [number, string][] = [];
+    const draws: [number, string][] = [];
     randomName({
       integer(below, purpose) {
-        asked.push([below, purpose]);
+        draws.push([below, purpose]);
         return 1;
       },
     });
-    expect(asked).toEqual([1, 2, 3, 4].map(() => [2 ** 24, 'storeId']));
+    expect(draws).toEqual([1, 2, 3, 4].map(() => [2 ** 24, 'storeId']));
   });
 });

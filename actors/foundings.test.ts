@@ -14,13 +14,13 @@ const counter = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-const everybody = { a: 'a', b: 'b', c: 'c' };
+const allServers = { a: 'a', b: 'b', c: 'c' };
 
-it('both clusters keep their data if a server of one is started as a member of the other', async () => {
+it('both keep their data if a server of one is started as a member of the other', async () => {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer });
-  const refusals: string[] = [];
+  const rejections: string[] = [];
 
   async function settled<T>(promise: Promise<T>): Promise<T> {
     let isSettled = false;
@@ -35,16 +35,16 @@ it('both clusters keep their data if a server of one is started as a member of t
     return promise;
   }
 
-  async function founded(id: string, servers: Record<string, string>): Promise<LogStore> {
+  async function bootstrap(id: string, servers: Record<string, string>): Promise<LogStore> {
     const store = memoryStore({ defer });
     await settled(foundServer({ id, cluster: 'main', servers, store }));
     return store;
   }
 
-  async function started(id: string, servers: Record<string, string>, store: LogStore) {
+  async function start(id: string, servers: Record<string, string>, store: LogStore) {
     const transport = network.transport(id);
     transport.notices$.subscribe((notice) => {
-      if (notice.type === 'refused') refusals.push(`${id}: ${notice.reason}`);
+      if (notice.type === 'refused') rejections.push(`${id}: ${notice.reason}`);
     });
     const options = { id, cluster: 'main', servers, store, transport, clock };
     const server: Counter = createServer({ ...options, stateMachine: counter });
@@ -52,13 +52,13 @@ it('both clusters keep their data if a server of one is started as a member of t
     return server;
   }
 
-  const storeOfA = await founded('a', { a: 'a' });
-  const alone = await started('a', { a: 'a' }, storeOfA);
+  const storeOfA = await bootstrap('a', { a: 'a' });
+  const alone = await start('a', { a: 'a' }, storeOfA);
   for (let i = 0; i < 20; i++) await settled(alone.execute(1));
   await settled(alone.stop());
 
-  const b = await started('b', everybody, await founded('b', everybody));
-  const c = await started('c', everybody, await founded('c', everybody));
+  const b = await start('b', allServers, await bootstrap('b', allServers));
+  const c = await start('c', allServers, await bootstrap('c', allServers));
   clock.advance(2_000);
   await settled(b.execute(100));
   for (let i = 0; i < 4; i++) {
@@ -68,13 +68,13 @@ it('both clusters keep their data if a server of one is started as a member of t
   }
   expect(b.status().term).toBeGreaterThan(alone.status().term);
 
-  const grown = await started('a', everybody, storeOfA);
+  const misconfigured = await start('a', allServers, storeOfA);
   clock.advance(5_000);
-  expect(await settled(grown.query())).toBe(20);
+  expect(await settled(misconfigured.query())).toBe(20);
   expect(await settled(b.query())).toBe(100);
   for (const side of ['a', '[bc]'])
-    expect(refusals).toContainEqual(
+    expect(rejections).toContainEqual(
       expect.stringMatching(`^${side}: .*: these are two clusters; `),
     );
-  for (const server of [grown, b, c]) await settled(server.stop());
+  for (const server of [misconfigured, b, c]) await settled(server.stop());
 });

@@ -28,31 +28,31 @@ const counter = fromReducer({
 type Options = ServerOptions<Command, unknown, void, number>;
 
 /** Bootstraps a single-server cluster on a manual clock. */
-async function founded(options: Partial<Options> = {}) {
+async function bootstrapped(options: Partial<Options> = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
   const store = new WatchedStore(memoryStore({ defer }));
   const transport = memoryNetwork({ defer }).transport('a');
   const { servers = { a: 'a' } } = options;
-  const founding = { id: 'a', cluster: 'proof', servers, store };
-  await foundingOf(clock, founding);
-  const given = { ...founding, stateMachine: counter, transport, clock };
-  const server = createServer<Command, unknown, void, number>({ ...given, ...options });
+  const bootstrapOptions = { id: 'a', cluster: 'proof', servers, store };
+  await runBootstrap(clock, bootstrapOptions);
+  const defaults = { ...bootstrapOptions, stateMachine: counter, transport, clock };
+  const server = createServer<Command, unknown, void, number>({ ...defaults, ...options });
   const wait = <T>(promise: Promise<T>) => waitFor(clock, promise);
-  return { clock, store, founding, server, wait };
+  return { clock, store, founding: bootstrapOptions, server, wait };
 }
 
 /** Like `bootstrapped`, but also starts the server and waits until it leads. */
 async function leading(options: Partial<Options> = {}) {
-  const all = await founded(options);
-  await all.wait(all.server.start());
-  all.clock.advance(1_000);
-  expect(all.server.status().role).toBe('leader');
-  return all;
+  const setup = await bootstrapped(options);
+  await setup.wait(setup.server.start());
+  setup.clock.advance(1_000);
+  expect(setup.server.status().role).toBe('leader');
+  return setup;
 }
 
-function foundingOf(clock: ManualClock, founding: Parameters<typeof foundServer>[0]) {
-  return waitFor(clock, foundServer(founding));
+function runBootstrap(clock: ManualClock, bootstrapOptions: Parameters<typeof foundServer>[0]) {
+  return waitFor(clock, foundServer(bootstrapOptions));
 }
 
 /** Advances the clock until the promise settles. */
@@ -68,7 +68,7 @@ async function waitFor<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
 }
 
 /** Proposes a command, and throws unless the server leads. */
-function place<R>(server: Server<Command, R, void, number>, command: Command) {
+function proposeAsLeader<R>(server: Server<Command, R, void, number>, command: Command) {
   const proposed = server.propose(command);
   if (!proposed.isLeader) throw new Error('it does not lead');
   return proposed;
@@ -76,10 +76,10 @@ function place<R>(server: Server<Command, R, void, number>, command: Command) {
 
 describe('bootstrap', () => {
   it('is idempotent, and rejects another cluster’s store', async () => {
-    const { clock, founding, store } = await founded();
+    const { clock, founding: bootstrapOptions, store } = await bootstrapped();
     expect(store.closed).toBe(1);
-    await foundingOf(clock, founding);
-    const other = foundingOf(clock, { ...founding, cluster: 'other' });
+    await runBootstrap(clock, bootstrapOptions);
+    const other = runBootstrap(clock, { ...bootstrapOptions, cluster: 'other' });
     await expect(other).rejects.toMatchObject({ name: 'RaftError', code: 'RAFT_WRONG_CLUSTER' });
     expect(store.closed).toBe(3);
   });
@@ -87,7 +87,7 @@ describe('bootstrap', () => {
   it('is required before a server can start', async () => {
     const clock = new ManualClock();
     const store = memoryStore({ defer: (run) => clock.defer(run) });
-    const { server } = await founded({ store, clock });
+    const { server } = await bootstrapped({ store, clock });
     await expect(waitFor(clock, server.start())).rejects.toMatchObject({
       code: 'RAFT_NOT_FOUNDED',
     });
@@ -104,14 +104,14 @@ describe('a command', () => {
   });
 
   it('waits for a leader', async () => {
-    const { server, wait } = await founded();
+    const { server, wait } = await bootstrapped();
     const early = server.execute(1);
     await wait(server.start());
     expect(await wait(early)).toBe(1);
   });
 
   it('times out as notDone if there is no leader', async () => {
-    const { server, wait } = await founded({ timeoutMs: 100 });
+    const { server, wait } = await bootstrapped({ timeoutMs: 100 });
     const error = { name: 'RaftError', code: 'RAFT_TIMEOUT', outcome: 'notDone' };
     await expect(wait(server.execute(1))).rejects.toMatchObject(error);
   });
@@ -133,7 +133,7 @@ describe('a command', () => {
       code: 'RAFT_APPLY_THREW',
       message: 'one is not a number',
     });
-    const { outcome } = place(server, 'two');
+    const { outcome } = proposeAsLeader(server, 'two');
     const error = { code: 'RAFT_APPLY_THREW', cause: new Error('two is not a number') };
     expect(await wait(outcome)).toMatchObject({ type: 'threw', error });
     expect(await wait(server.query())).toBe(0);
@@ -141,9 +141,9 @@ describe('a command', () => {
 
   it('takes effect even if its result cannot be encoded', async () => {
     const { server, wait } = await leading();
-    const ended = wait(server.execute({ makes: 'bigint' }));
-    await expect(ended).rejects.toMatchObject({ code: 'RAFT_APPLY_THREW', outcome: 'done' });
-    await expect(ended).rejects.toThrow('BigInt');
+    const execution = wait(server.execute({ makes: 'bigint' }));
+    await expect(execution).rejects.toMatchObject({ code: 'RAFT_APPLY_THREW', outcome: 'done' });
+    await expect(execution).rejects.toThrow('BigInt');
     expect(await wait(server.query())).toBe(1);
   });
 
@@ -166,15 +166,15 @@ describe('a command', () => {
 describe('a proposal', () => {
   it('returns its index synchronously, and settles later', async () => {
     const { server, wait } = await leading();
-    const first = place(server, 1);
-    const second = place(server, 2);
+    const first = proposeAsLeader(server, 1);
+    const second = proposeAsLeader(server, 2);
     expect([first.index, second.index]).toEqual([3, 4]);
     expect(await wait(second.outcome)).toEqual({ type: 'done', index: 4, value: 3 });
     expect(await wait(first.outcome)).toEqual({ type: 'done', index: 3, value: 1 });
   });
 
   it('returns the term and the known leader on a follower', async () => {
-    const { server, wait } = await founded({ servers: { a: 'a', b: 'b' } });
+    const { server, wait } = await bootstrapped({ servers: { a: 'a', b: 'b' } });
     await wait(server.start());
     expect(server.propose(1)).toEqual({ isLeader: false, term: 1, leaderId: undefined });
   });
@@ -182,18 +182,18 @@ describe('a proposal', () => {
   it('throws if the leader is overloaded', async () => {
     const limits = { commandBytesMax: 20, settings: { uncommittedBytesMax: 20 } };
     const { server, wait, store } = await leading(limits);
-    const { outcome } = place(server, '0123456789abcdefgh'); // 20 bytes with its quotes
+    const { outcome } = proposeAsLeader(server, '0123456789abcdefgh'); // 20 bytes with its quotes
     const error = { name: 'RaftError', code: 'RAFT_OVERLOADED', outcome: 'notDone' };
     expect(() => server.propose(1)).toThrow(expect.objectContaining(error));
     expect(await wait(outcome)).toMatchObject({ type: 'threw' });
-    expect(await wait(place(server, 1).outcome)).toMatchObject({ type: 'done' });
+    expect(await wait(proposeAsLeader(server, 1).outcome)).toMatchObject({ type: 'done' });
     store.tellRoom(false);
     expect(() => server.propose(1)).toThrow(expect.objectContaining(error));
   });
 
   it('resolves as unknown when the server stops', async () => {
     const { server, wait } = await leading();
-    const { outcome } = place(server, 1);
+    const { outcome } = proposeAsLeader(server, 1);
     await wait(server.stop());
     const error = { code: 'RAFT_STOPPED', outcome: 'unknown' };
     expect(await outcome).toMatchObject({ type: 'unknown', error });
@@ -203,7 +203,7 @@ describe('a proposal', () => {
 describe('a server', () => {
   it('rejects contradictory limits, and names both', async () => {
     const limits = { commandBytesMax: 21, settings: { uncommittedBytesMax: 20 } };
-    await expect(founded(limits)).rejects.toThrow(
+    await expect(bootstrapped(limits)).rejects.toThrow(
       expect.objectContaining({
         name: 'RangeError',
         message: expect.stringMatching(/commandBytesMax: 21 .*uncommittedBytesMax, 20/u),
@@ -233,15 +233,15 @@ describe('a server', () => {
   });
 
   it('emits events until it stops', async () => {
-    const { server, wait } = await founded();
+    const { server, wait } = await bootstrapped();
     const events: RaftEvent[] = [];
-    const told = (async () => {
+    const collecting = (async () => {
       for await (const event of server.events$) events.push(event);
     })();
     await wait(server.start());
     await wait(server.execute(1));
     await wait(server.stop());
-    await told;
+    await collecting;
     const names = events.map((event) =>
       event.type === 'changed' ? event.status.role : event.type,
     );
@@ -249,15 +249,15 @@ describe('a server', () => {
   });
 
   it('emits applied entries until it stops', async () => {
-    const { server, wait } = await founded();
+    const { server, wait } = await bootstrapped();
     const applied: unknown[][] = [];
-    const told = (async () => {
+    const collecting = (async () => {
       for await (const { entry, outcome } of server.applied$) applied.push([entry.kind, outcome]);
     })();
     await wait(server.start());
     await wait(server.execute(42));
     await wait(server.stop());
-    await told;
+    await collecting;
     const bytes = jsonCodec.encode(42);
     expect(applied).toEqual([
       ['configuration', { type: 'done', index: 1, value: undefined }],
@@ -272,12 +272,12 @@ describe('a server', () => {
     const events: RaftEvent[] = [];
     server.events$.subscribe((event) => events.push(event));
     await wait(server.execute(1));
-    const asked = server.execute(1);
+    const pending = server.execute(1);
     store.fail('the disk failed');
-    await expect(wait(asked)).rejects.toMatchObject({ outcome: 'unknown' });
+    await expect(wait(pending)).rejects.toMatchObject({ outcome: 'unknown' });
     expect(events.at(-1)).toEqual({ type: 'failed', error: new Error('the disk failed') });
-    const refusal = { code: 'RAFT_STOPPED', outcome: 'notDone' };
-    await expect(server.execute(1)).rejects.toMatchObject(refusal);
+    const rejection = { code: 'RAFT_STOPPED', outcome: 'notDone' };
+    await expect(server.execute(1)).rejects.toMatchObject(rejection);
     expect(clock.timers).toBe(0);
   });
 });

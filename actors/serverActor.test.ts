@@ -20,7 +20,7 @@ function withFirstEntry(bytes: Uint8Array): ActorStage {
 }
 
 /** Returns a transport that fails to open because its port is in use. */
-function takenTransport(): Transport {
+function portInUseTransport(): Transport {
   const transport = memoryNetwork({ defer: (run) => run() }).transport('S1');
   transport.open = (_options, done) => done(new Error('the port is taken'));
   return transport;
@@ -54,10 +54,10 @@ describe('startup', () => {
   });
 
   it('fails on the store of another cluster or server', () => {
-    for (const founded of [{ cluster: 'another' }, { id: 'S9' }]) {
-      const s1 = new ActorStage().founded(founded).starts();
+    for (const identity of [{ cluster: 'another' }, { id: 'S9' }]) {
+      const s1 = new ActorStage().founded(identity).starts();
       expect(s1.started).toMatchObject([{ code: 'RAFT_WRONG_CLUSTER' }]);
-      expect(s1.started[0]!.message).toContain(founded.cluster ?? founded.id);
+      expect(s1.started[0]!.message).toContain(identity.cluster ?? identity.id);
       expect(s1.store.closed).toBe(1);
       expect(s1.clock.timers).toBe(0);
     }
@@ -72,10 +72,10 @@ describe('startup', () => {
       new Error('no such folder'),
     ]);
 
-    const again = new ActorStage({ transport: takenTransport() }).asFollower();
-    expect(again.started).toEqual([new Error('the port is taken')]);
-    expect(again.store.closed).toBe(1);
-    expect(again.clock.timers).toBe(0);
+    const second = new ActorStage({ transport: portInUseTransport() }).asFollower();
+    expect(second.started).toEqual([new Error('the port is taken')]);
+    expect(second.store.closed).toBe(1);
+    expect(second.clock.timers).toBe(0);
   });
 
   it('fails cleanly on an unreadable configuration', () => {
@@ -164,12 +164,12 @@ describe('a proposal', () => {
     const s1 = new ActorStage({
       stateMachine: stateMachineOf({ apply: (bytes) => bytes[0]! * 2 }),
     }).asServing();
-    const one = s1.proposes(21)!;
-    expect(one).toMatchObject({ index: 3, term: 2, endings: [] });
+    const proposed = s1.proposes(21)!;
+    expect(proposed).toMatchObject({ index: 3, term: 2, endings: [] });
     s1.clock.settle();
-    expect(one.endings).toEqual([]);
+    expect(proposed.endings).toEqual([]);
     s1.isReplicated();
-    expect(one.endings).toEqual([{ type: 'done', index: 3, value: 42 }]);
+    expect(proposed.endings).toEqual([{ type: 'done', index: 3, value: 42 }]);
     expect(s1.log.entryAt(3)).toMatchObject({ term: 2, bytes: Uint8Array.of(21) });
   });
 
@@ -177,50 +177,50 @@ describe('a proposal', () => {
     const s1 = new ActorStage().asServing();
     const writes = s1.store.writes.length;
     const messages = s1.sentOf('AppendEntriesRequest').length;
-    const places = Array.from({ length: 100 }, (_, i) => s1.proposes(i)!);
-    expect(places.map(({ index }) => index)).toEqual(places.map((_, i) => 3 + i));
+    const positions = Array.from({ length: 100 }, (_, i) => s1.proposes(i)!);
+    expect(positions.map(({ index }) => index)).toEqual(positions.map((_, i) => 3 + i));
     s1.clock.settle();
     expect(s1.store.writes).toHaveLength(writes + 1);
     const sent = s1.sentOf('AppendEntriesRequest').slice(messages);
     expect(sent.map(({ entries }) => entries.length)).toEqual([100]);
     expect(sent[0]!.entries.map(({ index, bytes }) => [index, bytes[0]])).toEqual(
-      places.map(({ index }, i) => [index, i]),
+      positions.map(({ index }, i) => [index, i]),
     );
   });
 
   it('gets the right index when made during an apply', () => {
     const s1 = new ActorStage().asServing();
-    const places: (number | undefined)[] = [];
+    const positions: (number | undefined)[] = [];
     s1.actor.applied$.subscribe(({ entry: { bytes } }) => {
-      if (bytes[0] === 1) for (const byte of [2, 3]) places.push(s1.proposes(byte)?.index);
+      if (bytes[0] === 1) for (const byte of [2, 3]) positions.push(s1.proposes(byte)?.index);
     });
-    places.push(s1.proposes(1)?.index, s1.proposes(4)?.index);
+    positions.push(s1.proposes(1)?.index, s1.proposes(4)?.index);
     s1.clock.settle();
     s1.isReplicated();
-    expect(places).toEqual([3, 4, 5, 6]);
+    expect(positions).toEqual([3, 4, 5, 6]);
     expect([3, 4, 5, 6].map((index) => s1.log.entryAt(index)!.bytes[0])).toEqual([1, 4, 2, 3]);
   });
 
   it('gets the right index when made right after the election', () => {
     const s1 = new ActorStage();
-    const places: (number | undefined)[] = [];
+    const positions: (number | undefined)[] = [];
     s1.actor.events$.subscribe(({ type }) => {
-      if (type === 'electionWon') places.push(s1.proposes(1)?.index);
+      if (type === 'electionWon') positions.push(s1.proposes(1)?.index);
     });
     s1.asLeader();
-    expect(places).toEqual([3]);
+    expect(positions).toEqual([3]);
     expect(s1.log.slice(2, 9).map(({ kind }) => kind)).toEqual(['noOp', 'command']);
   });
 
   it('is rejected during the step that deposes the leader', () => {
     const s1 = new ActorStage().asServing();
-    const taken: unknown[] = [];
+    const accepted: unknown[] = [];
     s1.actor.steps$.subscribe(({ after }) => {
-      if (roleOf(after) === 'follower') taken.push(s1.proposes(1));
+      if (roleOf(after) === 'follower') accepted.push(s1.proposes(1));
     });
     s1.hears(appendEntries({ term: 9 }));
     expect(s1.status).toMatchObject({ role: 'follower', term: 9 });
-    expect(new Set(taken)).toEqual(new Set([undefined]));
+    expect(new Set(accepted)).toEqual(new Set([undefined]));
   });
 
   it('is notDone if the next leader overwrites its entry', () => {
@@ -235,13 +235,13 @@ describe('a proposal', () => {
 
   it('stays pending after losing leadership, and is unknown at its deadline', () => {
     const s1 = new ActorStage({ proposalTimeoutMs: 700 }).asServing();
-    const one = s1.proposes(1)!;
+    const proposed = s1.proposes(1)!;
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
     expect(s1.status).toMatchObject({ role: 'follower', leaderId: 'S2' });
     s1.clock.advance(699);
-    expect(one.endings).toEqual([]);
+    expect(proposed.endings).toEqual([]);
     s1.clock.advance(1);
-    expect(one.endings).toMatchObject([{ type: 'unknown' }]);
+    expect(proposed.endings).toMatchObject([{ type: 'unknown' }]);
   });
 
   it('reports the state machine’s error with the applied index', () => {
@@ -252,56 +252,53 @@ describe('a proposal', () => {
       },
     });
     const s1 = new ActorStage({ stateMachine }).asServing();
-    const one = s1.proposes(1)!;
+    const proposed = s1.proposes(1)!;
     s1.clock.settle();
     s1.isReplicated();
-    expect(one.endings).toEqual([{ type: 'threw', index: 3, error }]);
+    expect(proposed.endings).toEqual([{ type: 'threw', index: 3, error }]);
     expect(s1.status).toMatchObject({ role: 'leader', lastApplied: 3 });
   });
 
   it('ends according to the entry at its index, under random events', () => {
-    const happening = fc.oneof(
+    const action = fc.oneof(
       fc.constant('propose'),
       fc.constant('turn'),
       fc.constant('replicate'),
       fc.constant('depose'),
       fc.constant('elect'),
     );
-    const property = fc.property(
-      fc.array(happening, { maxLength: 40, size: 'max' }),
-      (happenings) => {
-        const s1 = new ActorStage({ proposalTimeoutMs: 1_000_000 }).asServing();
-        const taken: NonNullable<ReturnType<ActorStage['proposes']>>[] = [];
-        const propose = () => {
-          const one = s1.proposes(taken.length);
-          if (one !== undefined) taken.push(one);
-        };
-        s1.actor.applied$.subscribe(({ entry: { bytes } }) => bytes[0]! % 3 === 0 && propose());
-        for (const what of happenings) {
-          const { term, lastIndex, commitIndex, role } = s1.status;
-          if (what === 'propose') propose();
-          else if (what === 'turn') s1.clock.turn();
-          else if (what === 'elect') s1.asLeader();
-          else if (what === 'replicate' && role === 'leader') s1.isReplicated();
-          else if (what === 'depose') {
-            const prevIndex = Math.max(commitIndex, lastIndex - 1);
-            const prevTerm = s1.log.termAt(prevIndex)!;
-            const others = [entry(prevIndex + 1, term + 1), entry(prevIndex + 2, term + 1)];
-            const append = { term: term + 1, prevIndex, prevTerm, entries: others };
-            s1.hears(appendEntries({ ...append, commit: prevIndex }));
-          }
+    const property = fc.property(fc.array(action, { maxLength: 40, size: 'max' }), (actions) => {
+      const s1 = new ActorStage({ proposalTimeoutMs: 1_000_000 }).asServing();
+      const accepted: NonNullable<ReturnType<ActorStage['proposes']>>[] = [];
+      const propose = () => {
+        const proposed = s1.proposes(accepted.length);
+        if (proposed !== undefined) accepted.push(proposed);
+      };
+      s1.actor.applied$.subscribe(({ entry: { bytes } }) => bytes[0]! % 3 === 0 && propose());
+      for (const step of actions) {
+        const { term, lastIndex, commitIndex, role } = s1.status;
+        if (step === 'propose') propose();
+        else if (step === 'turn') s1.clock.turn();
+        else if (step === 'elect') s1.asLeader();
+        else if (step === 'replicate' && role === 'leader') s1.isReplicated();
+        else if (step === 'depose') {
+          const prevIndex = Math.max(commitIndex, lastIndex - 1);
+          const prevTerm = s1.log.termAt(prevIndex)!;
+          const others = [entry(prevIndex + 1, term + 1), entry(prevIndex + 2, term + 1)];
+          const append = { term: term + 1, prevIndex, prevTerm, entries: others };
+          s1.hears(appendEntries({ ...append, commit: prevIndex }));
         }
-        s1.asLeader().isReplicated();
-        s1.isReplicated();
-        for (const [number, { index, term, endings }] of taken.entries()) {
-          if (endings.length === 0) continue; // proposed during the final apply
-          const isThere = s1.log.termAt(index) === term;
-          expect(endings).toMatchObject([{ type: isThere ? 'done' : 'notDone' }]);
-          if (isThere) expect(s1.log.entryAt(index)!.bytes[0]).toBe(number);
-        }
-        expect(taken.filter(({ endings }) => endings.length === 0).length).toBeLessThan(9);
-      },
-    );
+      }
+      s1.asLeader().isReplicated();
+      s1.isReplicated();
+      for (const [number, { index, term, endings }] of accepted.entries()) {
+        if (endings.length === 0) continue; // proposed during the final apply
+        const isInLog = s1.log.termAt(index) === term;
+        expect(endings).toMatchObject([{ type: isInLog ? 'done' : 'notDone' }]);
+        if (isInLog) expect(s1.log.entryAt(index)!.bytes[0]).toBe(number);
+      }
+      expect(accepted.filter(({ endings }) => endings.length === 0).length).toBeLessThan(9);
+    });
     fc.assert(property, { seed: 1, numRuns: 20 });
   });
 });

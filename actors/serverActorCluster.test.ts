@@ -14,7 +14,7 @@ import { memoryNetwork } from './transport/memoryTransport.js';
 const servers = { S1: 'S1', S2: 'S2', S3: 'S3' };
 
 /** A host whose disk survives restarts of its actor. */
-class Machine {
+class Host {
   readonly id: ServerId;
   readonly disk: SectorDisk;
   /** The command bytes that the current actor has applied. */
@@ -61,20 +61,20 @@ class Machine {
 class Cluster {
   readonly clock = new ManualClock();
   readonly network = memoryNetwork({ defer: (run) => this.clock.defer(run) });
-  readonly machines: readonly Machine[];
+  readonly hosts: readonly Host[];
 
   constructor() {
-    this.machines = Object.keys(servers).map((id) => new Machine(this, id));
-    for (const machine of this.machines) machine.start();
+    this.hosts = Object.keys(servers).map((id) => new Host(this, id));
+    for (const host of this.hosts) host.start();
   }
 
-  get leader(): Machine | undefined {
-    const leaders = this.machines.filter(({ actor }) => actor.isLeader);
+  get leader(): Host | undefined {
+    const leaders = this.hosts.filter(({ actor }) => actor.isLeader);
     return leaders.toSorted((a, b) => b.actor.status().term - a.actor.status().term)[0];
   }
 
   /** Advances time until a leader has applied an entry of its term. */
-  elected(): Machine {
+  waitForLeader(): Host {
     for (let ms = 0; ms < 5_000; ms++) {
       this.clock.advance(1);
       const { leader } = this;
@@ -86,39 +86,39 @@ class Cluster {
   }
 
   propose(byte: number): EntryOutcome[] {
-    const endings: EntryOutcome[] = [];
-    const what = proposal('command', Uint8Array.of(byte));
-    this.leader!.actor.propose(what, (outcome) => endings.push(outcome));
-    return endings;
+    const outcomes: EntryOutcome[] = [];
+    const entry = proposal('command', Uint8Array.of(byte));
+    this.leader!.actor.propose(entry, (outcome) => outcomes.push(outcome));
+    return outcomes;
   }
 }
 
 describe('three servers', () => {
   it('elect a leader, and apply its commands in the same order', () => {
     const cluster = new Cluster();
-    cluster.elected();
-    const endings = [1, 2, 3].map((byte) => cluster.propose(byte));
+    cluster.waitForLeader();
+    const outcomes = [1, 2, 3].map((byte) => cluster.propose(byte));
     cluster.clock.advance(100);
-    expect(endings).toMatchObject([[{ type: 'done' }], [{ type: 'done' }], [{ type: 'done' }]]);
-    for (const { applied } of cluster.machines) expect(applied).toEqual([1, 2, 3]);
-    const roles = cluster.machines.map(({ actor }) => actor.status().role);
+    expect(outcomes).toMatchObject([[{ type: 'done' }], [{ type: 'done' }], [{ type: 'done' }]]);
+    for (const { applied } of cluster.hosts) expect(applied).toEqual([1, 2, 3]);
+    const roles = cluster.hosts.map(({ actor }) => actor.status().role);
     expect(roles.toSorted()).toEqual(['follower', 'follower', 'leader']);
-    expect(new Set(cluster.machines.map(({ actor }) => actor.status().leaderId)).size).toBe(1);
+    expect(new Set(cluster.hosts.map(({ actor }) => actor.status().leaderId)).size).toBe(1);
   });
 
   it('survive the loss of the leader without losing acknowledged commands', () => {
     const cluster = new Cluster();
-    const first = cluster.elected();
+    const first = cluster.waitForLeader();
     const kept = cluster.propose(1);
     cluster.clock.advance(100);
     first.stop();
-    const second = cluster.elected();
+    const second = cluster.waitForLeader();
     expect(second).not.toBe(first);
     cluster.propose(2);
     cluster.clock.advance(100);
     expect(kept).toMatchObject([{ type: 'done' }]);
-    for (const machine of cluster.machines) {
-      expect(machine.applied).toEqual(machine === first ? [1] : [1, 2]);
+    for (const host of cluster.hosts) {
+      expect(host.applied).toEqual(host === first ? [1] : [1, 2]);
     }
     first.start();
     cluster.clock.advance(500);
@@ -127,8 +127,8 @@ describe('three servers', () => {
 
   it('settle a deposed leader’s proposals after a partition heals', () => {
     const cluster = new Cluster();
-    const first = cluster.elected();
-    for (const { id } of cluster.machines) {
+    const first = cluster.waitForLeader();
+    for (const { id } of cluster.hosts) {
       cluster.network.cut(first.id, id);
       cluster.network.cut(id, first.id);
     }
@@ -138,46 +138,46 @@ describe('three servers', () => {
       expect(ms).toBeLessThan(5_000);
       cluster.clock.advance(1);
     }
-    const second = cluster.elected();
+    const second = cluster.waitForLeader();
     const kept = cluster.propose(2);
     cluster.clock.advance(10);
     expect(lost).toEqual([]);
     expect(kept).toMatchObject([{ type: 'done' }]);
-    for (const { id } of cluster.machines) {
+    for (const { id } of cluster.hosts) {
       cluster.network.heal(first.id, id);
       cluster.network.heal(id, first.id);
     }
     cluster.clock.advance(500);
     expect(lost).toMatchObject([{ type: 'notDone' }]);
     expect(first.actor.status().leaderId).toBe(second.id);
-    for (const { applied } of cluster.machines) expect(applied).toEqual([2]);
+    for (const { applied } of cluster.hosts) expect(applied).toEqual([2]);
   });
 
   it('keep acknowledged commands, and only those, when all crash', () => {
     const cluster = new Cluster();
-    cluster.elected();
+    cluster.waitForLeader();
     const acknowledged = cluster.propose(1);
     cluster.clock.advance(100);
-    const promised = cluster.propose(2);
+    const unacknowledged = cluster.propose(2);
     cluster.clock.turn();
-    expect([acknowledged.length, promised.length]).toEqual([1, 0]);
-    for (const machine of cluster.machines) {
-      machine.disk.crash(() => false);
-      machine.actor.stop(() => {});
+    expect([acknowledged.length, unacknowledged.length]).toEqual([1, 0]);
+    for (const host of cluster.hosts) {
+      host.disk.crash(() => false);
+      host.actor.stop(() => {});
     }
     cluster.clock.settle();
-    for (const machine of cluster.machines) machine.start();
-    cluster.elected();
+    for (const host of cluster.hosts) host.start();
+    cluster.waitForLeader();
     cluster.clock.advance(100);
-    for (const { applied } of cluster.machines) expect(applied).toEqual([1]);
-    expect(promised).toMatchObject([{ type: 'unknown' }]);
+    for (const { applied } of cluster.hosts) expect(applied).toEqual([1]);
+    expect(unacknowledged).toMatchObject([{ type: 'unknown' }]);
   });
 
   it('leave no timers after stopping', () => {
     const cluster = new Cluster();
-    cluster.elected();
+    cluster.waitForLeader();
     cluster.propose(1);
-    for (const machine of cluster.machines) machine.stop();
+    for (const host of cluster.hosts) host.stop();
     expect([cluster.clock.timers, cluster.clock.deferred]).toEqual([0, 0]);
   });
 });

@@ -8,9 +8,9 @@ import { memoryNetwork } from './transport/memoryTransport.js';
 
 /** Stops the server, and counts the calls of its stop callback. */
 function stop(s1: ActorStage): { count: number } {
-  const told = { count: 0 };
-  s1.actor.stop(() => told.count++);
-  return told;
+  const stops = { count: 0 };
+  s1.actor.stop(() => stops.count++);
+  return stops;
 }
 
 function isObserved(stream: unknown): boolean {
@@ -18,23 +18,23 @@ function isObserved(stream: unknown): boolean {
 }
 
 /** Returns a leader with pending reads and proposals at every stage. */
-function busy(stage = new ActorStage()) {
+function busyLeader(stage = new ActorStage()) {
   const s1 = stage.asServing();
-  const asked = [s1.reads()];
+  const reads = [s1.reads()];
   s1.clock.settle();
-  asked.push(s1.reads());
+  reads.push(s1.reads());
   const proposed = [s1.proposes(1)!, s1.proposes(2)!];
   s1.clock.settle();
   proposed.push(s1.proposes(3)!); // not yet appended
-  return { s1, asked, proposed };
+  return { s1, asked: reads, proposed };
 }
 
 describe('a stopped server', () => {
   it('leaves no timer, closes its store once, and calls back', () => {
     const s1 = new ActorStage().asServing();
-    const told = stop(s1);
+    const stops = stop(s1);
     s1.clock.settle();
-    expect(told.count).toBe(1);
+    expect(stops.count).toBe(1);
     expect([s1.clock.timers, s1.clock.deferred, s1.store.closed]).toEqual([0, 0, 1]);
     expect(s1.status.role).toBe('stopped');
   });
@@ -56,33 +56,34 @@ describe('a stopped server', () => {
   it('unsubscribes from its transport', () => {
     const transport = memoryNetwork({ defer: (run) => run() }).transport('S1');
     const s1 = new ActorStage({ voters: ['S1'], transport }).asServing();
-    const isHeard = () => [transport.messages$, transport.notices$].map((one) => isObserved(one));
-    expect(isHeard()).toEqual([true, true]);
+    const hasSubscribers = () =>
+      [transport.messages$, transport.notices$].map((item) => isObserved(item));
+    expect(hasSubscribers()).toEqual([true, true]);
     stop(s1);
-    expect(isHeard()).toEqual([false, false]);
+    expect(hasSubscribers()).toEqual([false, false]);
   });
 
   it('calls back once for each repeated stop', () => {
     const s1 = new ActorStage().asServing();
-    const told = [stop(s1), stop(s1)];
+    const stops = [stop(s1), stop(s1)];
     s1.clock.settle();
-    told.push(stop(s1));
+    stops.push(stop(s1));
     s1.clock.settle();
-    expect(told.map(({ count }) => count)).toEqual([1, 1, 1]);
+    expect(stops.map(({ count }) => count)).toEqual([1, 1, 1]);
     expect(s1.failures).toEqual([]);
   });
 
   it('settles each pending request once', () => {
-    const { s1, asked, proposed } = busy();
+    const { s1, asked: reads, proposed } = busyLeader();
     stop(s1);
-    const answers = () => [asked, proposed.map(({ endings }) => endings.map(({ type }) => type))];
+    const outcomes = () => [reads, proposed.map(({ endings }) => endings.map(({ type }) => type))];
     const expected = [
       [['the server stopped'], ['the server stopped']],
       [['unknown'], ['unknown'], ['unknown']],
     ];
-    expect(answers()).toEqual(expected);
+    expect(outcomes()).toEqual(expected);
     s1.clock.advance(20_000);
-    expect(answers()).toEqual(expected);
+    expect(outcomes()).toEqual(expected);
   });
 
   it('accepts no more requests or messages', () => {
@@ -110,10 +111,10 @@ describe('a stopped server', () => {
   it('completes its streams', () => {
     const s1 = new ActorStage().asServing();
     const ended: string[] = [];
-    const ends = (name: string) => ({ complete: () => void ended.push(name) });
-    s1.actor.steps$.subscribe(ends('steps$'));
-    s1.actor.applied$.subscribe(ends('applied$'));
-    s1.actor.events$.subscribe(ends('events$'));
+    const onComplete = (name: string) => ({ complete: () => void ended.push(name) });
+    s1.actor.steps$.subscribe(onComplete('steps$'));
+    s1.actor.applied$.subscribe(onComplete('applied$'));
+    s1.actor.events$.subscribe(onComplete('events$'));
     stop(s1);
     s1.clock.settle();
     expect(ended).toEqual(['steps$', 'applied$', 'events$']);
@@ -121,9 +122,9 @@ describe('a stopped server', () => {
 
   it('cannot be started afterwards', () => {
     const s1 = new ActorStage().founded();
-    const told = stop(s1);
+    const stops = stop(s1);
     s1.clock.settle();
-    expect(told.count).toBe(1);
+    expect(stops.count).toBe(1);
     s1.starts();
     expect(s1.started).toMatchObject([{ message: expect.stringContaining('stopped') }]);
     expect([s1.status.role, s1.clock.timers]).toEqual(['stopped', 0]);
@@ -132,9 +133,9 @@ describe('a stopped server', () => {
   it('aborts a startup in progress', () => {
     const s1 = new ActorStage().founded();
     s1.actor.start((error) => s1.started.push(error));
-    const told = stop(s1);
+    const stops = stop(s1);
     s1.clock.settle();
-    expect(told.count).toBe(1);
+    expect(stops.count).toBe(1);
     expect(s1.started).toMatchObject([{ message: expect.stringContaining('stopped') }]);
     expect([s1.status.role, s1.clock.timers]).toEqual(['stopped', 0]);
   });
@@ -142,13 +143,13 @@ describe('a stopped server', () => {
 
 describe('a server whose store fails', () => {
   it('stops, emits the error once, and settles all requests', () => {
-    const { s1, asked, proposed } = busy();
+    const { s1, asked: reads, proposed } = busyLeader();
     s1.store.fail('the disk failed');
     s1.store.fail('the disk failed again');
     s1.clock.advance(20_000);
     expect(s1.failures).toEqual([new Error('the disk failed')]);
     expect(s1.status.role).toBe('stopped');
-    expect(asked).toEqual([['the disk failed'], ['the disk failed']]);
+    expect(reads).toEqual([['the disk failed'], ['the disk failed']]);
     for (const { endings } of proposed) {
       expect(endings).toEqual([{ type: 'unknown', reason: 'the disk failed' }]);
     }
@@ -167,9 +168,9 @@ describe('a server whose store fails', () => {
   it('can still be stopped', () => {
     const s1 = new ActorStage().asServing();
     s1.store.fail('the disk failed');
-    const told = stop(s1);
+    const stops = stop(s1);
     s1.clock.settle();
-    expect(told.count).toBe(1);
+    expect(stops.count).toBe(1);
     expect(s1.failures).toHaveLength(1);
   });
 
@@ -183,14 +184,14 @@ describe('a server whose store fails', () => {
 
   it('emits the error before its streams complete', () => {
     const s1 = new ActorStage().asServing();
-    const told: string[] = [];
+    const emitted: string[] = [];
     s1.actor.events$.subscribe({
-      next: (event) => told.push(event.type === 'failed' ? event.error.message : event.type),
-      complete: () => told.push('end'),
+      next: (event) => emitted.push(event.type === 'failed' ? event.error.message : event.type),
+      complete: () => emitted.push('end'),
     });
     s1.store.fail('the disk failed');
     s1.clock.settle();
-    expect(told).toEqual(['changed', 'the disk failed', 'end']);
+    expect(emitted).toEqual(['changed', 'the disk failed', 'end']);
   });
 });
 
@@ -217,7 +218,7 @@ describe('a server that detects a violated invariant', () => {
     }).asFollower();
     const terms = Array<number>(6_000).fill(2);
     const entries = appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms }).entries;
-    const noOps = entries.map((one) => ({ ...one, kind: 'noOp' as const }));
+    const noOps = entries.map((item) => ({ ...item, kind: 'noOp' as const }));
     s1.hears(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, entries: noOps, commit: 6_000 }));
     expect(s1.failures).toEqual([new Error('no such time')]);
     expect(s1.clock.timers).toBe(0);

@@ -14,30 +14,41 @@ const configuration = decodeConfiguration(1, firstEntry(servers).bytes);
 /** Returns the encoded snapshot at `base`. */
 function snapshotOf(base: LogBase, state: readonly number[]): Uint8Array {
   const content = { base, configuration, sessions: [], state: [Uint8Array.from(state)] };
-  return Uint8Array.from([...encodeSnapshot(content)].flatMap((piece) => [...piece]));
+  return Uint8Array.from([...encodeSnapshot(content)].flatMap((chunk) => [...chunk]));
 }
 
 const base: LogBase = { index: 50, term: 2, stampMs: 50 };
 
 /** Returns the chunk at `offset`, as sent by S2, the leader of term 3. */
-function piece(
-  whole: Uint8Array,
+function chunk(
+  encoded: Uint8Array,
   offset: number,
   size: number,
-  said: Partial<InstallSnapshotRequest> = {},
+  overrides: Partial<InstallSnapshotRequest> = {},
 ): InstallSnapshotRequest {
-  const isLast = offset + size >= whole.length;
-  const bytes = whole.slice(offset, offset + size);
+  const isLast = offset + size >= encoded.length;
+  const bytes = encoded.slice(offset, offset + size);
   const type = 'InstallSnapshotRequest';
-  return { type, from: 'S2', atMs: 0, term: 3, base, offset, bytes, isLast, sentMs: 7, ...said };
+  return {
+    type,
+    from: 'S2',
+    atMs: 0,
+    term: 3,
+    base,
+    offset,
+    bytes,
+    isLast,
+    sentMs: 7,
+    ...overrides,
+  };
 }
 
 /** Sends the whole snapshot from S2, following the offsets that S1 requests. */
-function sendsAll(s1: ActorStage, whole: Uint8Array, size: number): readonly number[] {
+function sendWholeSnapshot(s1: ActorStage, encoded: Uint8Array, size: number): readonly number[] {
   const offsets: number[] = [];
   for (let offset = 0, sent = 0; sent < 100; sent++) {
     offsets.push(offset);
-    s1.hears(piece(whole, offset, size));
+    s1.hears(chunk(encoded, offset, size));
     const answer = s1.sentOf('InstallSnapshotResponse').at(-1)!;
     if (answer.isInstalled) break;
     offset = answer.offset;
@@ -46,7 +57,11 @@ function sendsAll(s1: ActorStage, whole: Uint8Array, size: number): readonly num
 }
 
 /** Returns S2's response to a chunk: the next offset, or that the snapshot is installed. */
-function wants(baseIndex: number, offset: number, isInstalled = false): InstallSnapshotResponse {
+function chunkResponse(
+  baseIndex: number,
+  offset: number,
+  isInstalled = false,
+): InstallSnapshotResponse {
   const type = 'InstallSnapshotResponse';
   return { type, from: 'S2', atMs: 0, term: 2, baseIndex, offset, isInstalled, sentMs: 0 };
 }
@@ -55,13 +70,13 @@ describe('a follower that receives a snapshot', () => {
   it('stores the chunks, restores its state, and resumes applying', () => {
     const { s1, state } = listStage();
     s1.asFollower();
-    const whole = snapshotOf(base, [7, 8, 9]);
-    const offsets = Array.from({ length: Math.ceil(whole.length / 50) }, (_, i) => i * 50);
-    expect(sendsAll(s1, whole, 50)).toEqual(offsets);
+    const encoded = snapshotOf(base, [7, 8, 9]);
+    const offsets = Array.from({ length: Math.ceil(encoded.length / 50) }, (_, i) => i * 50);
+    expect(sendWholeSnapshot(s1, encoded, 50)).toEqual(offsets);
     expect(state).toEqual([7, 8, 9]);
     expect(s1.status).toMatchObject({ lastApplied: 50, commitIndex: 50, snapshotIndex: 50 });
     expect(s1.eventsOf('snapshotInstalled')).toEqual([
-      { type: 'snapshotInstalled', index: 50, bytes: whole.length },
+      { type: 'snapshotInstalled', index: 50, bytes: encoded.length },
     ]);
     const next = { prevIndex: 50, prevTerm: 2, terms: [3, 3], commit: 52 };
     s1.hears(appendEntries({ term: 3, ...next }));
@@ -72,21 +87,21 @@ describe('a follower that receives a snapshot', () => {
   it('accepts entries during the restore, and applies them afterwards', () => {
     const { s1, state } = listStage();
     s1.asFollower();
-    const long = Array<number>(600_000).fill(7);
-    const whole = snapshotOf(base, long);
-    s1.tell(piece(whole, 0, whole.length));
+    const largeState = Array<number>(600_000).fill(7);
+    const encoded = snapshotOf(base, largeState);
+    s1.tell(chunk(encoded, 0, encoded.length));
     const next = { prevIndex: 50, prevTerm: 2, terms: [3, 3], commit: 52 };
-    let asked = 0;
+    let sent = 0;
     for (let turns = 0; turns < 100 && s1.status.lastApplied < 52; turns++) {
       s1.clock.turn();
-      if (s1.status.snapshotIndex === 50 && asked++ === 0) {
+      if (s1.status.snapshotIndex === 50 && sent++ === 0) {
         s1.tell(appendEntries({ term: 3, ...next }));
       }
       if (s1.status.lastApplied < 50) expect(state).toEqual([]);
     }
     s1.clock.settle();
     expect(s1.status).toMatchObject({ commitIndex: 52, lastApplied: 52 });
-    expect(state.length).toBe(long.length + 2);
+    expect(state.length).toBe(largeState.length + 2);
     expect(state.slice(-3)).toEqual([7, 51, 52]);
     expect(s1.applied.map(({ index }) => index)).toEqual([51, 52]);
     expect(s1.sentOf('AppendEntriesResponse')).toMatchObject([{ success: true, matchIndex: 52 }]);
@@ -96,10 +111,10 @@ describe('a follower that receives a snapshot', () => {
     const settings = { uncommittedBytesMax: 40 };
     const { s1, state } = listStage({ settings });
     s1.asFollower();
-    const whole = snapshotOf(base, [7]);
+    const encoded = snapshotOf(base, [7]);
     const terms = Array<number>(30).fill(3); // two bytes each
     s1.store.openSnapshot = () => {}; // the restore never finishes
-    s1.hears(piece(whole, 0, whole.length));
+    s1.hears(chunk(encoded, 0, encoded.length));
     s1.hears(appendEntries({ term: 3, prevIndex: 50, prevTerm: 2, terms }));
     s1.asLeader();
     expect(s1.status).toMatchObject({ role: 'leader', lastApplied: 0, lastIndex: 81 });
@@ -112,8 +127,8 @@ describe('a follower that receives a snapshot', () => {
     s1.asFollower();
     s1.hears(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [1, 1] }));
     s1.store.hang();
-    const whole = snapshotOf(base, [7]);
-    s1.hears(piece(whole, 0, whole.length));
+    const encoded = snapshotOf(base, [7]);
+    s1.hears(chunk(encoded, 0, encoded.length));
     expect(s1.store.writes.at(-1)).toMatchObject({ base, entries: [] });
     expect(s1.sentOf('InstallSnapshotResponse')).toEqual([]);
     s1.store.answer();
@@ -126,8 +141,8 @@ describe('a follower that receives a snapshot', () => {
     s1.asFollower();
     const terms = [...Array<number>(49).fill(2), 3];
     s1.hears(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms }));
-    const whole = snapshotOf(base, [7]);
-    s1.hears(piece(whole, 0, whole.length));
+    const encoded = snapshotOf(base, [7]);
+    s1.hears(chunk(encoded, 0, encoded.length));
     expect(s1.status).toMatchObject({ lastIndex: 51, baseIndex: 50, lastApplied: 50 });
     s1.hears(appendEntries({ term: 3, prevIndex: 51, prevTerm: 3, commit: 51 }));
     expect(state).toEqual([7, 51]);
@@ -135,13 +150,13 @@ describe('a follower that receives a snapshot', () => {
 
   it('adopts its configuration', () => {
     const { s1 } = listStage();
-    sendsAll(s1.asFollower(), snapshotOf(base, []), 1_000);
+    sendWholeSnapshot(s1.asFollower(), snapshotOf(base, []), 1_000);
     expect(s1.actor.snapshot!.context.configuration).toEqual(configuration);
   });
 
   it('restores it again after a restart', () => {
     const { s1: before } = listStage();
-    sendsAll(before.asFollower(), snapshotOf(base, [7, 8]), 100);
+    sendWholeSnapshot(before.asFollower(), snapshotOf(base, [7, 8]), 100);
     before.actor.stop(() => {});
     before.clock.settle();
     const { s1, state } = listStage({ store: before.store, clock: before.clock });
@@ -153,12 +168,12 @@ describe('a follower that receives a snapshot', () => {
   it('rejects a corrupt snapshot, keeps its state, and accepts the next', () => {
     const { s1, state } = listStage();
     s1.asFollower();
-    const whole = snapshotOf(base, [7, 8]);
-    const damaged = whole.with(whole.length - 30, whole.at(-30)! ^ 1);
-    s1.hears(piece(damaged, 0, damaged.length));
+    const encoded = snapshotOf(base, [7, 8]);
+    const damaged = encoded.with(encoded.length - 30, encoded.at(-30)! ^ 1);
+    s1.hears(chunk(damaged, 0, damaged.length));
     expect(s1.eventsOf('snapshotFailed')).toHaveLength(1);
     expect([state, s1.failures, s1.status.snapshotIndex]).toEqual([[], [], 0]);
-    sendsAll(s1, whole, 40);
+    sendWholeSnapshot(s1, encoded, 40);
     expect(state).toEqual([7, 8]);
   });
 
@@ -167,9 +182,9 @@ describe('a follower that receives a snapshot', () => {
     s1.asServing();
     const [covered, beyond] = [s1.proposes(1)!, s1.proposes(2)!];
     s1.clock.settle();
-    const whole = snapshotOf({ index: 3, term: 2, stampMs: 3 }, [1]);
-    const said = { base: { index: 3, term: 2, stampMs: 3 } };
-    s1.hears(piece(whole, 0, whole.length, said));
+    const encoded = snapshotOf({ index: 3, term: 2, stampMs: 3 }, [1]);
+    const overrides = { base: { index: 3, term: 2, stampMs: 3 } };
+    s1.hears(chunk(encoded, 0, encoded.length, overrides));
     expect(covered.endings).toMatchObject([{ type: 'unknown' }]);
     expect(beyond.endings).toEqual([]);
     s1.hears(appendEntries({ term: 3, prevIndex: 4, prevTerm: 2, terms: [3], commit: 5 }));
@@ -179,7 +194,7 @@ describe('a follower that receives a snapshot', () => {
 
 describe('a leader whose follower needs compacted entries', () => {
   /** Returns a leader with a fully compacted log, after S2 has reported an empty one. */
-  function sending(chunkBytesMax = 60) {
+  function leaderSendingSnapshot(chunkBytesMax = 60) {
     const settings = { snapshotAfterEntries: 1_000, trailingEntriesMax: 0, chunkBytesMax };
     const { s1, state } = listStage({ settings });
     s1.asLeader();
@@ -189,25 +204,25 @@ describe('a leader whose follower needs compacted entries', () => {
     s1.actor.takeSnapshot();
     s1.clock.settle();
     expect(s1.status.baseIndex).toBe(5);
-    const short = { prevIndex: 1, conflictTerm: 0, conflictIndex: 1 };
-    s1.hears(conflicted({ term: 2, ...short }));
+    const shortLog = { prevIndex: 1, conflictTerm: 0, conflictIndex: 1 };
+    s1.hears(conflicted({ term: 2, ...shortLog }));
     return { s1, state };
   }
 
   it('sends the snapshot one chunk at a time, then the entries after it', () => {
-    const { s1 } = sending();
+    const { s1 } = leaderSendingSnapshot();
     s1.proposes(4);
     s1.clock.settle();
-    const pieces = () => s1.sentOf('InstallSnapshotRequest');
-    for (let sent = 1; !pieces().at(-1)!.isLast; sent++) {
-      expect(pieces()).toHaveLength(sent);
+    const chunks = () => s1.sentOf('InstallSnapshotRequest');
+    for (let sent = 1; !chunks().at(-1)!.isLast; sent++) {
+      expect(chunks()).toHaveLength(sent);
       expect(s1.status.followers['S2']).toMatchObject({ state: 'snapshotting' });
-      const { offset, bytes } = pieces().at(-1)!;
-      s1.hears(wants(5, offset + bytes.length));
+      const { offset, bytes } = chunks().at(-1)!;
+      s1.hears(chunkResponse(5, offset + bytes.length));
     }
-    expect(pieces().length).toBeGreaterThan(2);
+    expect(chunks().length).toBeGreaterThan(2);
     expect(s1.eventsOf('snapshotSent')).toEqual([]);
-    s1.hears(wants(5, 0, true));
+    s1.hears(chunkResponse(5, 0, true));
     expect(s1.eventsOf('snapshotSent')).toEqual([{ type: 'snapshotSent', to: 'S2', index: 5 }]);
     expect(
       s1
@@ -217,18 +232,18 @@ describe('a leader whose follower needs compacted entries', () => {
     ).toEqual([6]);
     expect(s1.store.openSnapshots).toBe(0);
     // Another server can restore the bytes that were sent.
-    const whole = Uint8Array.from(pieces().flatMap(({ bytes }) => [...bytes]));
+    const encoded = Uint8Array.from(chunks().flatMap(({ bytes }) => [...bytes]));
     const { s1: other, state } = listStage();
-    const { base: sentBase } = pieces()[0]!;
-    other.asFollower().hears(piece(whole, 0, whole.length, { base: sentBase }));
+    const { base: sentBase } = chunks()[0]!;
+    other.asFollower().hears(chunk(encoded, 0, encoded.length, { base: sentBase }));
     expect(state).toEqual([1, 2, 3]);
   });
 
   it('resends an unacknowledged chunk after an election timeout', () => {
-    const { s1 } = sending();
+    const { s1 } = leaderSendingSnapshot();
     const offsets = () => s1.sentOf('InstallSnapshotRequest').map(({ offset }) => offset);
     expect(offsets()).toEqual([0]);
-    for (let passed = 0; passed < 900; passed += 50) {
+    for (let elapsedMs = 0; elapsedMs < 900; elapsedMs += 50) {
       s1.clock.advance(50);
       s1.hears(appended({ from: 'S3', term: 2, match: 5 }));
     }
@@ -236,13 +251,13 @@ describe('a leader whose follower needs compacted entries', () => {
   });
 
   it('retries after failing to read its snapshot', () => {
-    const { s1 } = sending();
+    const { s1 } = leaderSendingSnapshot();
     s1.store.failing.add('read');
-    s1.hears(wants(5, 60));
+    s1.hears(chunkResponse(5, 60));
     expect(s1.eventsOf('snapshotFailed')).toHaveLength(1);
     expect([s1.failures, s1.store.openSnapshots]).toEqual([[], 0]);
     s1.store.failing.clear();
-    for (let passed = 0; passed < 450; passed += 50) {
+    for (let elapsedMs = 0; elapsedMs < 450; elapsedMs += 50) {
       s1.clock.advance(50);
       s1.hears(appended({ from: 'S3', term: 2, match: 5 }));
     }
@@ -250,14 +265,14 @@ describe('a leader whose follower needs compacted entries', () => {
   });
 
   it('abandons the transfer on losing leadership', () => {
-    for (const deposes of [
+    for (const message of [
       appendEntries({ term: 9 }),
-      { ...wants(5, 60), term: 9 },
+      { ...chunkResponse(5, 60), term: 9 },
       requestVote({ term: 9, isTransfer: true }),
     ]) {
-      const { s1 } = sending();
+      const { s1 } = leaderSendingSnapshot();
       expect(s1.store.openSnapshots).toBe(1);
-      s1.hears(deposes);
+      s1.hears(message);
       expect(s1.status.role).toBe('follower');
       expect([s1.store.openSnapshots, s1.eventsOf('snapshotSent')]).toEqual([0, []]);
     }
@@ -265,8 +280,8 @@ describe('a leader whose follower needs compacted entries', () => {
 
   it('closes the snapshot when stopped', () => {
     for (let turns = 0; turns < 4; turns++) {
-      const { s1 } = sending();
-      s1.tell(wants(5, 60));
+      const { s1 } = leaderSendingSnapshot();
+      s1.tell(chunkResponse(5, 60));
       for (let turn = 0; turn < turns; turn++) s1.clock.turn();
       s1.actor.stop(() => {});
       s1.clock.settle();
@@ -278,8 +293,8 @@ describe('a leader whose follower needs compacted entries', () => {
 
 describe('a stopped server', () => {
   const stopping: readonly [string, (s1: ActorStage) => void][] = [
-    ['received', (s1) => s1.tell(piece(snapshotOf(base, [7]), 0, 40))],
-    ['received and restored', (s1) => s1.tell(piece(snapshotOf(base, [7]), 0, 10_000))],
+    ['received', (s1) => s1.tell(chunk(snapshotOf(base, [7]), 0, 40))],
+    ['received and restored', (s1) => s1.tell(chunk(snapshotOf(base, [7]), 0, 10_000))],
   ];
   it.each(stopping)('releases everything at any tick while a snapshot is %s', (_, begin) => {
     for (let turns = 0; turns < 12; turns++) {
@@ -288,11 +303,11 @@ describe('a stopped server', () => {
       begin(s1);
       for (let turn = 0; turn < turns; turn++) s1.clock.turn();
       const before = s1.events.length;
-      const told: string[] = [];
-      s1.actor.stop(() => told.push('stopped'));
+      const callbacks: string[] = [];
+      s1.actor.stop(() => callbacks.push('stopped'));
       s1.clock.settle();
       expect([s1.clock.timers, s1.clock.deferred, s1.store.openSnapshots]).toEqual([0, 0, 0]);
-      expect([told, s1.events.length, s1.failures]).toEqual([['stopped'], before, []]);
+      expect([callbacks, s1.events.length, s1.failures]).toEqual([['stopped'], before, []]);
     }
   });
 });

@@ -20,8 +20,8 @@ function bytes(count: number): number[] {
 }
 
 /** Advances time while a follower responds to heartbeats without acknowledging new entries. */
-function keepsOffice(s1: ActorStage, ms: number): void {
-  for (let passed = 0; passed < ms; passed += 50) {
+function keepQuorumFor(s1: ActorStage, ms: number): void {
+  for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 50) {
     s1.clock.advance(50);
     const { term, commitIndex } = s1.status;
     if (s1.status.role === 'leader') s1.hears(appended({ term, match: commitIndex }));
@@ -29,7 +29,7 @@ function keepsOffice(s1: ActorStage, ms: number): void {
 }
 
 /** Lets a new leader overwrite all uncommitted entries. */
-function isOverruled(s1: ActorStage): void {
+function overwriteUncommitted(s1: ActorStage): void {
   const { commitIndex, term } = s1.status;
   const prevTerm = s1.log.termAt(commitIndex)!;
   const entries = [entry(commitIndex + 1, term + 1)];
@@ -37,10 +37,10 @@ function isOverruled(s1: ActorStage): void {
 }
 
 /** Proposes one-byte commands until one is rejected, and returns how many were accepted. */
-function room(s1: ActorStage): number {
-  let taken = 0;
-  while (taken < 1_000 && s1.proposes(1) !== undefined) taken++;
-  return taken;
+function remainingCapacity(s1: ActorStage): number {
+  let accepted = 0;
+  while (accepted < 1_000 && s1.proposes(1) !== undefined) accepted++;
+  return accepted;
 }
 
 describe('a leader with too many uncommitted bytes', () => {
@@ -48,9 +48,9 @@ describe('a leader with too many uncommitted bytes', () => {
     const s1 = serving();
     expect(s1.proposes(...bytes(60))).toBeDefined();
     expect(s1.proposes(...bytes(60))).toBeDefined(); // crosses the limit
-    const refused = s1.refusal(1)!;
-    expect(refused).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
-    for (const said of ['120', '100']) expect(refused.reason).toContain(said);
+    const rejection = s1.refusal(1)!;
+    expect(rejection).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
+    for (const fragment of ['120', '100']) expect(rejection.reason).toContain(fragment);
     s1.clock.settle();
     expect(s1.refusal(1)).toBeDefined();
     const { term } = s1.status;
@@ -70,22 +70,22 @@ describe('a leader with too many uncommitted bytes', () => {
   it('still confirms reads', () => {
     const s1 = serving();
     s1.proposes(...bytes(200));
-    const answers = s1.reads();
+    const outcomes = s1.reads();
     s1.clock.settle();
     s1.isReplicated();
-    expect(answers).toEqual(['ok']);
+    expect(outcomes).toEqual(['ok']);
   });
 
   it('does not count overwritten entries after re-election', () => {
     const s1 = serving();
-    for (let time = 0; time < 5; time++) {
+    for (let round = 0; round < 5; round++) {
       s1.proposes(...bytes(150));
       s1.clock.settle();
       expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
-      isOverruled(s1);
+      overwriteUncommitted(s1);
       s1.asServing();
     }
-    expect(room(s1)).toBe(uncommittedBytesMax);
+    expect(remainingCapacity(s1)).toBe(uncommittedBytesMax);
   });
 
   it('counts uncommitted entries of an earlier term', () => {
@@ -98,33 +98,30 @@ describe('a leader with too many uncommitted bytes', () => {
     expect(s1.status).toMatchObject({ role: 'leader', commitIndex: 2 });
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
     s1.isReplicated();
-    expect(room(s1)).toBe(uncommittedBytesMax);
+    expect(remainingCapacity(s1)).toBe(uncommittedBytesMax);
   });
 
   it('keeps an exact count under random events', () => {
-    const happening = fc.constantFrom('propose', 'turn', 'replicate', 'overrule', 'lose', 'elect');
-    const property = fc.property(
-      fc.array(happening, { maxLength: 40, size: 'max' }),
-      (happenings) => {
-        const s1 = serving();
-        for (const what of happenings) {
-          const { role, term, lastIndex } = s1.status;
-          if (what === 'propose') s1.proposes(...bytes(30));
-          else if (what === 'turn') s1.clock.turn();
-          else if (what === 'replicate' && role === 'leader') s1.isReplicated();
-          else if (what === 'overrule') isOverruled(s1);
-          else if (what === 'elect' && role !== 'leader') s1.asLeader();
-          else if (what === 'lose') {
-            const prevTerm = s1.log.termAt(lastIndex)!;
-            s1.hears(appendEntries({ term: term + 1, prevIndex: lastIndex, prevTerm }));
-          }
+    const action = fc.constantFrom('propose', 'turn', 'replicate', 'overrule', 'lose', 'elect');
+    const property = fc.property(fc.array(action, { maxLength: 40, size: 'max' }), (actions) => {
+      const s1 = serving();
+      for (const step of actions) {
+        const { role, term, lastIndex } = s1.status;
+        if (step === 'propose') s1.proposes(...bytes(30));
+        else if (step === 'turn') s1.clock.turn();
+        else if (step === 'replicate' && role === 'leader') s1.isReplicated();
+        else if (step === 'overrule') overwriteUncommitted(s1);
+        else if (step === 'elect' && role !== 'leader') s1.asLeader();
+        else if (step === 'lose') {
+          const prevTerm = s1.log.termAt(lastIndex)!;
+          s1.hears(appendEntries({ term: term + 1, prevIndex: lastIndex, prevTerm }));
         }
-        if (s1.status.role !== 'leader') s1.asLeader();
-        s1.clock.settle();
-        s1.isReplicated();
-        expect(room(s1)).toBe(uncommittedBytesMax);
-      },
-    );
+      }
+      if (s1.status.role !== 'leader') s1.asLeader();
+      s1.clock.settle();
+      s1.isReplicated();
+      expect(remainingCapacity(s1)).toBe(uncommittedBytesMax);
+    });
     fc.assert(property, { seed: 1, numRuns: 40 });
   });
 });
@@ -168,9 +165,9 @@ describe('a leader whose disk hangs', () => {
     const s1 = serving();
     s1.store.hang();
     s1.proposes(1);
-    keepsOffice(s1, 350);
+    keepQuorumFor(s1, 350);
     expect(s1.status.disk).toBe('ok');
-    keepsOffice(s1, 150);
+    keepQuorumFor(s1, 150);
     expect(s1.status.disk).toBe('stalled');
     expect(s1.eventsOf('transferStarted')).toHaveLength(1);
     s1.store.answer();
@@ -188,7 +185,7 @@ describe('a leader that transfers leadership', () => {
     expect(s1.status.transferTo).toBe('S2');
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_NOT_LEADER' });
     expect(s1.refusal(1)!.reason).toContain('S2');
-    keepsOffice(s1, 500);
+    keepQuorumFor(s1, 500);
     expect(s1.status).toMatchObject({ role: 'leader', transferTo: undefined });
     expect(s1.eventsOf('transferAborted')).toEqual([{ type: 'transferAborted', to: 'S2' }]);
     expect(s1.refusal(1)).toBeUndefined();
@@ -215,8 +212,8 @@ describe('a leader that transfers leadership', () => {
     s1.asLeader(); // its no-op is not committed
     expect(s1.actor.transferLeadership('S2')).toContain('only just elected');
     s1.isReplicated();
-    for (const nobody of ['S1', 'S9']) {
-      expect(s1.actor.transferLeadership(nobody)).toContain(nobody);
+    for (const invalidTarget of ['S1', 'S9']) {
+      expect(s1.actor.transferLeadership(invalidTarget)).toContain(invalidTarget);
     }
     const alone = new ActorStage({ voters: ['S1'] }).asServing();
     expect(alone.actor.transferLeadership(undefined)).toContain('no voter');
@@ -228,23 +225,23 @@ describe('a leader without responses', () => {
   it('steps down after an election timeout, and fails its pending reads', () => {
     const s1 = serving();
     const proposed = s1.proposes(1)!;
-    const answers = s1.reads();
+    const outcomes = s1.reads();
     s1.clock.advance(350);
-    expect([s1.status.role, answers]).toEqual(['leader', []]);
+    expect([s1.status.role, outcomes]).toEqual(['leader', []]);
     s1.clock.advance(150);
     expect(s1.status).toMatchObject({ leaderId: undefined, term: 2 });
     expect(s1.status.role).not.toBe('leader');
     expect(s1.eventsOf('leadershipLost')).toEqual([
       { type: 'leadershipLost', term: 2, reason: 'noQuorum' },
     ]);
-    expect(answers).toEqual(['server S1 is no longer the leader']);
+    expect(outcomes).toEqual(['server S1 is no longer the leader']);
     expect(proposed.endings).toEqual([]); // it may still commit
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_NOT_LEADER' });
   });
 
   it('stays leader while one follower responds', () => {
     const s1 = serving();
-    keepsOffice(s1, 3_000);
+    keepQuorumFor(s1, 3_000);
     expect(s1.status).toMatchObject({ role: 'leader', term: 2 });
   });
 });

@@ -7,7 +7,7 @@ import { appendEntries, appended, conflicted } from '../properties/support/scrip
  * Returns a leader whose state machine has a timer at `dueMs`. A tick fires it; a command resets
  * it.
  */
-function withSomethingDue(dueMs: number | undefined, given: ActorGiven = {}) {
+function leaderWithTimer(dueMs: number | undefined, options: ActorGiven = {}) {
   const due: { ms: number | undefined } = { ms: dueMs };
   const ticks: number[] = [];
   const stateMachine = stateMachineOf({
@@ -20,11 +20,11 @@ function withSomethingDue(dueMs: number | undefined, given: ActorGiven = {}) {
       if (due.ms !== undefined && due.ms <= at) due.ms = undefined;
     },
   });
-  const s1 = new ActorStage({ stateMachine, ...given }).asServing();
+  const s1 = new ActorStage({ stateMachine, ...options }).asServing();
   const tickEntries = () => s1.log.slice(1, 100).filter(({ kind }) => kind === 'tick');
   /** Advances time while S2 acknowledges everything. */
   const serveFor = (ms: number) => {
-    for (let passed = 0; passed < ms; passed += 50) {
+    for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 50) {
       s1.clock.advance(50);
       s1.isReplicated();
     }
@@ -39,20 +39,20 @@ describe('a read', () => {
 
   it('is served once a majority acknowledges a round that started after it', () => {
     const s1 = new ActorStage().asServing();
-    const answer = s1.reads();
+    const outcome = s1.reads();
     s1.hears(appended({ term: 2, match: 2, round: s1.round })); // responds to an earlier round
-    expect(answer).toEqual([]);
+    expect(outcome).toEqual([]);
     s1.hears(appended({ term: 2, match: 2, round: s1.round }));
-    expect(answer).toEqual(['ok']);
+    expect(outcome).toEqual(['ok']);
   });
 
   it('shares its round with the other reads of its tick', () => {
     const s1 = new ActorStage().asServing();
-    const answers = [s1.reads(), s1.reads(), s1.reads()];
+    const outcomes = [s1.reads(), s1.reads(), s1.reads()];
     s1.clock.settle();
     expect(s1.round).toBe(1);
     s1.hears(appended({ term: 2, match: 2, round: 1 }));
-    expect(answers).toEqual([['ok'], ['ok'], ['ok']]);
+    expect(outcomes).toEqual([['ok'], ['ok'], ['ok']]);
   });
 
   it('waits for the next round if one is in flight', () => {
@@ -68,42 +68,45 @@ describe('a read', () => {
 
   it('needs no round on a single server', () => {
     const s1 = new ActorStage({ voters: ['S1'] }).asServing();
-    const answer = s1.reads();
+    const outcome = s1.reads();
     s1.clock.settle();
-    expect(answer).toEqual(['ok']);
+    expect(outcome).toEqual(['ok']);
   });
 
   it('waits for the no-op, so that it sees earlier leaders’ commits (§8)', () => {
     const s1 = new ActorStage().asLeader();
-    const answer = s1.reads();
+    const outcome = s1.reads();
     s1.clock.settle();
     const { term } = s1.status;
     s1.hears(appended({ term, match: 1, round: s1.round }));
-    expect(answer).toEqual([]);
+    expect(outcome).toEqual([]);
     s1.hears(appended({ term, match: 2, round: s1.round }));
     expect(s1.status.lastApplied).toBe(2);
-    expect(answer).toEqual(['ok']);
+    expect(outcome).toEqual(['ok']);
   });
 
   it('fails if the leader is deposed before the round is confirmed', () => {
     const s1 = new ActorStage().asServing();
-    const answers = [s1.reads()];
+    const outcomes = [s1.reads()];
     s1.clock.settle();
-    answers.push(s1.reads());
+    outcomes.push(s1.reads());
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
-    expect(answers).toEqual([['server S1 is no longer the leader'], ['server S1 is no longer the leader']]);
+    expect(outcomes).toEqual([
+      ['server S1 is no longer the leader'],
+      ['server S1 is no longer the leader'],
+    ]);
   });
 
   it('fails if the leader is deposed before its no-op commits', () => {
     const s1 = new ActorStage().asLeader();
-    const answer = s1.reads();
+    const outcome = s1.reads();
     s1.clock.settle();
     const { term } = s1.status;
-    const refusal = { prevIndex: 1, conflictTerm: 0, conflictIndex: 1, round: s1.round };
-    s1.hears(conflicted({ term, ...refusal })); // a rejection acknowledges no entries
-    expect(answer).toEqual([]);
+    const rejection = { prevIndex: 1, conflictTerm: 0, conflictIndex: 1, round: s1.round };
+    s1.hears(conflicted({ term, ...rejection })); // a rejection acknowledges no entries
+    expect(outcome).toEqual([]);
     s1.hears(appendEntries({ term: term + 1 }));
-    expect(answer).toEqual(['server S1 is no longer the leader']);
+    expect(outcome).toEqual(['server S1 is no longer the leader']);
   });
 
   it('waits for the remaining apply slices', () => {
@@ -111,12 +114,12 @@ describe('a read', () => {
     for (let i = 0; i < 5_000; i++) s1.proposes(1);
     s1.clock.settle();
     const { term, lastIndex } = s1.status;
-    const answer = s1.reads();
+    const outcome = s1.reads();
     s1.clock.settle();
     const seen: number[] = [];
     s1.actor.read(() => seen.push(s1.status.lastApplied));
     s1.hears(appended({ term, match: lastIndex, round: s1.round }));
-    expect(answer).toEqual(['ok']);
+    expect(outcome).toEqual(['ok']);
     s1.isReplicated();
     expect(seen).toEqual([lastIndex]);
   });
@@ -124,43 +127,43 @@ describe('a read', () => {
 
 describe('log time', () => {
   it('is advanced by a tick before a read, if a timer is due', () => {
-    const { s1, ticks, tickEntries } = withSomethingDue(undefined);
+    const { s1, ticks, tickEntries } = leaderWithTimer(undefined);
     s1.proposes(1); // due at 1,000 ms
     s1.clock.settle();
     s1.isReplicated();
     s1.clock.stall(2_000);
-    const answer = s1.reads();
+    const outcome = s1.reads();
     s1.clock.settle();
     s1.hears(appended({ term: 2, match: 3, round: s1.round }));
-    expect(answer).toEqual([]);
+    expect(outcome).toEqual([]);
     expect(tickEntries()).toMatchObject([{ index: 4, stampMs: s1.clock.wallMs() }]);
     const before = ticks.length;
     s1.isReplicated();
     expect(ticks.slice(before)).toEqual([s1.clock.wallMs()]);
-    expect(answer).toEqual(['ok']);
+    expect(outcome).toEqual(['ok']);
     expect(s1.status.logTimeMs).toBe(s1.clock.wallMs());
   });
 
   it('is not advanced by a read if no timer is due', () => {
-    const { s1, tickEntries } = withSomethingDue(1_000_000);
-    const answer = s1.reads();
+    const { s1, tickEntries } = leaderWithTimer(1_000_000);
+    const outcome = s1.reads();
     s1.clock.settle();
     s1.isReplicated();
-    expect(answer).toEqual(['ok']);
+    expect(outcome).toEqual(['ok']);
     expect(tickEntries()).toEqual([]);
   });
 
   it('fails a read whose tick is lost with its leader', () => {
-    const { s1 } = withSomethingDue(100);
-    const answer = s1.reads();
+    const { s1 } = leaderWithTimer(100);
+    const outcome = s1.reads();
     s1.clock.settle();
     s1.hears(appended({ term: 2, match: 2, round: s1.round }));
     s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2, terms: [3, 3], commit: 4 }));
-    expect(answer).toEqual(['the leader changed during the read']);
+    expect(outcome).toEqual(['the leader changed during the read']);
   });
 
   it('advances on an idle leader when a timer is due', () => {
-    const { ticks, tickEntries, serveFor, s1 } = withSomethingDue(undefined);
+    const { ticks, tickEntries, serveFor, s1 } = leaderWithTimer(undefined);
     s1.proposes(2); // due at 2,000 ms
     s1.clock.settle();
     s1.isReplicated();
@@ -175,7 +178,7 @@ describe('log time', () => {
   });
 
   it('advances sooner if a command sets an earlier timer', () => {
-    const { s1, tickEntries, serveFor } = withSomethingDue(1_000_000);
+    const { s1, tickEntries, serveFor } = leaderWithTimer(1_000_000);
     s1.proposes(1); // due at 1,000 ms
     s1.clock.settle();
     serveFor(1_200);
@@ -183,7 +186,7 @@ describe('log time', () => {
   });
 
   it('advances on time despite a wall-clock jump', () => {
-    const { s1, tickEntries, serveFor } = withSomethingDue(5_000);
+    const { s1, tickEntries, serveFor } = leaderWithTimer(5_000);
     s1.clock.wallAheadMs = -10_000;
     serveFor(4_500);
     expect(tickEntries()).toEqual([]);
@@ -192,7 +195,7 @@ describe('log time', () => {
   });
 
   it('handles a timer years ahead without overflowing the platform’s timers', () => {
-    const { s1, due, tickEntries } = withSomethingDue(undefined);
+    const { s1, due, tickEntries } = leaderWithTimer(undefined);
     const waits: number[] = [];
     const schedule = s1.clock.schedule.bind(s1.clock);
     s1.clock.schedule = (ms, run) => {
@@ -209,11 +212,11 @@ describe('log time', () => {
   });
 
   it('is not advanced by a deposed leader', () => {
-    const { s1, tickEntries } = withSomethingDue(undefined);
+    const { s1, tickEntries } = leaderWithTimer(undefined);
     s1.proposes(1); // due at 1,000 ms
     s1.clock.settle();
     s1.isReplicated();
-    for (let passed = 0; passed < 3_000; passed += 50) {
+    for (let elapsedMs = 0; elapsedMs < 3_000; elapsedMs += 50) {
       s1.hears(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2 }));
       s1.clock.advance(50);
     }
@@ -231,7 +234,7 @@ describe('log time', () => {
     });
     const s1 = new ActorStage({ stateMachine }).asServing();
     isBroken = true;
-    for (let passed = 0; passed < 2_000 && s1.status.role !== 'stopped'; passed += 50) {
+    for (let elapsedMs = 0; elapsedMs < 2_000 && s1.status.role !== 'stopped'; elapsedMs += 50) {
       s1.clock.advance(50);
       s1.isReplicated();
     }

@@ -6,31 +6,31 @@ import { ActorStage, listStage, listStateMachine } from '../properties/support/a
 /**
  * Returns a leader that takes a snapshot every `entries` entries, and keeps no trailing entries.
  */
-function taking(entries: number) {
+function snapshottingLeader(entries: number) {
   const settings = { snapshotAfterEntries: entries, trailingEntriesMax: 0 };
   const { s1, state } = listStage({ settings });
   s1.asServing();
   /** Proposes and commits one command per byte. */
-  const serves = (...bytes: readonly number[]) => {
+  const commit = (...bytes: readonly number[]) => {
     for (const byte of bytes) s1.proposes(byte);
     s1.clock.settle();
     s1.isReplicated();
   };
-  return { s1, state, serves };
+  return { s1, state, serves: commit };
 }
 
 const base: LogBase = { index: 50, term: 2, stampMs: 50 };
 
 describe('a server that takes snapshots', () => {
   it('takes one automatically at the threshold, and compacts its log', () => {
-    const { s1, serves } = taking(10);
-    serves(1, 2, 3, 4, 5, 6, 7);
+    const { s1, serves: commit } = snapshottingLeader(10);
+    commit(1, 2, 3, 4, 5, 6, 7);
     expect(s1.eventsOf('snapshotTaken')).toEqual([]);
-    serves(8);
+    commit(8);
     expect(s1.eventsOf('snapshotTaken')).toMatchObject([{ index: 10 }]);
     expect(s1.status).toMatchObject({ snapshotIndex: 10, baseIndex: 10, lastIndex: 10 });
     expect(s1.store.compacted).toEqual([10]);
-    serves(9);
+    commit(9);
     expect(s1.status).toMatchObject({ snapshotIndex: 10, lastIndex: 11, lastApplied: 11 });
   });
 
@@ -46,8 +46,8 @@ describe('a server that takes snapshots', () => {
   });
 
   it('takes one on request, one at a time', () => {
-    const { s1, serves } = taking(1_000);
-    serves(1, 2);
+    const { s1, serves: commit } = snapshottingLeader(1_000);
+    commit(1, 2);
     expect(s1.actor.takeSnapshot()).toBeUndefined();
     expect(s1.actor.takeSnapshot()).toContain('already');
     s1.clock.settle();
@@ -59,9 +59,9 @@ describe('a server that takes snapshots', () => {
   });
 
   it('keeps running if writing one fails', () => {
-    const { s1, serves } = taking(10);
+    const { s1, serves: commit } = snapshottingLeader(10);
     s1.store.failing.add('commit');
-    serves(1, 2, 3, 4, 5, 6, 7, 8, 9);
+    commit(1, 2, 3, 4, 5, 6, 7, 8, 9);
     expect(s1.eventsOf('snapshotFailed')).toHaveLength(1);
     expect(s1.status).toMatchObject({ role: 'leader', lastApplied: 11, snapshotIndex: 0 });
     expect([s1.failures, s1.store.compacted]).toEqual([[], []]);
@@ -81,9 +81,9 @@ describe('a server that takes snapshots', () => {
 
 describe('a starting server', () => {
   it('restores its snapshot, then applies the log after it', () => {
-    const { s1: before, serves } = taking(10);
-    serves(1, 2, 3, 4, 5, 6, 7, 8);
-    serves(9, 10);
+    const { s1: before, serves: commit } = snapshottingLeader(10);
+    commit(1, 2, 3, 4, 5, 6, 7, 8);
+    commit(9, 10);
     before.actor.stop(() => {});
     before.clock.settle();
     const { s1, state } = listStage({ store: before.store, clock: before.clock });
@@ -109,19 +109,19 @@ describe('a starting server', () => {
   });
 
   it('calls back if it is stopped while restoring its snapshot', () => {
-    const { s1: before, serves } = taking(4);
-    serves(1, 2, 3);
+    const { s1: before, serves: commit } = snapshottingLeader(4);
+    commit(1, 2, 3);
     before.actor.stop(() => {});
     before.clock.settle();
     for (let turns = 0; turns < 4; turns++) {
       const { s1 } = listStage({ store: before.store, clock: before.clock });
-      const answers: string[] = [];
-      s1.actor.start((error) => answers.push(error === undefined ? 'started' : error.message));
+      const callbacks: string[] = [];
+      s1.actor.start((error) => callbacks.push(error === undefined ? 'started' : error.message));
       for (let turn = 0; turn < turns; turn++) s1.clock.turn();
-      s1.actor.stop(() => answers.push('stopped'));
+      s1.actor.stop(() => callbacks.push('stopped'));
       s1.clock.settle();
-      expect(answers.toSorted().at(-1)).toBe('stopped');
-      expect(answers).toHaveLength(2);
+      expect(callbacks.toSorted().at(-1)).toBe('stopped');
+      expect(callbacks).toHaveLength(2);
       expect([s1.clock.timers, s1.clock.deferred, s1.store.openSnapshots]).toEqual([0, 0, 0]);
     }
   });
@@ -130,8 +130,8 @@ describe('a starting server', () => {
 describe('a stopped server', () => {
   it('releases everything at any tick while a snapshot is taken', () => {
     for (let turns = 0; turns < 12; turns++) {
-      const { s1, serves } = taking(1_000);
-      serves(1, 2);
+      const { s1, serves: commit } = snapshottingLeader(1_000);
+      commit(1, 2);
       s1.actor.takeSnapshot();
       for (let turn = 0; turn < turns; turn++) s1.clock.turn();
       const before = s1.events.length;

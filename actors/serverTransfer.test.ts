@@ -15,7 +15,7 @@ const counter = fromReducer({
 type Counter = Server<number, number, void, number>;
 
 /** Starts a cluster on a manual clock, and waits for a leader. */
-async function clusterOf(ids: readonly string[]) {
+async function startCluster(ids: readonly string[]) {
   const clock = new ManualClock();
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer });
@@ -36,18 +36,18 @@ async function clusterOf(ids: readonly string[]) {
   for (const id of ids) {
     const store = new WatchedStore(memoryStore({ defer }));
     stores.set(id, store);
-    const founding = { id, cluster: 'proof', servers, store };
-    await wait(foundServer(founding));
+    const bootstrapOptions = { id, cluster: 'proof', servers, store };
+    await wait(foundServer(bootstrapOptions));
     const transport = network.transport(id);
-    const server = createServer({ ...founding, stateMachine: counter, transport, clock });
+    const server = createServer({ ...bootstrapOptions, stateMachine: counter, transport, clock });
     await wait(server.start());
     started.push(server);
   }
   const leader = async (): Promise<Counter> => {
     for (let tries = 0; tries < 100; tries++) {
       clock.advance(50);
-      const leads = started.find((server) => server.status().role === 'leader');
-      if (leads !== undefined) return leads;
+      const current = started.find((server) => server.status().role === 'leader');
+      if (current !== undefined) return current;
     }
     throw new Error('nobody leads after 5 s');
   };
@@ -57,11 +57,11 @@ async function clusterOf(ids: readonly string[]) {
   return { clock, network, stores, wait, first, others };
 }
 
-const three = ['a', 'b', 'c'];
+const threeIds = ['a', 'b', 'c'];
 
 describe('transferLeadership', () => {
   it('makes the requested server leader', async () => {
-    const { clock, wait, first, others } = await clusterOf(three);
+    const { clock, wait, first, others } = await startCluster(threeIds);
     const [next] = others;
     await wait(first.transferLeadership(next!.id));
     expect(first.status().role).toBe('follower');
@@ -71,84 +71,84 @@ describe('transferLeadership', () => {
   });
 
   it('picks a follower if no target is given', async () => {
-    const { clock, wait, first, others } = await clusterOf(three);
+    const { clock, wait, first, others } = await startCluster(threeIds);
     await wait(first.transferLeadership());
     clock.advance(50);
     expect(others.filter((server) => server.status().role === 'leader')).toHaveLength(1);
   });
 
   it('rejects on a follower, and for an invalid target', async () => {
-    const { wait, first, others } = await clusterOf(three);
-    const refusal = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
-    await expect(wait(others[0]!.transferLeadership())).rejects.toMatchObject(refusal);
-    await expect(wait(first.transferLeadership('z'))).rejects.toMatchObject(refusal);
-    await expect(wait(first.transferLeadership(first.id))).rejects.toMatchObject(refusal);
+    const { wait, first, others } = await startCluster(threeIds);
+    const rejection = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
+    await expect(wait(others[0]!.transferLeadership())).rejects.toMatchObject(rejection);
+    await expect(wait(first.transferLeadership('z'))).rejects.toMatchObject(rejection);
+    await expect(wait(first.transferLeadership(first.id))).rejects.toMatchObject(rejection);
     expect(first.status()).toMatchObject({ role: 'leader', transferTo: undefined });
   });
 
   it('rejects during another transfer, which continues', async () => {
-    const { clock, wait, first, others } = await clusterOf(three);
+    const { clock, wait, first, others } = await startCluster(threeIds);
     const [next, other] = others;
-    const ended = first.transferLeadership(next!.id);
+    const transfer = first.transferLeadership(next!.id);
     for (const to of [other!.id, next!.id, undefined]) {
-      const refused = first.transferLeadership(to);
-      const refusal = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
-      await expect(refused).rejects.toMatchObject(refusal);
-      await expect(refused).rejects.toThrow(`handing over to ${next!.id}`);
+      const second = first.transferLeadership(to);
+      const rejection = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
+      await expect(second).rejects.toMatchObject(rejection);
+      await expect(second).rejects.toThrow(`handing over to ${next!.id}`);
     }
-    await wait(ended);
+    await wait(transfer);
     clock.advance(50);
     expect(next!.status().role).toBe('leader');
   });
 
   it('rejects if no target is given and no follower responds', async () => {
-    const { clock, network, wait, first, others } = await clusterOf(three);
+    const { clock, network, wait, first, others } = await startCluster(threeIds);
     for (const { id } of others) {
       network.cut(first.id, id);
       network.cut(id, first.id);
     }
     clock.advance(200);
     expect(first.status().role).toBe('leader');
-    const refusal = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
-    await expect(wait(first.transferLeadership())).rejects.toMatchObject(refusal);
+    const rejection = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
+    await expect(wait(first.transferLeadership())).rejects.toMatchObject(rejection);
   });
 
   it('rejects on timeout, and the server remains leader', async () => {
-    const { network, wait, first, others } = await clusterOf(three);
+    const { network, wait, first, others } = await startCluster(threeIds);
     const { id } = others[0]!;
     for (const server of [first, others[1]!]) {
       network.cut(server.id, id);
       network.cut(id, server.id);
     }
-    const refusal = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
-    await expect(wait(first.transferLeadership(id))).rejects.toMatchObject(refusal);
+    const rejection = { code: 'RAFT_NOT_LEADER', outcome: 'notDone' };
+    await expect(wait(first.transferLeadership(id))).rejects.toMatchObject(rejection);
     expect(first.status().role).toBe('leader');
     expect(await wait(first.execute(1))).toBe(2);
   });
 
   it('rejects if the server stops meanwhile', async () => {
-    const { network, wait, first, others } = await clusterOf(three);
+    const { network, wait, first, others } = await startCluster(threeIds);
     network.cut(first.id, others[0]!.id);
-    const ended = first.transferLeadership(others[0]!.id);
-    ended.catch(() => {});
+    const transfer = first.transferLeadership(others[0]!.id);
+    transfer.catch(() => {});
     await wait(first.stop());
-    await expect(wait(ended)).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
+    await expect(wait(transfer)).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
     await expect(wait(first.transferLeadership())).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
   });
 
   it('rejects if the server fails meanwhile', async () => {
-    const { network, stores, wait, first, others } = await clusterOf(three);
+    const { network, stores, wait, first, others } = await startCluster(threeIds);
     network.cut(first.id, others[0]!.id);
-    const ended = first.transferLeadership(others[0]!.id);
-    ended.catch(() => {});
+    const transfer = first.transferLeadership(others[0]!.id);
+    transfer.catch(() => {});
     stores.get(first.id)!.fail('the disk failed');
-    await expect(wait(ended)).rejects.toThrow('the disk failed');
+    await expect(wait(transfer)).rejects.toThrow('the disk failed');
   });
 });
 
 describe('takeSnapshot', () => {
   it('resolves once the snapshot is stored', async () => {
-    const { wait, first, stores } = await clusterOf(['a']);
+    const { wait, first, stores } = await startCluster(['a']);
     await wait(first.takeSnapshot());
     const { snapshotIndex, lastApplied } = first.status();
     expect(snapshotIndex).toBe(lastApplied);
@@ -156,7 +156,7 @@ describe('takeSnapshot', () => {
   });
 
   it('rejects with the disk’s error', async () => {
-    const { wait, first, stores } = await clusterOf(['a']);
+    const { wait, first, stores } = await startCluster(['a']);
     stores.get('a')!.failing.add('commit');
     await expect(wait(first.takeSnapshot())).rejects.toThrow('commit failed');
     stores.get('a')!.failing.clear();
@@ -164,22 +164,22 @@ describe('takeSnapshot', () => {
   });
 
   it('rejects while another snapshot is in progress', async () => {
-    const { wait, first } = await clusterOf(['a']);
+    const { wait, first } = await startCluster(['a']);
     const taking = first.takeSnapshot();
-    const refusal = { code: 'RAFT_OVERLOADED', outcome: 'notDone' };
-    await expect(first.takeSnapshot()).rejects.toMatchObject(refusal);
+    const rejection = { code: 'RAFT_OVERLOADED', outcome: 'notDone' };
+    await expect(first.takeSnapshot()).rejects.toMatchObject(rejection);
     await wait(taking);
   });
 
   it('rejects if the server stops or fails, or has already stopped', async () => {
-    const { wait, first } = await clusterOf(['a']);
+    const { wait, first } = await startCluster(['a']);
     const taking = first.takeSnapshot();
     taking.catch(() => {});
     await wait(first.stop());
     await expect(wait(taking)).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
     await expect(wait(first.takeSnapshot())).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
 
-    const second = await clusterOf(['a']);
+    const second = await startCluster(['a']);
     const failing = second.first.takeSnapshot();
     failing.catch(() => {});
     second.stores.get('a')!.fail('the disk failed');

@@ -5,33 +5,34 @@ import type { Identity, Recovered } from './store/logStore.js';
 import { validateIdentity } from './storeOwner.js';
 
 function recovered(identity: Identity | undefined): Recovered {
-  const nothing = { votedFor: undefined, snapshot: undefined, entries: [], knownStores: {} };
-  return { identity, currentTerm: 0, base: logStart, ...nothing };
+  const emptyState = { votedFor: undefined, snapshot: undefined, entries: [], knownStores: {} };
+  return { identity, currentTerm: 0, base: logStart, ...emptyState };
 }
 
-const own: Identity = { clusterId: 'proof', serverId: 'S1', storeId: 'abc' };
+const ownIdentity: Identity = { clusterId: 'proof', serverId: 'S1', storeId: 'abc' };
 
 describe('a store', () => {
   it('is accepted if it was bootstrapped for this server and cluster', () => {
-    expect(validateIdentity(recovered(own), 'proof', 'S1')).toBeUndefined();
+    expect(validateIdentity(recovered(ownIdentity), 'proof', 'S1')).toBeUndefined();
   });
 
   it('is rejected with advice if it was never bootstrapped', () => {
-    const refusal = validateIdentity(recovered(undefined), 'proof', 'S1')!;
-    expect(refusal).toMatchObject({ code: 'RAFT_NOT_FOUNDED', outcome: 'notDone' });
-    for (const said of ['S1', 'call bootstrapServer']) expect(refusal.message).toContain(said);
+    const error = validateIdentity(recovered(undefined), 'proof', 'S1')!;
+    expect(error).toMatchObject({ code: 'RAFT_NOT_FOUNDED', outcome: 'notDone' });
+    for (const fragment of ['S1', 'call bootstrapServer'])
+      expect(error.message).toContain(fragment);
   });
 
   it('is rejected if it belongs to another cluster or server, naming both', () => {
-    const wrongs = [
-      [{ ...own, clusterId: 'other' }, ['other', 'proof']],
-      [{ ...own, serverId: 'S9' }, ['S9', 'S1']],
+    const mismatches = [
+      [{ ...ownIdentity, clusterId: 'other' }, ['other', 'proof']],
+      [{ ...ownIdentity, serverId: 'S9' }, ['S9', 'S1']],
     ] as const;
-    for (const [identity, names] of wrongs) {
-      const refusal = validateIdentity(recovered(identity), 'proof', 'S1')!;
-      expect(refusal).toMatchObject({ code: 'RAFT_WRONG_CLUSTER', outcome: 'notDone' });
-      for (const name of names) expect(refusal.message).toContain(name);
-      expect(refusal.message).not.toContain('\n');
+    for (const [identity, names] of mismatches) {
+      const error = validateIdentity(recovered(identity), 'proof', 'S1')!;
+      expect(error).toMatchObject({ code: 'RAFT_WRONG_CLUSTER', outcome: 'notDone' });
+      for (const name of names) expect(error.message).toContain(name);
+      expect(error.message).not.toContain('\n');
     }
   });
 });

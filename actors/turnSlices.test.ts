@@ -7,42 +7,42 @@ function startSlices() {
   let nowMs = 0;
   const clock = { monotonicMs: () => nowMs, defer: (run: () => void) => void deferred.push(run) };
   const slices = new TurnSlices(clock);
-  const made: number[] = [];
-  const ask = (number: number, bytes: number, ms: number) =>
+  const completed: number[] = [];
+  const submit = (number: number, bytes: number, ms: number) =>
     slices.run(() => {
-      made.push(number);
+      completed.push(number);
       nowMs += ms;
       return bytes;
     });
-  const turn = () => {
+  const tick = () => {
     for (const run of deferred.splice(0)) run();
   };
-  return { slices, made, ask, turn };
+  return { slices, made: completed, ask: submit, turn: tick };
 }
 
 describe('tasks', () => {
   it('run immediately if they take no time, however large and many', () => {
-    const { made, ask } = startSlices();
-    for (let number = 0; number < 1_000; number++) ask(number, 7_000_000, 0);
-    expect(made).toHaveLength(1_000);
+    const { made: completed, ask: submit } = startSlices();
+    for (let number = 0; number < 1_000; number++) submit(number, 7_000_000, 0);
+    expect(completed).toHaveLength(1_000);
   });
 
   it('are spread over ticks, in order, if they take time', () => {
-    const { made, ask, turn } = startSlices();
-    for (let number = 0; number < 6; number++) ask(number, 7_000_000, 5);
-    expect(made).toEqual([0, 1]);
-    ask(6, 1, 0);
-    turn();
-    expect(made).toEqual([0, 1, 2, 3]);
-    turn();
-    turn();
-    expect(made).toEqual([0, 1, 2, 3, 4, 5, 6]);
+    const { made: completed, ask: submit, turn: tick } = startSlices();
+    for (let number = 0; number < 6; number++) submit(number, 7_000_000, 5);
+    expect(completed).toEqual([0, 1]);
+    submit(6, 1, 0);
+    tick();
+    expect(completed).toEqual([0, 1, 2, 3]);
+    tick();
+    tick();
+    expect(completed).toEqual([0, 1, 2, 3, 4, 5, 6]);
   });
 
   it('all run on flush', () => {
-    const { slices, made, ask } = startSlices();
-    for (let number = 0; number < 4; number++) ask(number, 7_000_000, 5);
+    const { slices, made: completed, ask: submit } = startSlices();
+    for (let number = 0; number < 4; number++) submit(number, 7_000_000, 5);
     slices.flush();
-    expect(made).toEqual([0, 1, 2, 3]);
+    expect(completed).toEqual([0, 1, 2, 3]);
   });
 });

@@ -11,7 +11,7 @@ import type { Message } from './messages.js';
 const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 
 /** Figure 7: the possible follower logs, and the number of rejections that each one takes. */
-const followers: Readonly<Record<string, { log: number[]; refusals: number }>> = {
+const figure7Followers: Readonly<Record<string, { log: number[]; refusals: number }>> = {
   'lacks an entry (a)': { log: [1, 1, 1, 4, 4, 5, 5, 6, 6], refusals: 1 },
   'lacks many entries (b)': { log: [1, 1, 1, 4], refusals: 1 },
   'has an uncommitted extra entry (c)': {
@@ -27,24 +27,29 @@ const followers: Readonly<Record<string, { log: number[]; refusals: number }>> =
 };
 
 /** Replicates a leader's log to a follower, and counts the rejections. */
-function meet(start: Start, ofLeader: readonly number[], ofFollower: readonly number[], term = 7) {
-  const leader = start({ log: ofLeader, term }).asLeader();
-  const follower = start({ id: 'S2', log: ofFollower, term });
-  const refusals = converse(leader, follower).filter(isRefusal).length;
+function syncLogs(
+  start: Start,
+  leaderTerms: readonly number[],
+  followerTerms: readonly number[],
+  term = 7,
+) {
+  const leader = start({ log: leaderTerms, term }).asLeader();
+  const follower = start({ id: 'S2', log: followerTerms, term });
+  const refusals = converse(leader, follower).filter(isRejection).length;
   return { leader, follower, refusals };
 }
 
-const isRefusal = (message: Message) =>
+const isRejection = (message: Message) =>
   message.type === 'AppendEntriesResponse' && !message.success;
 
 const figure7: Cases = Object.fromEntries(
-  Object.entries(followers).map(([situation, { log, refusals }]) => [
+  Object.entries(figure7Followers).map(([situation, { log, refusals }]) => [
     `a follower that ${situation} catches up after ${refusals} rejections (Figure 7)`,
     (start: Start) => {
-      const met = meet(start, leaderLog, log);
-      expect(met.follower.logTerms).toEqual([...leaderLog, 8]);
-      expect(met.leader.context.commitIndex).toBe(11);
-      expect(met.refusals).toBe(refusals);
+      const result = syncLogs(start, leaderLog, log);
+      expect(result.follower.logTerms).toEqual([...leaderLog, 8]);
+      expect(result.leader.context.commitIndex).toBe(11);
+      expect(result.refusals).toBe(refusals);
     },
   ]),
 );
@@ -67,7 +72,7 @@ const twoLogs = fc
   })
   .chain((logs) => fc.tuple(fc.constantFrom(...logs), fc.constantFrom(...logs)));
 
-const meetingPoint: Cases = {
+const nextIndexCases: Cases = {
   'resumes after its own last entry of the conflicting term, if it has one (§5.3)': (start) => {
     const s1 = start({ log: leaderLog, term: 7 }).asLeader();
     s1.receives(conflicted({ term: 8, prevIndex: 10, conflictTerm: 4, conflictIndex: 4 }));
@@ -87,13 +92,13 @@ const meetingPoint: Cases = {
   },
 };
 
-const ofAllLogs: Cases = {
+const propertyCases: Cases = {
   'needs at most one rejection per conflicting term, plus one for a short log': (start) => {
     fc.assert(
-      fc.property(twoLogs, ([ofLeader, ofFollower]) => {
-        const { leader, follower, refusals } = meet(start, ofLeader, ofFollower, 20);
+      fc.property(twoLogs, ([leaderTerms, followerTerms]) => {
+        const { leader, follower, refusals } = syncLogs(start, leaderTerms, followerTerms, 20);
         expect(follower.logTerms).toEqual(leader.logTerms);
-        const differing = ofFollower.filter((term, i) => term !== ofLeader[i]);
+        const differing = followerTerms.filter((term, i) => term !== leaderTerms[i]);
         expect(refusals).toBeLessThanOrEqual(1 + new Set(differing).size);
       }),
       { seed: 1, numRuns: 60 },
@@ -101,7 +106,7 @@ const ofAllLogs: Cases = {
   },
 
   'skips a long run of conflicting entries with one rejection': (start) => {
-    const { follower, refusals } = meet(
+    const { follower, refusals } = syncLogs(
       start,
       [1, ...Array<number>(500).fill(3)],
       [1, ...Array<number>(700).fill(2)],
@@ -111,6 +116,6 @@ const ofAllLogs: Cases = {
   },
 };
 
-export const backTracking: Cases = { ...figure7, ...meetingPoint };
+export const backTracking: Cases = { ...figure7, ...nextIndexCases };
 
-runCases(import.meta.filename, 'Back-tracking (§5.3)', { ...backTracking, ...ofAllLogs });
+runCases(import.meta.filename, 'Back-tracking (§5.3)', { ...backTracking, ...propertyCases });

@@ -19,21 +19,21 @@ const events: fc.Arbitrary<EventFrom<typeof changeMachine>[]> = fc.array(
 );
 
 /** Runs random event sequences, and passes each transition to `check`. */
-function play(check: (before: string, after: string) => void): void {
-  const run = (happened: EventFrom<typeof changeMachine>[]) => {
-    const founders = members(['S1', 'S2', 'S3']);
-    const actor = createActor(changeMachine, { input: { members: founders } }).start();
-    for (const event of happened) {
+function runRandomChanges(check: (before: string, after: string) => void): void {
+  const run = (sequence: EventFrom<typeof changeMachine>[]) => {
+    const initialMembers = members(['S1', 'S2', 'S3']);
+    const actor = createActor(changeMachine, { input: { members: initialMembers } }).start();
+    for (const event of sequence) {
       const before = actor.getSnapshot();
       actor.send(event);
       const { value, context } = actor.getSnapshot();
-      const { configuration: c } = context;
-      expect(changeState(c)).toBe(value);
-      expect(decodeConfiguration(c.index, encodeConfiguration(c))).toEqual(c);
+      const { configuration: config } = context;
+      expect(changeState(config)).toBe(value);
+      expect(decodeConfiguration(config.index, encodeConfiguration(config))).toEqual(config);
       // Consecutive configurations share a voter set, so their quorums intersect.
-      const was = before.context.configuration.voters.map((half) => [...half].sort().join());
-      const is = c.voters.map((half) => [...half].sort().join());
-      expect(was.some((half) => is.includes(half))).toBe(true);
+      const oldHalves = before.context.configuration.voters.map((half) => [...half].sort().join());
+      const newHalves = config.voters.map((half) => [...half].sort().join());
+      expect(oldHalves.some((half) => newHalves.includes(half))).toBe(true);
       check(before.value, value);
     }
   };
@@ -43,7 +43,7 @@ function play(check: (before: string, after: string) => void): void {
 describe('a membership change', () => {
   it('keeps chart and configuration in the same state, with overlapping quorums', () => {
     const seen = new Set<string>();
-    play((before, after) => seen.add(`${before} ${after}`));
+    runRandomChanges((before, after) => seen.add(`${before} ${after}`));
     expect([...seen].sort()).toEqual([
       'joint joint',
       'joint settled',
@@ -60,8 +60,8 @@ describe('a membership change', () => {
     const actor = createActor(changeMachine, { input: { members: members(['S1', 'S2']) } }).start();
     actor.send({ type: 'ChangeMembers', wanted: ['S2', 'S3'], known: members(['S2', 'S3']) });
     for (const hasCaughtUp of [false, true, true]) actor.send({ type: 'committed', hasCaughtUp });
-    const { configuration: c } = actor.getSnapshot().context;
-    expect(votersOf(c)).toEqual(['S2', 'S3']);
-    expect(c).toMatchObject({ wanted: [], outgoing: [], retired: ['S1'] });
+    const { configuration: config } = actor.getSnapshot().context;
+    expect(votersOf(config)).toEqual(['S2', 'S3']);
+    expect(config).toMatchObject({ wanted: [], outgoing: [], retired: ['S1'] });
   });
 });

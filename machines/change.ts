@@ -20,14 +20,14 @@ import type { ServerId } from './entry.js';
 export const membersLevel = 3;
 
 /** Returns the phase of the membership change that a configuration describes. */
-export function changeState(c: Configuration): 'settled' | 'learning' | 'joint' {
-  if (c.outgoing.length > 0) return 'joint';
-  return c.wanted.length > 0 ? 'learning' : 'settled';
+export function changeState(config: Configuration): 'settled' | 'learning' | 'joint' {
+  if (config.outgoing.length > 0) return 'joint';
+  return config.wanted.length > 0 ? 'learning' : 'settled';
 }
 
 /** Returns the ids of the voters; in a joint configuration, those of the new half. */
-export function votersOf(c: Configuration): readonly ServerId[] {
-  return c.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
+export function votersOf(config: Configuration): readonly ServerId[] {
+  return config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
 
 /**
@@ -36,39 +36,42 @@ export function votersOf(c: Configuration): readonly ServerId[] {
  * supplies the current address of every server.
  */
 export function changeTo(
-  c: Configuration,
+  config: Configuration,
   wanted: readonly ServerId[],
   knownMembers: readonly Member[],
-  founding = c.founding,
+  founding = config.founding,
 ): Configuration {
-  const oldVoterIds = votersOf(c);
+  const oldVoterIds = votersOf(config);
   const withRole = (role: Member['role']) => (id: ServerId) => ({
-    ...memberOf(id, c, knownMembers),
+    ...memberOf(id, config, knownMembers),
     role,
   });
   const learnerIds = wanted.filter((id) => !oldVoterIds.includes(id));
   const voters = oldVoterIds.map(withRole('voter'));
   if (learnerIds.length > 0) {
-    return nextConfiguration(c, [...voters, ...learnerIds.map(withRole('learner'))], [], {
+    return nextConfiguration(config, [...voters, ...learnerIds.map(withRole('learner'))], [], {
       wanted,
       founding,
     });
   }
   if (wanted.length === oldVoterIds.length)
-    return nextConfiguration(c, voters, [], { wanted: [], founding });
-  return nextConfiguration(c, wanted.map(withRole('voter')), voters, { wanted, founding });
+    return nextConfiguration(config, voters, [], { wanted: [], founding });
+  return nextConfiguration(config, wanted.map(withRole('voter')), voters, { wanted, founding });
 }
 
 /** Returns the joint configuration, which follows once the learners have caught up. */
-export function joint(c: Configuration): Configuration {
-  const voters = c.members.filter(({ role }) => role === 'voter');
-  const members = c.wanted.map((id) => ({ ...memberOf(id, c, []), role: 'voter' as const }));
-  return nextConfiguration(c, members, voters);
+export function joint(config: Configuration): Configuration {
+  const voters = config.members.filter(({ role }) => role === 'voter');
+  const members = config.wanted.map((id) => ({
+    ...memberOf(id, config, []),
+    role: 'voter' as const,
+  }));
+  return nextConfiguration(config, members, voters);
 }
 
 /** Returns the final configuration of a change. The ids of removed servers are retired. */
-export function settled(c: Configuration): Configuration {
-  return nextConfiguration(c, c.members, [], { wanted: [] });
+export function settled(config: Configuration): Configuration {
+  return nextConfiguration(config, config.members, [], { wanted: [] });
 }
 
 /**
@@ -76,11 +79,11 @@ export function settled(c: Configuration): Configuration {
  * written offline and bypasses consensus.
  */
 export function singleServerConfiguration(
-  c: Configuration,
+  config: Configuration,
   id: ServerId,
   founding: string,
 ): Configuration {
-  return nextConfiguration(c, [{ ...memberOf(id, c, []), role: 'voter' }], [], {
+  return nextConfiguration(config, [{ ...memberOf(id, config, []), role: 'voter' }], [], {
     wanted: [],
     founding,
   });
@@ -88,23 +91,31 @@ export function singleServerConfiguration(
 
 /** Builds the successor of `config`, retiring every id that is in neither half. */
 function nextConfiguration(
-  c: Configuration,
+  config: Configuration,
   members: readonly Member[],
   outgoing: readonly Member[] = [],
   changes: Partial<ChangeRecord> = {},
 ): Configuration {
   const remainingIds = [...members, ...outgoing].map(({ id }) => id);
-  const removedIds = [...c.members, ...c.outgoing]
+  const removedIds = [...config.members, ...config.outgoing]
     .map(({ id }) => id)
     .filter((id) => !remainingIds.includes(id));
-  const retired = [...new Set([...c.retired, ...removedIds])];
-  const { wanted, founding } = c;
-  const record = { wanted, founding, level: Math.max(c.level, membersLevel), ...changes, retired };
+  const retired = [...new Set([...config.retired, ...removedIds])];
+  const { wanted, founding } = config;
+  const record = {
+    wanted,
+    founding,
+    level: Math.max(config.level, membersLevel),
+    ...changes,
+    retired,
+  };
   return configuration(0, members, outgoing, record);
 }
 
-function memberOf(id: ServerId, c: Configuration, knownMembers: readonly Member[]): Member {
-  return [...knownMembers, ...c.members, ...c.outgoing].find((member) => member.id === id)!;
+function memberOf(id: ServerId, config: Configuration, knownMembers: readonly Member[]): Member {
+  return [...knownMembers, ...config.members, ...config.outgoing].find(
+    (member) => member.id === id,
+  )!;
 }
 
 type ChangeEvent =

@@ -8,45 +8,45 @@ import { appended, configurationEntry, members } from '../properties/support/scr
 import type { Stage } from '../properties/support/stage.js';
 import { changeState } from './change.js';
 
-const holds = (s1: Stage, from: string, match = s1.context.log.lastIndex) =>
+const acknowledge = (s1: Stage, from: string, match = s1.context.log.lastIndex) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));
 
 /** Formats the latest configuration as its phase and the voters of each half. */
-const read = ({ context: { configuration: c } }: Stage) =>
-  [changeState(c), ...c.voters.map((half) => half.join(' '))].join(': ');
+const describeConfiguration = ({ context: { configuration: config } }: Stage) =>
+  [changeState(config), ...config.voters.map((half) => half.join(' '))].join(': ');
 
-const beatsAt = (s1: Stage, ms: number) => {
+const heartbeatAt = (s1: Stage, ms: number) => {
   s1.nowMs = ms;
   return s1.beats();
 };
 
-const steps: Cases = {
+const phases: Cases = {
   'new servers start as non-voting learners (thesis §4.2.1)': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2', 'S4']);
-    expect(read(s1)).toBe('learning: S1 S2 S3');
+    expect(describeConfiguration(s1)).toBe('learning: S1 S2 S3');
     expect(s1.others).toEqual(['S2', 'S3', 'S4']);
     expect(s1.sent('AppendEntriesRequest').map(({ to }) => to)).toContain('S4');
-    const { wanted, level, founding, members: named } = s1.context.configuration;
+    const { wanted, level, founding, members: listed } = s1.context.configuration;
     expect({ wanted, level, founding }).toEqual({
       wanted: ['S1', 'S2', 'S4'],
       level: 3,
       founding: 'f',
     });
-    expect(named.map(({ address }) => address)).toEqual(['s1', 's2', 's3', 's4']);
+    expect(listed.map(({ address }) => address)).toEqual(['s1', 's2', 's3', 's4']);
   },
 
   'the joint phase starts once the learning entry commits and the learners catch up': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2', 'S4']).saves();
-    holds(s1, 'S4');
-    expect(read(s1.beats())).toBe('learning: S1 S2 S3');
-    holds(s1, 'S2');
+    acknowledge(s1, 'S4');
+    expect(describeConfiguration(s1.beats())).toBe('learning: S1 S2 S3');
+    acknowledge(s1, 'S2');
     expect(s1.context.commitIndex).toBe(s1.context.configuration.index);
     const slow = start().asServing().isToChangeTo(['S1', 'S2', 'S4']).saves();
-    holds(slow, 'S2');
-    expect(read(slow.beats())).toBe('learning: S1 S2 S3');
-    holds(slow, 'S4');
-    expect(read(slow.beats())).toBe('joint: S1 S2 S4: S1 S2 S3');
-    expect(read(s1.beats())).toBe('joint: S1 S2 S4: S1 S2 S3');
+    acknowledge(slow, 'S2');
+    expect(describeConfiguration(slow.beats())).toBe('learning: S1 S2 S3');
+    acknowledge(slow, 'S4');
+    expect(describeConfiguration(slow.beats())).toBe('joint: S1 S2 S4: S1 S2 S3');
+    expect(describeConfiguration(s1.beats())).toBe('joint: S1 S2 S4: S1 S2 S3');
   },
 
   'a learner has caught up when its missing entries fit in one message': (start) => {
@@ -54,28 +54,28 @@ const steps: Cases = {
     const s1 = start({ settings }).asServing().isToChangeTo(['S1', 'S2', 'S3', 'S4']);
     s1.isAsked(1, 1, 1).isReplicated(['S2', 'S3']);
     const { lastIndex } = s1.context.log;
-    holds(s1, 'S4', lastIndex - 3);
-    expect(read(s1.beats())).toBe('learning: S1 S2 S3');
-    holds(s1, 'S4', lastIndex - 2);
-    expect(read(s1.beats())).toBe('joint: S1 S2 S3 S4: S1 S2 S3');
+    acknowledge(s1, 'S4', lastIndex - 3);
+    expect(describeConfiguration(s1.beats())).toBe('learning: S1 S2 S3');
+    acknowledge(s1, 'S4', lastIndex - 2);
+    expect(describeConfiguration(s1.beats())).toBe('joint: S1 S2 S3 S4: S1 S2 S3');
   },
 
   'the joint phase waits until a majority of the new voters responds': (start) => {
     const wanted = ['S1', 'S4', 'S5'];
     const s1 = start().asServing().isToChangeTo(wanted).isReplicated();
     s1.nowMs = 400;
-    holds(s1, 'S2');
-    expect(read(s1.beats())).toBe('learning: S1 S2 S3');
-    holds(s1, 'S5');
-    expect(read(s1.beats())).toBe('joint: S1 S4 S5: S1 S2 S3');
+    acknowledge(s1, 'S2');
+    expect(describeConfiguration(s1.beats())).toBe('learning: S1 S2 S3');
+    acknowledge(s1, 'S5');
+    expect(describeConfiguration(s1.beats())).toBe('joint: S1 S4 S5: S1 S2 S3');
   },
 
   'a removal goes through a joint configuration (§6)': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2']);
-    expect(read(s1)).toBe('joint: S1 S2: S1 S2 S3');
-    expect(read(s1.beats())).toBe('joint: S1 S2: S1 S2 S3');
+    expect(describeConfiguration(s1)).toBe('joint: S1 S2: S1 S2 S3');
+    expect(describeConfiguration(s1.beats())).toBe('joint: S1 S2: S1 S2 S3');
     s1.isReplicated().beats();
-    expect(read(s1)).toBe('settled: S1 S2');
+    expect(describeConfiguration(s1)).toBe('settled: S1 S2');
     expect(s1.context.configuration).toMatchObject({ wanted: [], retired: ['S3'], outgoing: [] });
     expect(s1.sent('AppendEntriesRequest').map(({ to }) => to)).not.toContain('S3');
   },
@@ -89,7 +89,7 @@ const steps: Cases = {
 
   'an address change takes a single entry': (start) => {
     const s1 = start().asServing().isToChangeTo(['S1', 'S2', 'S3']);
-    expect(read(s1)).toBe('settled: S1 S2 S3');
+    expect(describeConfiguration(s1)).toBe('settled: S1 S2 S3');
     const [first] = s1.context.configuration.members;
     expect(first).toMatchObject({ id: 'S1', address: 's1' });
     expect(s1.isReplicated().beats().writes).toEqual([]);
@@ -99,13 +99,13 @@ const steps: Cases = {
     const joint = configurationEntry(2, 1, members(['S1', 'S2']), members(['S1', 'S2', 'S3']));
     const entries = [configurationEntry(1, 1, members(['S1', 'S2', 'S3'])), joint];
     const s1 = start({ entries }).asServing();
-    expect(read(s1)).toBe('joint: S1 S2: S1 S2 S3');
-    expect(read(s1.beats())).toBe('settled: S1 S2');
+    expect(describeConfiguration(s1)).toBe('joint: S1 S2: S1 S2 S3');
+    expect(describeConfiguration(s1.beats())).toBe('settled: S1 S2');
   },
 
   'a removed leader transfers leadership once its removal commits (thesis §4.2.2)': (start) => {
     const s1 = start().asServing().isToChangeTo(['S2', 'S3']).isReplicated().beats();
-    expect(read(s1)).toBe('settled: S2 S3');
+    expect(describeConfiguration(s1)).toBe('settled: S2 S3');
     expect(s1.beats().value).toEqual({ leader: 'serving' });
     s1.isReplicated(['S2']);
     expect(s1.context.commitIndex).toBeLessThan(s1.context.log.lastIndex);
@@ -117,10 +117,10 @@ const steps: Cases = {
 
   'a removed leader campaigns again while its removal is uncommitted (thesis §4.2.2)': (start) => {
     const removed = () => start().asServing().isToChangeTo(['S2', 'S3']).isReplicated().beats();
-    const losesOffice = (s1: Stage) =>
+    const depose = (s1: Stage) =>
       s1.receives(appended({ from: 'S2', term: s1.context.currentTerm + 1, match: 0 })).timesOut();
-    expect(losesOffice(removed()).role).toBe('preCandidate');
-    expect(losesOffice(removed().isReplicated()).role).toBe('follower');
+    expect(depose(removed()).role).toBe('preCandidate');
+    expect(depose(removed().isReplicated()).role).toBe('follower');
   },
 
   'a leader that becomes the only voter confirms its pending reads': (start) => {
@@ -129,16 +129,16 @@ const steps: Cases = {
       .isToChangeTo(['S1'])
       .isReplicated();
     s1.isRead(7).beats();
-    expect(read(s1)).toBe('settled: S1');
+    expect(describeConfiguration(s1)).toBe('settled: S1');
     expect(s1.saves().effects).toContainEqual(expect.objectContaining({ batch: 7 }));
   },
 };
 
-const refusals: Cases = {
+const rejections: Cases = {
   'rejects a change before the term’s no-op is committed': (start) => {
     const s1 = start().asLeader().isToChangeTo(['S1', 'S2']);
     expect(s1.effects).toEqual([]);
-    expect(read(s1)).toBe('settled: S1 S2 S3');
+    expect(describeConfiguration(s1)).toBe('settled: S1 S2 S3');
   },
 
   'rejects a change during a leadership transfer': (start) => {
@@ -153,7 +153,7 @@ const refusals: Cases = {
     }
     s1.isReplicated().beats();
     expect(s1.isToChangeTo(['S1']).effects).toEqual([]);
-    expect(read(s1.isReplicated().isToChangeTo(['S1']))).toBe('joint: S1: S1 S2');
+    expect(describeConfiguration(s1.isReplicated().isToChangeTo(['S1']))).toBe('joint: S1: S1 S2');
   },
 
   'cancels a change in the learning phase, and retires its learners': (start) => {
@@ -162,7 +162,7 @@ const refusals: Cases = {
     s1.isReplicated(['S2']);
     expect(s1.isToChangeTo(['S1', 'S2', 'S3', 'S5']).effects).toEqual([]);
     expect(s1.isToChangeTo(['S1', 'S2']).effects).toEqual([]);
-    expect(read(s1.isToChangeTo(['S1', 'S2', 'S3']))).toBe('settled: S1 S2 S3');
+    expect(describeConfiguration(s1.isToChangeTo(['S1', 'S2', 'S3']))).toBe('settled: S1 S2 S3');
     expect(s1.context.configuration).toMatchObject({ wanted: [], retired: ['S4'] });
   },
 
@@ -172,27 +172,27 @@ const refusals: Cases = {
     expect(s1.isToChangeTo([]).effects).toEqual([]);
     expect(s1.isToChangeTo(['S1', 'S2', 'S3']).effects).toEqual([]);
     expect(s1.isToChangeTo(['S1'], index - 1).effects).toEqual([]);
-    expect(read(s1.isToChangeTo(['S1'], index))).toBe('joint: S1: S1 S2');
+    expect(describeConfiguration(s1.isToChangeTo(['S1'], index))).toBe('joint: S1: S1 S2');
   },
 
   'rejects a change if a majority of the new voters is unreachable': (start) => {
     const s1 = start({ voters: ['S1', 'S2', 'S3', 'S4', 'S5'] }).asServing();
     s1.nowMs = 399;
-    holds(s1, 'S2');
-    holds(s1, 'S3');
-    beatsAt(s1, 400);
+    acknowledge(s1, 'S2');
+    acknowledge(s1, 'S3');
+    heartbeatAt(s1, 400);
     expect(s1.isToChangeTo(['S1', 'S4', 'S5']).effects).toEqual([]);
-    expect(read(s1.isToChangeTo(['S1', 'S2', 'S5']))).toContain('joint: S1 S2 S5');
+    expect(describeConfiguration(s1.isToChangeTo(['S1', 'S2', 'S5']))).toContain('joint: S1 S2 S5');
   },
 
   'only a leader starts a change': (start) => {
     for (const s1 of [start(), start().asPreCandidate(), start().asCandidate()]) {
       expect(s1.isToChangeTo(['S1', 'S2']).effects).toEqual([]);
-      expect(read(s1)).toBe('settled: S1 S2 S3');
+      expect(describeConfiguration(s1)).toBe('settled: S1 S2 S3');
     }
   },
 };
 
-export const changes: Cases = { ...steps, ...refusals };
+export const changes: Cases = { ...phases, ...rejections };
 
 runCases(import.meta.filename, 'Membership changes (§6)', changes);

@@ -5,34 +5,34 @@ import { converse } from '../properties/support/conversation.js';
 import { appendEntries, appended, conflicted, fiveServers } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 
-const holds = (s1: Stage, from: string, match: number) =>
+const acknowledge = (s1: Stage, from: string, match: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));
 
-const applies = (s1: Stage) => s1.effects.filter((effect) => effect.type === 'apply');
+const applyEffects = (s1: Stage) => s1.effects.filter((effect) => effect.type === 'apply');
 
 const byMajority: Cases = {
   'an entry on a majority is committed and applied (§5.3)': (start) => {
     const s1 = start({ voters: fiveServers }).asLeader().saves();
-    holds(s1, 'S2', 2);
-    expect(applies(s1)).toEqual([]);
-    holds(s1, 'S3', 2);
-    expect(applies(s1)).toEqual([{ type: 'apply', commitIndex: 2 }]);
+    acknowledge(s1, 'S2', 2);
+    expect(applyEffects(s1)).toEqual([]);
+    acknowledge(s1, 'S3', 2);
+    expect(applyEffects(s1)).toEqual([{ type: 'apply', commitIndex: 2 }]);
     expect(s1.context.commitIndex).toBe(2);
   },
 
   'the leader counts itself only once the entry is durable locally': (start) => {
     const s1 = start().asServing().isAsked(1);
     expect(s1.context.commitIndex).toBe(2);
-    holds(s1, 'S2', 3);
+    acknowledge(s1, 'S2', 3);
     expect(s1.context.commitIndex).toBe(2);
     s1.saves();
-    expect(applies(s1)).toEqual([{ type: 'apply', commitIndex: 3 }]);
+    expect(applyEffects(s1)).toEqual([{ type: 'apply', commitIndex: 3 }]);
   },
 
   'the followers can form a majority without the leader': (start) => {
     const s1 = start().asServing().isAsked(1);
-    holds(s1, 'S2', 3);
-    holds(s1, 'S3', 3);
+    acknowledge(s1, 'S2', 3);
+    acknowledge(s1, 'S3', 3);
     expect(s1.context.commitIndex).toBe(3);
   },
 
@@ -45,23 +45,23 @@ const byMajority: Cases = {
     expect(s1.context.commitIndex).toBe(2);
     s1.isAsked(1, 1);
     expect(s1.context.commitIndex).toBe(2);
-    expect(applies(s1.saves())).toEqual([{ type: 'apply', commitIndex: 4 }]);
+    expect(applyEffects(s1.saves())).toEqual([{ type: 'apply', commitIndex: 4 }]);
   },
 
   'a duplicate acknowledgement counts once': (start) => {
     const s1 = start({ voters: fiveServers }).asLeader().saves();
-    holds(s1, 'S2', 2);
-    holds(s1, 'S2', 2);
+    acknowledge(s1, 'S2', 2);
+    acknowledge(s1, 'S2', 2);
     expect(s1.context.commitIndex).toBe(0);
   },
 
   'a late response never lowers the commit index': (start) => {
     const s1 = start().asServing().isAsked(1).isReplicated();
     expect(s1.context.commitIndex).toBe(3);
-    holds(s1, 'S2', 1);
+    acknowledge(s1, 'S2', 1);
     s1.saves(1);
     expect(s1.context.commitIndex).toBe(3);
-    expect(applies(s1)).toEqual([]);
+    expect(applyEffects(s1)).toEqual([]);
   },
 
   'a rejection commits nothing': (start) => {
@@ -71,11 +71,11 @@ const byMajority: Cases = {
   },
 };
 
-const ofItsTerm: Cases = {
+const currentTermRule: Cases = {
   'an entry of an older term is not committed by counting replicas (§5.4.2)': (start) => {
     const s1 = start({ voters: fiveServers, log: [1, 2], term: 3 }).asLeader();
     s1.saves();
-    for (const from of s1.others) holds(s1, from, 2);
+    for (const from of s1.others) acknowledge(s1, from, 2);
     expect(s1.context.commitIndex).toBe(0);
   },
 
@@ -83,9 +83,9 @@ const ofItsTerm: Cases = {
     const s1 = start({ voters: fiveServers, log: [1, 2], term: 3 })
       .asLeader()
       .saves();
-    holds(s1, 'S2', 3);
-    holds(s1, 'S3', 3);
-    expect(applies(s1)).toEqual([{ type: 'apply', commitIndex: 3 }]);
+    acknowledge(s1, 'S2', 3);
+    acknowledge(s1, 'S3', 3);
+    expect(applyEffects(s1)).toEqual([{ type: 'apply', commitIndex: 3 }]);
   },
 
   'an uncommitted entry on a majority can be overwritten (Figure 8, c and d)': (start) => {
@@ -96,8 +96,8 @@ const ofItsTerm: Cases = {
     const s2 = start({ id: 'S2', voters, log: [1, 2] });
     const s3 = start({ id: 'S3', voters, log: [1] });
     s3.receives(appendEntries({ from: 'S1', term: 4, prevIndex: 1, prevTerm: 1, terms: [2] }));
-    holds(s1, 'S2', 2);
-    holds(s1, 'S3', 2);
+    acknowledge(s1, 'S2', 2);
+    acknowledge(s1, 'S3', 2);
     expect(s1.context.commitIndex).toBe(0);
 
     const s5 = start({ id: 'S5', voters, log: [1, 3], term: 4 }).asLeader();
@@ -123,7 +123,7 @@ const ofItsTerm: Cases = {
   'a write from an earlier term does not count as the leader’s replica': (start) => {
     const s1 = start();
     s1.receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, terms: [1, 1, 1, 1] }));
-    const long = s1.context.writeNumber;
+    const staleWrite = s1.context.writeNumber;
     s1.receives(appendEntries({ from: 'S3', term: 2, prevIndex: 1, prevTerm: 1, terms: [2] }));
     s1.nowMs = 1_000;
     s1.asCandidate();
@@ -131,9 +131,9 @@ const ofItsTerm: Cases = {
       s1.receives({ type: 'RequestVoteResponse', from, term: 3, voteGranted: true, atMs: 0 });
     }
     expect(s1.logTerms).toEqual([1, 2, 3]);
-    s1.saves(long);
+    s1.saves(staleWrite);
     expect(s1.context.leadership!.durableIndex).toBe(0);
-    holds(s1, 'S2', 3);
+    acknowledge(s1, 'S2', 3);
     expect(s1.context.commitIndex).toBe(0);
     s1.saves();
     expect(s1.context.commitIndex).toBe(3);
@@ -144,22 +144,22 @@ const ofItsTerm: Cases = {
     expect(s1.value).toEqual({ leader: 'establishing' });
     s1.saves();
     expect(s1.value).toEqual({ leader: 'establishing' });
-    holds(s1, 'S2', 1);
+    acknowledge(s1, 'S2', 1);
     expect(s1.value).toEqual({ leader: 'establishing' });
-    holds(s1, 'S2', 2);
+    acknowledge(s1, 'S2', 2);
     expect(s1.value).toEqual({ leader: 'serving' });
   },
 };
 
-const telling: Cases = {
+const commitNotices: Cases = {
   'a commit schedules one early heartbeat': (start) => {
-    const soon = { type: 'setTimer', timer: 'heartbeat', minMs: 10, maxMs: 10 };
+    const earlyHeartbeat = { type: 'setTimer', timer: 'heartbeat', minMs: 10, maxMs: 10 };
     const s1 = start().asLeader().saves();
-    expect(holds(s1, 'S2', 2).timers).toEqual([soon]);
+    expect(acknowledge(s1, 'S2', 2).timers).toEqual([earlyHeartbeat]);
     s1.beats().isAsked(1).isAsked(1).saves();
-    holds(s1, 'S2', 3);
-    expect(s1.timers).toEqual([soon]);
-    holds(s1, 'S2', 4);
+    acknowledge(s1, 'S2', 3);
+    expect(s1.timers).toEqual([earlyHeartbeat]);
+    acknowledge(s1, 'S2', 4);
     expect(s1.context.commitIndex).toBe(4);
     expect(s1.timers).toEqual([]);
 
@@ -167,10 +167,10 @@ const telling: Cases = {
     for (const { message } of s1.sent('AppendEntriesRequest')) {
       expect(message).toMatchObject({ leaderCommit: 4, entries: [] });
     }
-    expect(s1.timers).toEqual([{ ...soon, minMs: 50, maxMs: 50 }]);
+    expect(s1.timers).toEqual([{ ...earlyHeartbeat, minMs: 50, maxMs: 50 }]);
     s1.beats().isAsked(1).saves();
-    holds(s1, 'S3', 5);
-    expect(s1.timers).toEqual([soon]);
+    acknowledge(s1, 'S3', 5);
+    expect(s1.timers).toEqual([earlyHeartbeat]);
   },
 
   'requests with entries carry the commit index': (start) => {
@@ -214,6 +214,6 @@ const telling: Cases = {
   },
 };
 
-export const commitment: Cases = { ...byMajority, ...ofItsTerm, ...telling };
+export const commitment: Cases = { ...byMajority, ...currentTermRule, ...commitNotices };
 
 runCases(import.meta.filename, 'Commitment (§5.3, §5.4)', commitment);

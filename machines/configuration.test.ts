@@ -11,19 +11,19 @@ import {
 
 describe('configuration', () => {
   it('excludes learners from the voters, but not from replication (thesis §4.2.1)', () => {
-    const c = configuration(4, members(['S1', 'S2'], ['S3']));
-    expect(c.index).toBe(4);
-    expect(c.voters).toEqual([['S1', 'S2']]);
-    expect(serversOf(c)).toEqual(['S1', 'S2', 'S3']);
+    const config = configuration(4, members(['S1', 'S2'], ['S3']));
+    expect(config.index).toBe(4);
+    expect(config.voters).toEqual([['S1', 'S2']]);
+    expect(serversOf(config)).toEqual(['S1', 'S2', 'S3']);
   });
 
   it('has two voter sets while joint, and lists each server once (§6)', () => {
-    const c = configuration(4, members(['S1', 'S4'], ['S5']), members(['S1', 'S2']));
-    expect(c.voters).toEqual([
+    const config = configuration(4, members(['S1', 'S4'], ['S5']), members(['S1', 'S2']));
+    expect(config.voters).toEqual([
       ['S1', 'S4'],
       ['S1', 'S2'],
     ]);
-    expect(serversOf(c)).toEqual(['S1', 'S4', 'S5', 'S2']);
+    expect(serversOf(config)).toEqual(['S1', 'S4', 'S5', 'S2']);
   });
 
   it('survives encoding and decoding', () => {

@@ -58,8 +58,8 @@ export function configuration(
 export const noConfiguration = configuration(0, []);
 
 /** Returns the ids of all voters and learners of both halves, without duplicates. */
-export function serversOf(c: Configuration): readonly ServerId[] {
-  return [...new Set([...c.members, ...c.outgoing].map((member) => member.id))];
+export function serversOf(config: Configuration): readonly ServerId[] {
+  return [...new Set([...config.members, ...config.outgoing].map((member) => member.id))];
 }
 
 /** The serialized fields of a configuration. Its index comes from the entry. */
@@ -71,8 +71,8 @@ export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
  * debugging. Before the first change only `members` and `outgoing` are written, which keeps the
  * format of the first release.
  */
-export function encodeConfiguration(c: ConfigurationContent): Uint8Array {
-  const { members, outgoing, wanted, retired, level = noChanges.level, founding } = c;
+export function encodeConfiguration(config: ConfigurationContent): Uint8Array {
+  const { members, outgoing, wanted, retired, level = noChanges.level, founding } = config;
   const changes = level > noChanges.level ? { wanted, retired, level, founding } : {};
   return new TextEncoder().encode(JSON.stringify({ members, outgoing, ...changes }));
 }

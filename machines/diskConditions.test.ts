@@ -13,11 +13,11 @@ import {
   timeoutNow,
 } from '../properties/support/script.js';
 
-const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
+const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
-const bad = ['stalled', 'full'] as const;
+const unhealthyConditions = ['stalled', 'full'] as const;
 
-const shunning: Cases = {
+const campaigning: Cases = {
   'every role records the disk condition without other effects': (start) => {
     for (const s1 of [
       start(),
@@ -38,20 +38,20 @@ const shunning: Cases = {
   },
 
   'a follower with an unhealthy disk does not campaign': (start) => {
-    for (const disk of bad) {
+    for (const disk of unhealthyConditions) {
       const s1 = start().diskIs(disk).timesOut();
       expect(s1.role).toBe('follower');
-      expect(s1.effects).toEqual([untilElection]);
+      expect(s1.effects).toEqual([electionTimer]);
       expect(s1.diskIs('ok').timesOut().role).toBe('preCandidate');
     }
   },
 
   'a pre-candidate or candidate with an unhealthy disk gives up at its next timeout': (start) => {
-    for (const disk of bad) {
+    for (const disk of unhealthyConditions) {
       for (const s1 of [start().asPreCandidate(), start().asCandidate()]) {
         s1.diskIs(disk).timesOut();
         expect(s1.role).toBe('follower');
-        expect(s1.effects).toEqual([untilElection]);
+        expect(s1.effects).toEqual([electionTimer]);
       }
     }
   },
@@ -63,7 +63,7 @@ const shunning: Cases = {
   },
 
   'a server with an unhealthy disk ignores TimeoutNow': (start) => {
-    for (const disk of bad) {
+    for (const disk of unhealthyConditions) {
       const s1 = start()
         .diskIs(disk)
         .receives(timeoutNow({ term: 1 }));
@@ -73,7 +73,7 @@ const shunning: Cases = {
   },
 
   'a server with an unhealthy disk still votes': (start) => {
-    for (const disk of bad) {
+    for (const disk of unhealthyConditions) {
       const s1 = start().diskIs(disk);
       expect(s1.receives(requestPreVote({ term: 2 })).answer).toMatchObject({ voteGranted: true });
       s1.receives(requestVote({ term: 2 }));
@@ -83,13 +83,13 @@ const shunning: Cases = {
   },
 };
 
-const full: Cases = {
+const fullDisk: Cases = {
   'a full disk drops entries without a response, but records the leader contact': (start) => {
     const s1 = start().diskIs('full');
     s1.nowMs = 70;
     const message = { term: 1, prevIndex: 1, prevTerm: 1, terms: [1], commit: 2 };
     s1.receives(appendEntries({ ...message, from: 'S3' }));
-    expect(s1.effects).toEqual([untilElection]);
+    expect(s1.effects).toEqual([electionTimer]);
     expect(s1.context).toMatchObject({ leaderId: 'S3', leaderContactMs: 70, commitIndex: 0 });
     expect(s1.logTerms).toEqual([1]);
     s1.diskIs('ok').receives(appendEntries({ ...message, from: 'S3' }));
@@ -124,9 +124,9 @@ const full: Cases = {
   },
 };
 
-const handingOver: Cases = {
+const transferring: Cases = {
   'a leader with an unhealthy disk starts a transfer on its next heartbeat': (start) => {
-    for (const disk of bad) {
+    for (const disk of unhealthyConditions) {
       const s1 = start().asServing().diskIs(disk);
       s1.nowMs = 30;
       s1.beats();
@@ -176,6 +176,6 @@ const handingOver: Cases = {
   },
 };
 
-export const diskConditions: Cases = { ...shunning, ...full, ...handingOver };
+export const diskConditions: Cases = { ...campaigning, ...fullDisk, ...transferring };
 
 runCases(import.meta.filename, 'Unhealthy disks', diskConditions);

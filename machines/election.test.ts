@@ -13,52 +13,52 @@ import {
 } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 
-const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
-const untilRetry = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };
+const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
+const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };
 
 const receivers = (sends: readonly { to: string }[]) => sends.map(({ to }) => to);
 
-const grant = (s: Stage, from: string) =>
-  s.receives(vote({ from, term: s.context.currentTerm, granted: true }));
-const refuse = (s: Stage, from: string) =>
-  s.receives(vote({ from, term: s.context.currentTerm, granted: false }));
-const encourage = (s: Stage, from: string) => {
-  const { currentTerm: term } = s.context;
-  return s.receives(preVote({ from, term, forTerm: term + 1, granted: true }));
+const grant = (server: Stage, from: string) =>
+  server.receives(vote({ from, term: server.context.currentTerm, granted: true }));
+const reject = (server: Stage, from: string) =>
+  server.receives(vote({ from, term: server.context.currentTerm, granted: false }));
+const grantPreVote = (server: Stage, from: string) => {
+  const { currentTerm: term } = server.context;
+  return server.receives(preVote({ from, term, forTerm: term + 1, granted: true }));
 };
 
-const waiting: Cases = {
+const timeouts: Cases = {
   'a server starts as a follower, and waits for an election timeout (§5.2)': (start) => {
     const s1 = start();
     expect(s1.role).toBe('follower');
-    expect(s1.effects).toEqual([untilElection]);
+    expect(s1.effects).toEqual([electionTimer]);
   },
 
   'the election timeout is configurable': (start) => {
     const settings = { electionTimeoutMinMs: 1_000, electionTimeoutMaxMs: 3_000 };
-    expect(start({ settings }).timers).toEqual([{ ...untilElection, minMs: 1_000, maxMs: 3_000 }]);
+    expect(start({ settings }).timers).toEqual([{ ...electionTimer, minMs: 1_000, maxMs: 3_000 }]);
   },
 
   'a learner does not campaign (thesis §4.2.1)': (start) => {
     const s1 = start({ voters: ['S2', 'S3'], learners: ['S1'] }).timesOut();
     expect(s1.role).toBe('follower');
-    expect(s1.effects).toEqual([untilElection]);
+    expect(s1.effects).toEqual([electionTimer]);
   },
 
   'a server without a configuration does not campaign': (start) => {
     const s1 = start({ entries: [] }).timesOut();
     expect(s1.role).toBe('follower');
-    expect(s1.effects).toEqual([untilElection]);
+    expect(s1.effects).toEqual([electionTimer]);
   },
 };
 
-const standing: Cases = {
+const campaigning: Cases = {
   'a candidate starts a new term, votes for itself, and requests votes (§5.2)': (start) => {
     const s1 = start({ log: [1, 2, 2], term: 4, votedFor: 'S3' }).asCandidate();
     expect(s1.value).toEqual({ candidate: 'campaigning' });
     expect(s1.context).toMatchObject({ currentTerm: 5, votedFor: 'S1', leaderId: undefined });
     expect(s1.writes).toMatchObject([{ currentTerm: 5, votedFor: 'S1', isVote: true }]);
-    expect(s1.timers).toEqual([untilElection]);
+    expect(s1.timers).toEqual([electionTimer]);
     expect(receivers(s1.sends)).toEqual(['S2', 'S3']);
     for (const { message } of s1.sent('RequestVoteRequest')) {
       expect(message).toMatchObject({ from: 'S1', term: 5, lastLogIndex: 3, lastLogTerm: 2 });
@@ -78,7 +78,7 @@ const standing: Cases = {
 
   'a duplicate vote counts once (raft.tla HandleRequestVoteResponse)': (start) => {
     const s1 = start({ voters: fiveServers }).asCandidate();
-    for (let time = 0; time < 3; time++) grant(s1, 'S2');
+    for (let attempt = 0; attempt < 3; attempt++) grant(s1, 'S2');
     expect(s1.role).toBe('candidate');
   },
 
@@ -139,7 +139,7 @@ const standing: Cases = {
 
   'a candidate can win despite one rejection': (start) => {
     const s1 = start().asCandidate();
-    refuse(s1, 'S2');
+    reject(s1, 'S2');
     expect(s1.value).toEqual({ candidate: 'campaigning' });
     s1.saves();
     grant(s1, 'S3');
@@ -148,25 +148,25 @@ const standing: Cases = {
 
   'a duplicate rejection counts once': (start) => {
     const s1 = start().asCandidate();
-    refuse(s1, 'S2');
-    refuse(s1, 'S2');
+    reject(s1, 'S2');
+    reject(s1, 'S2');
     expect(s1.value).toEqual({ candidate: 'campaigning' });
   },
 
   'a candidate that cannot reach a majority retries after a short delay (§5.2)': (start) => {
     const s1 = start().asCandidate();
-    refuse(s1, 'S2');
+    reject(s1, 'S2');
     expect(s1.timers).toEqual([]);
-    refuse(s1, 'S3');
+    reject(s1, 'S3');
     expect(s1.value).toEqual({ candidate: 'lost' });
-    expect(s1.timers).toEqual([untilRetry]);
+    expect(s1.timers).toEqual([retryTimer]);
   },
 
   'rejections from an earlier election are not counted': (start) => {
     const s1 = start().asCandidate();
-    refuse(s1, 'S2');
+    reject(s1, 'S2');
     s1.timesOut().asCandidate();
-    refuse(s1, 'S3');
+    reject(s1, 'S3');
     expect(s1.value).toEqual({ candidate: 'campaigning' });
   },
 
@@ -179,8 +179,8 @@ const standing: Cases = {
 
   'a lost election is retried with a pre-vote': (start) => {
     const s1 = start().asCandidate();
-    refuse(s1, 'S2');
-    refuse(s1, 'S3').timesOut();
+    reject(s1, 'S2');
+    reject(s1, 'S3').timesOut();
     expect(s1.role).toBe('preCandidate');
   },
 
@@ -202,7 +202,7 @@ const standing: Cases = {
   },
 };
 
-const late: Cases = {
+const staleEvents: Cases = {
   'stale responses have no effect in any role': (start) => {
     const roles = [
       start({ term: 4 }),
@@ -210,7 +210,7 @@ const late: Cases = {
       start({ term: 3 }).asCandidate(),
       start({ term: 3 }).asLeader(),
     ];
-    const answers = [
+    const responses = [
       vote({ from: 'S3', term: 3, granted: true }),
       preVote({ from: 'S3', term: 3, forTerm: 4, granted: true }),
       appended({ from: 'S3', term: 3, match: 1 }),
@@ -219,8 +219,8 @@ const late: Cases = {
     ];
     for (const server of roles) {
       const { value, context } = server;
-      for (const answer of answers) {
-        server.receives(answer);
+      for (const response of responses) {
+        server.receives(response);
         expect(server.effects).toEqual([]);
         expect(server.value).toEqual(value);
         expect(server.context).toEqual(context);
@@ -232,7 +232,7 @@ const late: Cases = {
     const s1 = start().asLeader();
     const { context } = s1;
     grant(s1, 'S3');
-    encourage(s1, 'S3');
+    grantPreVote(s1, 'S3');
     expect(s1.effects).toEqual([]);
     expect(s1.context).toEqual(context);
   },
@@ -240,8 +240,8 @@ const late: Cases = {
   'only a leader handles proposals, reads and the heartbeat timer': (start) => {
     for (const server of [start(), start().asPreCandidate(), start().asCandidate()]) {
       const { value, context } = server;
-      for (const happening of ['beats', 'isAsked', 'isRead'] as const) {
-        server[happening](1);
+      for (const method of ['beats', 'isAsked', 'isRead'] as const) {
+        server[method](1);
         expect(server.effects).toEqual([]);
         expect(server.value).toEqual(value);
         expect(server.context).toEqual(context);
@@ -260,6 +260,6 @@ const late: Cases = {
   },
 };
 
-export const election: Cases = { ...waiting, ...standing, ...late };
+export const election: Cases = { ...timeouts, ...campaigning, ...staleEvents };
 
 runCases(import.meta.filename, 'Elections (§5.2)', election);

@@ -4,7 +4,7 @@ import { type Cases, runCases } from '../properties/support/cases.js';
 import { appendEntries, entriesAfter, entry, logBase } from '../properties/support/script.js';
 import type { AppendEntriesResponse } from './messages.js';
 
-const meeting: Cases = {
+const consistencyCheck: Cases = {
   'rejects a request whose previous entry is missing (AppendEntries 2)': (start) => {
     const s1 = start({ log: [1, 1, 2] });
     s1.receives(appendEntries({ term: 4, prevIndex: 7, prevTerm: 3, terms: [4], round: 6 }));
@@ -181,6 +181,6 @@ const committing: Cases = {
   },
 };
 
-export const following: Cases = { ...meeting, ...appending, ...committing };
+export const following: Cases = { ...consistencyCheck, ...appending, ...committing };
 
 runCases(import.meta.filename, 'AppendEntries (§5.3)', following);

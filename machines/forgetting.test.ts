@@ -28,13 +28,13 @@ const twoLeaders: Cases = {
   },
 
   'a follower throws on a different entry with the same index and term': (start) => {
-    const [ours] = entriesAfter(1, [1]) as [Entry];
-    const told = (entry: Entry) =>
+    const [local] = entriesAfter(1, [1]) as [Entry];
+    const sendEntry = (entry: Entry) =>
       start({ log: [1, 1] }).receives(
         appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, entries: [entry] }),
       );
-    expect(told(ours).answer).toMatchObject({ success: true, matchIndex: 2 });
-    expect(() => told({ ...ours, stampMs: ours.stampMs + 1 })).toThrow(
+    expect(sendEntry(local).answer).toMatchObject({ success: true, matchIndex: 2 });
+    expect(() => sendEntry({ ...local, stampMs: local.stampMs + 1 })).toThrow(
       'Log Matching does not hold: two different entries have index 2 in term 1',
     );
   },
@@ -46,11 +46,11 @@ const lostEntries: Cases = {
     const { currentTerm: term } = s1.context;
     s1.nowMs = 100;
     s1.receives(appended({ from: 'S2', term, match: 4 }));
-    const short = { from: 'S2', term, prevIndex: 4, conflictTerm: 0, conflictIndex: 2 };
+    const shortLog = { from: 'S2', term, prevIndex: 4, conflictTerm: 0, conflictIndex: 2 };
     s1.nowMs = 200;
-    s1.receives({ ...conflicted(short), sentMs: 99 });
+    s1.receives({ ...conflicted(shortLog), sentMs: 99 });
     expect(s1.context.leadership!.progress.S2).toMatchObject({ matchIndex: 4, nextIndex: 5 });
-    s1.receives({ ...conflicted(short), sentMs: 150 });
+    s1.receives({ ...conflicted(shortLog), sentMs: 150 });
     expect(s1.context.leadership!.progress.S2).toMatchObject({ matchIndex: 0 });
     expect(s1.answer).toMatchObject({ type: 'AppendEntriesRequest', prevLogIndex: 1 });
   },
@@ -59,8 +59,8 @@ const lostEntries: Cases = {
     const s1 = sendingTo2(start);
     s1.nowMs = 100;
     s1.receives(appended({ from: 'S2', term: 2, match: 3 }));
-    const short = { from: 'S2', term: 2, prevIndex: 5, conflictTerm: 0, conflictIndex: 3 };
-    s1.receives({ ...conflicted(short), sentMs: 50 });
+    const shortLog = { from: 'S2', term: 2, prevIndex: 5, conflictTerm: 0, conflictIndex: 3 };
+    s1.receives({ ...conflicted(shortLog), sentMs: 50 });
     expect(progressOf2(s1)).toMatchObject({ state: 'snapshotting', matchIndex: 3 });
   },
 };

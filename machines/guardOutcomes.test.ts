@@ -20,10 +20,10 @@ const input = {
 
 describe('guard outcomes', () => {
   it('list the evaluated guards in order', () => {
-    const asked: [string, boolean][] = [];
-    const machine = withGuardOutcomes(server, ({ guard, holds }) => asked.push([guard, holds]));
+    const evaluated: [string, boolean][] = [];
+    const machine = withGuardOutcomes(server, ({ guard, holds }) => evaluated.push([guard, holds]));
     const { stepper } = createStepper(input, machine);
-    asked.length = 0;
+    evaluated.length = 0;
     stepper.step({
       type: 'AppendEntriesRequest',
       from: 's2',
@@ -36,7 +36,7 @@ describe('guard outcomes', () => {
       round: 0,
       sentMs: 0,
     });
-    expect(asked).toEqual([
+    expect(evaluated).toEqual([
       ['isNewerTerm', false],
       ['isStale', false],
       ['hasNoRoom', false],
@@ -45,13 +45,13 @@ describe('guard outcomes', () => {
   });
 
   it('do not affect the server’s behaviour', () => {
-    const watched = createStepper(
+    const traced = createStepper(
       input,
       withGuardOutcomes(server, () => {}),
     );
     const plain = createStepper(input);
     const timeout = { type: 'timer.election', atMs: 300 } as const;
-    expect(watched.stepper.step(timeout)).toEqual(plain.stepper.step(timeout));
-    expect(watched.stepper.snapshot.value).toEqual(plain.stepper.snapshot.value);
+    expect(traced.stepper.step(timeout)).toEqual(plain.stepper.step(timeout));
+    expect(traced.stepper.snapshot.value).toEqual(plain.stepper.snapshot.value);
   });
 });

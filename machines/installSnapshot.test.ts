@@ -17,9 +17,9 @@ import {
   wants,
 } from '../properties/support/snapshotScenes.js';
 
-const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
+const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
-const pieces: Cases = {
+const chunks: Cases = {
   'a request from an older term is rejected with the current term (Figure 13, 1)': (start) => {
     for (const s1 of [
       start({ term: 4 }),
@@ -46,7 +46,7 @@ const pieces: Cases = {
         bytes: new Uint8Array(12),
         isLast: false,
       },
-      untilElection,
+      electionTimer,
     ]);
   },
 
@@ -86,7 +86,7 @@ const pieces: Cases = {
       const s1 = followerOfThree(start);
       s1.nowMs = 70;
       s1.receives(piece({ from: 'S3', offset }));
-      expect(s1.timers).toEqual([untilElection]);
+      expect(s1.timers).toEqual([electionTimer]);
       expect(s1.context).toMatchObject({ leaderId: 'S3', leaderContactMs: 70 });
     }
   },
@@ -241,6 +241,6 @@ const installing: Cases = {
   },
 };
 
-export const installSnapshots: Cases = { ...pieces, ...installing };
+export const installSnapshots: Cases = { ...chunks, ...installing };
 
 runCases(import.meta.filename, 'InstallSnapshot (§7, Figure 13)', installSnapshots);

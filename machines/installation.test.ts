@@ -23,27 +23,30 @@ type InstallationEvent = EventFrom<typeof installationMachine>;
 function chunk(
   term: number,
   index: number,
-  place: number,
+  position: number,
   isLast: boolean,
 ): Extract<InstallationEvent, { type: 'chunk' }> {
-  const message = installSnapshot({ from: `S${term}`, term, index, offset: place * 10, isLast });
+  const message = installSnapshot({ from: `S${term}`, term, index, offset: position * 10, isLast });
   return { ...message, type: 'chunk' };
 }
 
 /** Few distinct terms and indexes, so that most events refer to the current installation. */
 const term = fc.constantFrom(2, 2, 2, 3);
 const index = fc.constantFrom(9, 9, 9, 12);
-const place = fc.nat(3);
+const position = fc.nat(3);
 
 const events: fc.Arbitrary<InstallationEvent[]> = fc.array(
   fc.oneof(
-    { weight: 4, arbitrary: fc.tuple(term, index, place, fc.boolean()).map((c) => chunk(...c)) },
+    {
+      weight: 4,
+      arbitrary: fc.tuple(term, index, position, fc.boolean()).map((args) => chunk(...args)),
+    },
     {
       weight: 3,
       arbitrary: fc.record({
         type: fc.constant('chunkStored' as const),
-        base: index.map((at) => logBase(at, 1)),
-        offset: place.map((count) => count * 10),
+        base: index.map((baseIndex) => logBase(baseIndex, 1)),
+        offset: position.map((count) => count * 10),
       }),
     },
     { weight: 1, arbitrary: fc.constant({ type: 'snapshotStored' as const }) },
@@ -53,7 +56,7 @@ const events: fc.Arbitrary<InstallationEvent[]> = fc.array(
 );
 
 /** Applies an event with the plain functions, as the server does. */
-function after(before: Installation | undefined, event: InstallationEvent) {
+function applyEvent(before: Installation | undefined, event: InstallationEvent) {
   if (event.type === 'chunk') return isWanted(before, event) ? chunkTaken(event) : before;
   if (event.type === 'chunkStored') {
     return isStoring(before, event.base, event.offset) ? chunkStored(before) : before;
@@ -63,14 +66,14 @@ function after(before: Installation | undefined, event: InstallationEvent) {
 }
 
 /** Runs random events through both chart and functions. Returns the transitions seen. */
-function compare(machine: typeof installationMachine): readonly string[] {
+function compareWithChart(machine: typeof installationMachine): readonly string[] {
   const seen = new Set<string>();
-  const check = (happened: InstallationEvent[]) => {
+  const check = (sequence: InstallationEvent[]) => {
     const actor = createActor(machine).start();
     let installation: Installation | undefined;
-    for (const event of happened) {
+    for (const event of sequence) {
       const before = installation?.state ?? 'idle';
-      installation = after(installation, event);
+      installation = applyEvent(installation, event);
       actor.send(event);
       const { value, context } = actor.getSnapshot();
       expect(context.installation).toEqual(installation);
@@ -84,7 +87,7 @@ function compare(machine: typeof installationMachine): readonly string[] {
 
 describe('installation', () => {
   it('behaves the same as a chart and as functions', () => {
-    expect(compare(installationMachine)).toEqual([
+    expect(compareWithChart(installationMachine)).toEqual([
       'completing chunk completing',
       'completing chunk storing',
       'completing chunkStored completing',
@@ -117,7 +120,7 @@ describe('installation', () => {
     const survivors = mutants.filter(({ rest }) => {
       const chart = createMachine(rest as object, implementations as object);
       try {
-        return compare(chart as unknown as typeof installationMachine).length > 0;
+        return compareWithChart(chart as unknown as typeof installationMachine).length > 0;
       } catch {
         return false;
       }
@@ -132,11 +135,11 @@ describe('installation', () => {
   });
 
   it('never accepts a chunk that leaves a gap or belongs to an older snapshot', () => {
-    const check = (happened: InstallationEvent[]) => {
+    const check = (sequence: InstallationEvent[]) => {
       let installation: Installation | undefined;
-      for (const event of happened) {
+      for (const event of sequence) {
         const before = installation;
-        installation = after(installation, event);
+        installation = applyEvent(installation, event);
         if (event.type !== 'chunk' || installation === before) continue;
         if (event.offset > 0) expect(event.offset).toBe(before!.offset);
         if (before === undefined) continue;

@@ -29,37 +29,37 @@ function isLeased(s1: Stage, ms: number): boolean {
 }
 
 /** Delivers, at `atMs`, a follower's response to a request sent at `sentMs`. */
-function answers(s1: Stage, from: string, sentMs: number, atMs: number): Stage {
+function respond(s1: Stage, from: string, sentMs: number, atMs: number): Stage {
   s1.nowMs = atMs;
   const { currentTerm: term, log } = s1.context;
   return s1.receives(appended({ from, term, match: log.lastIndex, sentMs }));
 }
 
 /** Returns a serving leader whose request S2 acknowledged immediately, at 1000 ms. */
-function leased(start: Start, settings = {}): Stage {
+function leaderWithLease(start: Start, settings = {}): Stage {
   const s1 = start({ settings: { ...leaseReads, ...settings } }).asServing();
-  return answers(s1, 'S2', 1_000, 1_000);
+  return respond(s1, 'S2', 1_000, 1_000);
 }
 
-const holding: Cases = {
+const withLease: Cases = {
   'a read under a lease is confirmed immediately, at the commit index': (start) => {
-    const s1 = leased(start).isRead(7);
+    const s1 = leaderWithLease(start).isRead(7);
     expect(s1.effects).toEqual([{ type: 'confirmReads', batch: 7, readIndex: 2 }]);
-    answers(s1.isAsked(1).saves(), 'S2', 1_001, 1_002).isRead(8);
+    respond(s1.isAsked(1).saves(), 'S2', 1_001, 1_002).isRead(8);
     expect(s1.effects).toEqual([{ type: 'confirmReads', batch: 8, readIndex: 3 }]);
   },
 
   'a lease lasts for the minimum election timeout, minus the allowed clock drift': (start) => {
-    expect(isLeased(leased(start), 1_179)).toBe(true);
-    expect(isLeased(leased(start), 1_180)).toBe(false);
-    expect(isLeased(leased(start, { clockDriftPercentMax: 50 }), 1_099)).toBe(true);
-    expect(isLeased(leased(start, { clockDriftPercentMax: 50 }), 1_100)).toBe(false);
-    expect(isLeased(leased(start, { electionTimeoutMinMs: 400 }), 1_359)).toBe(true);
+    expect(isLeased(leaderWithLease(start), 1_179)).toBe(true);
+    expect(isLeased(leaderWithLease(start), 1_180)).toBe(false);
+    expect(isLeased(leaderWithLease(start, { clockDriftPercentMax: 50 }), 1_099)).toBe(true);
+    expect(isLeased(leaderWithLease(start, { clockDriftPercentMax: 50 }), 1_100)).toBe(false);
+    expect(isLeased(leaderWithLease(start, { electionTimeoutMinMs: 400 }), 1_359)).toBe(true);
   },
 
   'a lease starts when the request was sent, not when the response arrives': (start) => {
     const s1 = start({ settings: leaseReads }).asServing();
-    answers(s1, 'S2', 1_000, 1_150);
+    respond(s1, 'S2', 1_000, 1_150);
     expect(isLeased(s1, 1_179)).toBe(true);
     expect(isLeased(s1, 1_180)).toBe(false);
   },
@@ -90,47 +90,47 @@ const holding: Cases = {
   },
 
   'a late response to an older request does not shorten the lease': (start) => {
-    const s1 = answers(leased(start), 'S2', 500, 1_001);
+    const s1 = respond(leaderWithLease(start), 'S2', 500, 1_001);
     expect(isLeased(s1, 1_179)).toBe(true);
   },
 
   'a lease needs recent responses from a majority': (start) => {
     const s1 = start({ voters: fiveServers, settings: leaseReads }).asServing();
-    answers(s1, 'S2', 1_000, 1_000);
+    respond(s1, 'S2', 1_000, 1_000);
     expect(isLeased(s1, 1_001)).toBe(false);
-    answers(s1, 'S2', 1_000, 1_001);
-    answers(s1, 'S3', 900, 1_002);
+    respond(s1, 'S2', 1_000, 1_001);
+    respond(s1, 'S3', 900, 1_002);
     expect(isLeased(s1, 1_079)).toBe(true);
     expect(isLeased(s1, 1_080)).toBe(false);
   },
 
   'a joint configuration needs a majority of each half for a lease (§6)': (start) => {
-    const founders = members(['S1', 'S2', 'S3']);
-    const joint = { to: members(['S1', 'S4', 'S5']), outgoing: founders };
-    const entries = logOfTerms([1, 1], founders, joint);
+    const initialMembers = members(['S1', 'S2', 'S3']);
+    const joint = { to: members(['S1', 'S4', 'S5']), outgoing: initialMembers };
+    const entries = logOfTerms([1, 1], initialMembers, joint);
     const s1 = start({ entries, settings: leaseReads }).asServing();
-    answers(s1, 'S2', 1_000, 1_000);
-    expect(isLeased(answers(s1, 'S3', 1_000, 1_000), 1_001)).toBe(false);
-    expect(isLeased(answers(s1, 'S4', 1_001, 1_001), 1_002)).toBe(true);
+    respond(s1, 'S2', 1_000, 1_000);
+    expect(isLeased(respond(s1, 'S3', 1_000, 1_000), 1_001)).toBe(false);
+    expect(isLeased(respond(s1, 'S4', 1_001, 1_001), 1_002)).toBe(true);
   },
 
   'learners do not count toward a lease': (start) => {
     const s1 = start({ learners: ['L1', 'L2'], settings: leaseReads }).asServing();
-    answers(s1, 'L1', 1_000, 1_000);
-    expect(isLeased(answers(s1, 'L2', 1_000, 1_000), 1_001)).toBe(false);
+    respond(s1, 'L1', 1_000, 1_000);
+    expect(isLeased(respond(s1, 'L2', 1_000, 1_000), 1_001)).toBe(false);
   },
 };
 
-const lacking: Cases = {
+const withoutLease: Cases = {
   'leases are not used unless enabled': (start) => {
-    expect(isLeased(leased(start, { leaseReads: false }), 1_001)).toBe(false);
+    expect(isLeased(leaderWithLease(start, { leaseReads: false }), 1_001)).toBe(false);
   },
 
   'a rejection grants no lease, since its request may be from an older term': (start) => {
     const s1 = start({ settings: leaseReads }).asServing();
     s1.nowMs = 1_000;
-    const refusal = { term: 2, prevIndex: 2, conflictTerm: 0, conflictIndex: 2 };
-    s1.receives({ ...conflicted(refusal), sentMs: 1_000 });
+    const rejection = { term: 2, prevIndex: 2, conflictTerm: 0, conflictIndex: 2 };
+    s1.receives({ ...conflicted(rejection), sentMs: 1_000 });
     expect(isLeased(s1, 1_001)).toBe(false);
     s1.receives(installed({ term: 2, index: 1, offset: 5, sentMs: 1_001 }));
     expect(isLeased(s1, 1_002)).toBe(false);
@@ -155,41 +155,41 @@ const lacking: Cases = {
     s1.receives(appended({ term, match: 2, sentMs: 1_000 }));
     expect(s1.context.commitIndex).toBe(0);
     expect(isLeased(s1, 1_001)).toBe(false);
-    answers(s1.saves(), 'S2', 1_002, 1_002);
+    respond(s1.saves(), 'S2', 1_002, 1_002);
     expect(isLeased(s1, 1_003)).toBe(true);
   },
 
   'TimeoutNow ends the lease, since it bypasses stickiness': (start) => {
-    const s1 = leased(start).isToHandOver('S2');
+    const s1 = leaderWithLease(start).isToHandOver('S2');
     expect(s1.sent('TimeoutNowRequest')).toHaveLength(1);
     expect(isLeased(s1, 1_001)).toBe(false);
   },
 
   'leases stay off after an aborted transfer, since TimeoutNow may still arrive': (start) => {
-    const s1 = leased(start).isToHandOver('S2');
+    const s1 = leaderWithLease(start).isToHandOver('S2');
     s1.nowMs = 1_400;
-    answers(s1, 'S3', 1_399, 1_399);
+    respond(s1, 'S3', 1_399, 1_399);
     s1.nowMs = 1_400;
     expect(s1.beats().value).toEqual({ leader: 'serving' });
-    answers(s1, 'S2', 1_400, 1_400);
+    respond(s1, 'S2', 1_400, 1_400);
     expect(isLeased(s1, 1_401)).toBe(false);
   },
 
   'a transfer keeps the lease until TimeoutNow is sent': (start) => {
-    const s1 = leased(start).isAsked(1).isToHandOver('S3');
+    const s1 = leaderWithLease(start).isAsked(1).isToHandOver('S3');
     expect(s1.sent('TimeoutNowRequest')).toEqual([]);
     expect(isLeased(s1, 1_001)).toBe(true);
   },
 
   'leases resume in the leader’s next term': (start) => {
-    const s1 = leased(start).isToHandOver('S2');
+    const s1 = leaderWithLease(start).isToHandOver('S2');
     s1.receives(appended({ term: 9, match: 1 })).asServing();
-    answers(s1, 'S2', 3_000, 3_000);
+    respond(s1, 'S2', 3_000, 3_000);
     expect(isLeased(s1, 3_001)).toBe(true);
   },
 };
 
-const keeping: Cases = {
+const followerSide: Cases = {
   'a follower withholds its vote for the minimum election timeout after a request': (start) => {
     const s2 = start({ id: 'S2', settings: leaseReads });
     s2.nowMs = 1_000;
@@ -214,6 +214,6 @@ const keeping: Cases = {
   },
 };
 
-export const leases: Cases = { ...holding, ...lacking, ...keeping };
+export const leases: Cases = { ...withLease, ...withoutLease, ...followerSide };
 
 runCases(import.meta.filename, 'Leases (thesis §6.4.1)', leases);

@@ -37,57 +37,60 @@ interface Version {
 /** Returns every version that the operations produce, starting with an empty log. */
 function versionsOf(changes: readonly Change[]): Version[] {
   const versions: Version[] = [{ log: Log.empty(base), base, model: [] }];
-  for (const todo of changes) {
-    versions.push(changed(versions[todo.of % versions.length]!, todo));
+  for (const operation of changes) {
+    versions.push(applyChange(versions[operation.of % versions.length]!, operation));
   }
   return versions;
 }
 
-function changed({ log, base: begin, model }: Version, todo: Change): Version {
-  if (todo.type === 'append') {
-    const term = (model.at(-1)?.term ?? begin.term) + (todo.isNewTerm ? 1 : 0);
-    const entries = entriesAfter(begin.index + model.length, Array(todo.count).fill(term));
-    return { log: log.append(entries), base: begin, model: [...model, ...entries] };
+function applyChange({ log, base: currentBase, model }: Version, operation: Change): Version {
+  if (operation.type === 'append') {
+    const term = (model.at(-1)?.term ?? currentBase.term) + (operation.isNewTerm ? 1 : 0);
+    const entries = entriesAfter(
+      currentBase.index + model.length,
+      Array(operation.count).fill(term),
+    );
+    return { log: log.append(entries), base: currentBase, model: [...model, ...entries] };
   }
-  const kept = todo.at % (model.length + 1);
-  const index = begin.index + kept;
-  if (todo.type === 'truncate') {
-    return { log: log.truncate(index + 1), base: begin, model: model.slice(0, kept) };
+  const kept = operation.at % (model.length + 1);
+  const index = currentBase.index + kept;
+  if (operation.type === 'truncate') {
+    return { log: log.truncate(index + 1), base: currentBase, model: model.slice(0, kept) };
   }
-  const { term, stampMs } = model[kept - 1] ?? begin;
+  const { term, stampMs } = model[kept - 1] ?? currentBase;
   return { log: log.compact(index), base: { index, term, stampMs }, model: model.slice(kept) };
 }
 
 /** Checks a property on every version that random operations produce. */
-function ofAllLogs(numRuns: number, check: (version: Version) => void) {
+function forAllVersions(numRuns: number, check: (version: Version) => void) {
   const changes = fc.array(change, { maxLength: 12, size: 'max' });
   fc.assert(
-    fc.property(changes, (made) => versionsOf(made).forEach(check)),
+    fc.property(changes, (operations) => versionsOf(operations).forEach(check)),
     { seed: 1, numRuns },
   );
 }
 
-const termIn = ({ base: begin, model }: Version, index: number) =>
-  index === begin.index ? begin.term : model[index - begin.index - 1]?.term;
+const termIn = ({ base: currentBase, model }: Version, index: number) =>
+  index === currentBase.index ? currentBase.term : model[index - currentBase.index - 1]?.term;
 
 describe('Log', () => {
   it('matches the model after any appends, truncations and compactions', () => {
-    ofAllLogs(100, ({ log, base: begin, model }) => {
-      expect(log.base).toEqual(begin);
+    forAllVersions(100, ({ log, base: currentBase, model }) => {
+      expect(log.base).toEqual(currentBase);
       expect(log.length).toBe(model.length);
-      expect(log.firstIndex).toBe(begin.index + 1);
-      expect(log.lastIndex).toBe(begin.index + model.length);
-      const held = log.slice(log.firstIndex, log.length);
-      expect(held.length).toBe(model.length);
-      expect(held.every((e, i) => e === model[i])).toBe(true);
+      expect(log.firstIndex).toBe(currentBase.index + 1);
+      expect(log.lastIndex).toBe(currentBase.index + model.length);
+      const entries = log.slice(log.firstIndex, log.length);
+      expect(entries.length).toBe(model.length);
+      expect(entries.every((e, i) => e === model[i])).toBe(true);
     });
   });
 
   it('returns the entry and term at each index, and undefined out of range', () => {
-    ofAllLogs(25, (version) => {
-      const { log, base: begin, model } = version;
-      for (const index of placesIn(log)) {
-        expect(log.entryAt(index)).toBe(model[index - begin.index - 1]);
+    forAllVersions(25, (version) => {
+      const { log, base: currentBase, model } = version;
+      for (const index of boundaryIndexes(log)) {
+        expect(log.entryAt(index)).toBe(model[index - currentBase.index - 1]);
         expect(log.termAt(index)).toBe(termIn(version, index));
       }
       expect(log.lastTerm).toBe(termIn(version, log.lastIndex));
@@ -95,29 +98,29 @@ describe('Log', () => {
   });
 
   it('returns the timestamp of its last entry, or of its base if empty', () => {
-    ofAllLogs(25, ({ log, base: begin, model }) => {
-      expect(log.lastStampMs).toBe((model.at(-1) ?? begin).stampMs);
+    forAllVersions(25, ({ log, base: currentBase, model }) => {
+      expect(log.lastStampMs).toBe((model.at(-1) ?? currentBase).stampMs);
     });
   });
 
   it('finds the first index of a term (§5.3)', () => {
-    ofAllLogs(25, ({ log, base: begin, model }) => {
-      for (const index of placesIn(log)) {
+    forAllVersions(25, ({ log, base: currentBase, model }) => {
+      for (const index of boundaryIndexes(log)) {
         if (index < log.firstIndex || index > log.lastIndex) continue;
         const sameTerm = model.findIndex(({ term }) => term === log.termAt(index));
-        expect(log.firstIndexOfTermAt(index)).toBe(begin.index + 1 + sameTerm);
+        expect(log.firstIndexOfTermAt(index)).toBe(currentBase.index + 1 + sameTerm);
       }
     });
   });
 
   it('finds the last index with at most a given term (§5.3)', () => {
-    ofAllLogs(25, ({ log, base: begin, model }) => {
-      for (const index of placesIn(log)) {
+    forAllVersions(25, ({ log, base: currentBase, model }) => {
+      for (const index of boundaryIndexes(log)) {
         for (const term of [2, 3, 4, 5, 9]) {
-          if (index < begin.index) continue;
-          const before = model.slice(0, index - begin.index);
+          if (index < currentBase.index) continue;
+          const before = model.slice(0, index - currentBase.index);
           const last = before.findLastIndex((e) => e.term <= term);
-          expect(log.lastIndexUpToTerm(index, term)).toBe(begin.index + 1 + last);
+          expect(log.lastIndexUpToTerm(index, term)).toBe(currentBase.index + 1 + last);
         }
       }
     });
@@ -126,18 +129,18 @@ describe('Log', () => {
   it('slices by count and by bytes, and returns at least one entry if any exists', () => {
     const lengths = fc.array(fc.integer({ min: 0, max: 9 }), { maxLength: 600, size: 'max' });
     const bounds = fc.tuple(fc.nat(600), fc.integer({ min: 1, max: 300 }), fc.nat(40));
-    const check = (held: number[], [skipped, most, bytes]: [number, number, number]) => {
-      const model = held.map((length, i) => entry(8 + i, 3, new Uint8Array(length)));
+    const check = (sizes: number[], [skipped, countMax, bytes]: [number, number, number]) => {
+      const model = sizes.map((length, i) => entry(8 + i, 3, new Uint8Array(length)));
       const expected: Entry[] = [];
-      let left = bytes;
-      for (const e of model.slice(skipped, skipped + most)) {
-        left -= e.bytes.length;
-        if (left < 0 && expected.length > 0) break;
+      let bytesLeft = bytes;
+      for (const e of model.slice(skipped, skipped + countMax)) {
+        bytesLeft -= e.bytes.length;
+        if (bytesLeft < 0 && expected.length > 0) break;
         expected.push(e);
       }
       const log = Log.empty(base).append(model);
-      expect(log.slice(8 + skipped, most, bytes)).toEqual(expected);
-      expect(log.slice(8 + skipped, most)).toEqual(model.slice(skipped, skipped + most));
+      expect(log.slice(8 + skipped, countMax, bytes)).toEqual(expected);
+      expect(log.slice(8 + skipped, countMax)).toEqual(model.slice(skipped, skipped + countMax));
     };
     fc.assert(fc.property(lengths, bounds, check), { seed: 1, numRuns: 100 });
   });
@@ -147,13 +150,13 @@ describe('Log', () => {
     const cut = shared.truncate(3);
     const long = shared.append(entriesAfter(3, [1]));
     const other = shared.append(entriesAfter(3, [2]));
-    const again = cut.append(entriesAfter(2, [3]));
+    const reappended = cut.append(entriesAfter(2, [3]));
     const terms = (log: Log) => log.slice(1, 9).map(({ term }) => term);
     expect(terms(shared)).toEqual([1, 1, 1]);
     expect(terms(cut)).toEqual([1, 1]);
     expect(terms(long)).toEqual([1, 1, 1, 1]);
     expect(terms(other)).toEqual([1, 1, 1, 2]);
-    expect(terms(again)).toEqual([1, 1, 3]);
+    expect(terms(reappended)).toEqual([1, 1, 3]);
   });
 
   it('throws on an append with a gap or a truncation into the snapshot (Log Matching)', () => {
@@ -182,9 +185,9 @@ describe('Log', () => {
   it('isolates appends between a log and its compacted versions', () => {
     for (const length of [250, 255, 256, 257]) {
       const whole = Log.empty().append(entriesAfter(0, Array(length).fill(1)));
-      const behind = whole.compact(length - 1);
+      const compacted = whole.compact(length - 1);
       const empty = whole.compact(length);
-      const terms = [whole, behind, empty].map((log, i) =>
+      const terms = [whole, compacted, empty].map((log, i) =>
         log.append(entriesAfter(length, [2 + i, 2 + i])),
       );
       expect(terms.map((log) => log.slice(length + 1, 9).map(({ term }) => term))).toEqual([
@@ -192,7 +195,11 @@ describe('Log', () => {
         [3, 3],
         [4, 4],
       ]);
-      expect([whole, behind, empty].map((log) => log.lastIndex)).toEqual([length, length, length]);
+      expect([whole, compacted, empty].map((log) => log.lastIndex)).toEqual([
+        length,
+        length,
+        length,
+      ]);
     }
   });
 
@@ -203,9 +210,9 @@ describe('Log', () => {
 });
 
 /** Returns the indexes at and beyond both ends, and around the chunk boundaries. */
-function placesIn(log: Log): readonly number[] {
+function boundaryIndexes(log: Log): readonly number[] {
   const chunkEnds = [255, 256, 257, 511, 512, 513].map((length) => base.index + length);
-  const begin = log.base.index;
-  const ends = [0, begin - 1, begin, log.firstIndex, log.lastIndex - 1, log.lastIndex];
+  const currentBase = log.base.index;
+  const ends = [0, currentBase - 1, currentBase, log.firstIndex, log.lastIndex - 1, log.lastIndex];
   return [...ends, log.lastIndex + 1, log.lastIndex + 300, ...chunkEnds];
 }

@@ -15,23 +15,23 @@ import type { Stage } from '../properties/support/stage.js';
 import { encodeConfiguration } from './configuration.js';
 import { proposal } from './entry.js';
 
-const founders = members(['S1', 'S2', 'S3']);
-const successors = members(['S1', 'S4', 'S5']);
+const oldMembers = members(['S1', 'S2', 'S3']);
+const newMembers = members(['S1', 'S4', 'S5']);
 
 /** From S1, S2, S3 to S1, S4, S5. */
-const joint = { to: successors, outgoing: founders };
+const joint = { to: newMembers, outgoing: oldMembers };
 
-const encourage = (s1: Stage, from: string) =>
+const grantPreVote = (s1: Stage, from: string) =>
   s1.receives(preVote({ from, term: 1, forTerm: 2, granted: true }));
 const grant = (s1: Stage, from: string) =>
   s1.receives(vote({ from, term: s1.context.currentTerm, granted: true }));
-const holds = (s1: Stage, from: string, match: number) =>
+const acknowledge = (s1: Stage, from: string, match: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));
 
-const taking: Cases = {
+const activeConfiguration: Cases = {
   'a server uses the latest configuration in its log, committed or not (§6)': (start) => {
     const s1 = start();
-    const entries = [configurationEntry(2, 1, successors, founders)];
+    const entries = [configurationEntry(2, 1, newMembers, oldMembers)];
     s1.receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1, entries }));
     expect(s1.context.commitIndex).toBe(0);
     expect(s1.context.configuration).toMatchObject({
@@ -45,27 +45,27 @@ const taking: Cases = {
   },
 
   'a restarted server uses the latest configuration in its log': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1, 1], founders, { to: successors }) });
+    const s1 = start({ entries: logOfTerms([1, 1, 1], oldMembers, { to: newMembers }) });
     expect(s1.context.configuration.index).toBe(3);
     expect(s1.others).toEqual(['S4', 'S5']);
   },
 
   'truncating a configuration restores the previous one (§6)': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1, 1], founders, joint) });
+    const s1 = start({ entries: logOfTerms([1, 1, 1], oldMembers, joint) });
     expect(s1.context.configuration.index).toBe(3);
     s1.receives(appendEntries({ term: 2, prevIndex: 2, prevTerm: 1, terms: [2, 2] }));
     expect(s1.context.configuration).toMatchObject({ index: 1, voters: [['S1', 'S2', 'S3']] });
   },
 
   'truncating later entries keeps the configuration': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1], founders, joint) });
+    const s1 = start({ entries: logOfTerms([1, 1], oldMembers, joint) });
     s1.receives(appendEntries({ term: 1, prevIndex: 2, prevTerm: 1, terms: [1] }));
     s1.receives(appendEntries({ term: 2, prevIndex: 2, prevTerm: 1, terms: [2] }));
     expect(s1.context.configuration.index).toBe(2);
   },
 
   'a response carries the follower’s configuration index': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1, 1], founders, joint) });
+    const s1 = start({ entries: logOfTerms([1, 1, 1], oldMembers, joint) });
     s1.receives(appendEntries({ term: 1, prevIndex: 3, prevTerm: 1 }));
     expect(s1.answer).toMatchObject({ success: true, configurationIndex: 3 });
     s1.receives(appendEntries({ term: 1, prevIndex: 9, prevTerm: 1 }));
@@ -73,19 +73,19 @@ const taking: Cases = {
   },
 
   'a non-member does not campaign': (start) => {
-    const s1 = start({ id: 'S2', entries: logOfTerms([1, 1], founders, { to: successors }) });
+    const s1 = start({ id: 'S2', entries: logOfTerms([1, 1], oldMembers, { to: newMembers }) });
     expect(s1.timesOut().role).toBe('follower');
     expect(s1.sends).toEqual([]);
   },
 };
 
-const jointly: Cases = {
+const jointQuorums: Cases = {
   'a joint election needs a majority of each half (§6)': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1], founders, joint) }).timesOut();
-    encourage(s1, 'S2');
-    encourage(s1, 'S3');
+    const s1 = start({ entries: logOfTerms([1, 1], oldMembers, joint) }).timesOut();
+    grantPreVote(s1, 'S2');
+    grantPreVote(s1, 'S3');
     expect(s1.role).toBe('preCandidate');
-    encourage(s1, 'S4');
+    grantPreVote(s1, 'S4');
     expect(s1.role).toBe('candidate');
     s1.saves();
     grant(s1, 'S4');
@@ -96,54 +96,54 @@ const jointly: Cases = {
   },
 
   'a joint election is lost if either half rejects it': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1], founders, joint) }).asCandidate();
+    const s1 = start({ entries: logOfTerms([1, 1], oldMembers, joint) }).asCandidate();
     for (const from of ['S4', 'S5']) s1.receives(vote({ from, term: 2, granted: false }));
     expect(s1.value).toEqual({ candidate: 'lost' });
   },
 
   'a joint commit needs a majority of each half': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1], founders, joint) })
+    const s1 = start({ entries: logOfTerms([1, 1], oldMembers, joint) })
       .asLeader()
       .saves();
-    holds(s1, 'S2', 3);
-    holds(s1, 'S3', 3);
+    acknowledge(s1, 'S2', 3);
+    acknowledge(s1, 'S3', 3);
     expect(s1.context.commitIndex).toBe(0);
-    holds(s1, 'S5', 3);
+    acknowledge(s1, 'S5', 3);
     expect(s1.context.commitIndex).toBe(3);
   },
 
   'both halves receive entries and vote requests': (start) => {
-    const candidate = start({ entries: logOfTerms([1, 1], founders, joint) }).asCandidate();
+    const candidate = start({ entries: logOfTerms([1, 1], oldMembers, joint) }).asCandidate();
     expect(candidate.sends.map(({ to }) => to)).toEqual(['S4', 'S5', 'S2', 'S3']);
-    const leader = start({ entries: logOfTerms([1, 1], founders, joint) }).asLeader();
+    const leader = start({ entries: logOfTerms([1, 1], oldMembers, joint) }).asLeader();
     expect(leader.sends.map(({ to }) => to)).toEqual(['S4', 'S5', 'S2', 'S3']);
   },
 
   'a leader counts only in the halves that it belongs to (§6)': (start) => {
-    const s1 = start({ entries: logOfTerms([1, 1], founders, joint) })
+    const s1 = start({ entries: logOfTerms([1, 1], oldMembers, joint) })
       .asLeader()
       .saves();
     const leaving = start({
       id: 'S2',
-      entries: logOfTerms([1, 1], founders, joint),
+      entries: logOfTerms([1, 1], oldMembers, joint),
     }).asLeader();
     for (const leader of [s1, leaving.saves()]) {
-      holds(leader, 'S3', 3);
+      acknowledge(leader, 'S3', 3);
       expect(leader.context.commitIndex).toBe(0);
-      holds(leader, 'S4', 3);
+      acknowledge(leader, 'S4', 3);
     }
     expect(s1.context.commitIndex).toBe(3);
     expect(leaving.context.commitIndex).toBe(0);
-    holds(leaving, 'S5', 3);
+    acknowledge(leaving, 'S5', 3);
     expect(leaving.context.commitIndex).toBe(3);
   },
 };
 
-const learning: Cases = {
+const learnerCases: Cases = {
   'a learner’s vote does not count (thesis §4.2.1)': (start) => {
     const s1 = start({ learners: ['L1', 'L2'] }).timesOut();
-    encourage(s1, 'L1');
-    encourage(s1, 'L2');
+    grantPreVote(s1, 'L1');
+    grantPreVote(s1, 'L2');
     expect(s1.role).toBe('preCandidate');
     s1.asCandidate().saves();
     grant(s1, 'L1');
@@ -161,8 +161,8 @@ const learning: Cases = {
     const s1 = start({ learners: ['L1', 'L2'] })
       .asLeader()
       .saves();
-    holds(s1, 'L1', 2);
-    holds(s1, 'L2', 2);
+    acknowledge(s1, 'L1', 2);
+    acknowledge(s1, 'L2', 2);
     expect(s1.context.commitIndex).toBe(0);
   },
 
@@ -185,7 +185,7 @@ const learning: Cases = {
 const appending: Cases = {
   'a leader uses a configuration as soon as it has appended it (§6)': (start) => {
     const s1 = start().asServing();
-    const bytes = encodeConfiguration({ members: successors, outgoing: founders });
+    const bytes = encodeConfiguration({ members: newMembers, outgoing: oldMembers });
     const proposals = [proposal('configuration', bytes)];
     s1.step({ type: 'ClientRequest', proposals, wallMs: 0, atMs: 0 });
     expect(s1.context.configuration.index).toBe(3);
@@ -193,6 +193,11 @@ const appending: Cases = {
   },
 };
 
-export const membership: Cases = { ...taking, ...jointly, ...learning, ...appending };
+export const membership: Cases = {
+  ...activeConfiguration,
+  ...jointQuorums,
+  ...learnerCases,
+  ...appending,
+};
 
 runCases(import.meta.filename, 'Membership (§6)', membership);

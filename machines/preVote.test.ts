@@ -4,14 +4,14 @@ import { type Cases, runCases } from '../properties/support/cases.js';
 import { appendEntries, fiveServers, preVote } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 
-const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
-const untilRetry = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };
+const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
+const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };
 
 const receivers = (sends: readonly { to: string }[]) => sends.map(({ to }) => to);
 
-const encourage = (s: Stage, from: string) => {
-  const { currentTerm: term } = s.context;
-  return s.receives(preVote({ from, term, forTerm: term + 1, granted: true }));
+const grantPreVote = (server: Stage, from: string) => {
+  const { currentTerm: term } = server.context;
+  return server.receives(preVote({ from, term, forTerm: term + 1, granted: true }));
 };
 
 export const preVotes: Cases = {
@@ -39,29 +39,29 @@ export const preVotes: Cases = {
 
   'a pre-vote without a majority is retried after a short random delay': (start) => {
     const s1 = start().timesOut();
-    expect(s1.timers).toEqual([untilRetry]);
+    expect(s1.timers).toEqual([retryTimer]);
     s1.timesOut();
     expect(s1.role).toBe('preCandidate');
     expect(receivers(s1.sent('PreVoteRequest'))).toEqual(['S2', 'S3']);
-    expect(s1.timers).toEqual([untilRetry]);
+    expect(s1.timers).toEqual([retryTimer]);
   },
 
   'a retried pre-vote starts counting from zero': (start) => {
     const s1 = start({ voters: fiveServers }).timesOut();
-    encourage(s1, 'S2');
+    grantPreVote(s1, 'S2');
     s1.timesOut();
-    encourage(s1, 'S3');
+    grantPreVote(s1, 'S3');
     expect(s1.role).toBe('preCandidate');
-    encourage(s1, 'S2');
+    grantPreVote(s1, 'S2');
     expect(s1.role).toBe('candidate');
   },
 
   'a majority of pre-votes, including its own, starts the election': (start) => {
     const s1 = start({ voters: fiveServers }).timesOut();
-    encourage(s1, 'S2');
-    encourage(s1, 'S2');
+    grantPreVote(s1, 'S2');
+    grantPreVote(s1, 'S2');
     expect(s1.role).toBe('preCandidate');
-    encourage(s1, 'S3');
+    grantPreVote(s1, 'S3');
     expect(s1.role).toBe('candidate');
   },
 
@@ -84,7 +84,7 @@ export const preVotes: Cases = {
     expect(s1.context.leaderId).toBe('S3');
     expect(s1.logTerms).toEqual([1, 1]);
     expect(s1.answer).toMatchObject({ success: true, matchIndex: 2 });
-    expect(s1.timers).toContainEqual(untilElection);
+    expect(s1.timers).toContainEqual(electionTimer);
   },
 
   'a pre-candidate rejects the leader of an older term': (start) => {

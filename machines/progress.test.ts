@@ -35,7 +35,7 @@ const events: fc.Arbitrary<ProgressEvent[]> = fc.array(
     fc.record({ type: fc.constant('refused' as const), prevLogIndex: index, nextIndex: index }),
     fc.record({
       type: fc.constant('compacted' as const),
-      base: index.map((at) => logBase(at, 1)),
+      base: index.map((baseIndex) => logBase(baseIndex, 1)),
       nowMs: fc.nat(900),
     }),
     fc.record({ type: fc.constant('chunkSent' as const), offset: index, nowMs: fc.nat(900) }),
@@ -44,7 +44,7 @@ const events: fc.Arbitrary<ProgressEvent[]> = fc.array(
 );
 
 /** Whether a leader never produces this event in this state, such as entries during a snapshot. */
-function isOutOfPlace({ state, matchIndex }: Progress, event: ProgressEvent): boolean {
+function isImpossible({ state, matchIndex }: Progress, event: ProgressEvent): boolean {
   const isSnapshotting = state === 'snapshotting';
   if (event.type === 'sent') return isSnapshotting;
   if (event.type === 'chunkSent') return !isSnapshotting;
@@ -52,7 +52,7 @@ function isOutOfPlace({ state, matchIndex }: Progress, event: ProgressEvent): bo
 }
 
 /** Applies an event with the plain functions, as the leader does. */
-function after(progress: Progress, event: ProgressEvent): Progress {
+function applyEvent(progress: Progress, event: ProgressEvent): Progress {
   if (event.type === 'sent') return sent(progress, event.lastIndex, event.bytes, event.nowMs);
   if (event.type === 'accepted') return accepted(progress, event.matchIndex, event.nowMs);
   if (event.type === 'compacted') return compacted(progress, event.base, event.nowMs);
@@ -62,15 +62,15 @@ function after(progress: Progress, event: ProgressEvent): Progress {
 }
 
 /** Runs random events through both chart and functions. Returns the transitions seen. */
-function compare(machine: typeof progressMachine): readonly string[] {
+function compareWithChart(machine: typeof progressMachine): readonly string[] {
   const seen = new Set<string>();
-  const check = (happened: ProgressEvent[]) => {
+  const check = (sequence: ProgressEvent[]) => {
     const actor = createActor(machine, { input: { nextIndex: 5 } }).start();
     let progress = unknownProgress(5, 0);
-    for (const event of happened) {
-      if (isOutOfPlace(progress, event)) continue;
+    for (const event of sequence) {
+      if (isImpossible(progress, event)) continue;
       const before = progress.state;
-      progress = after(progress, event);
+      progress = applyEvent(progress, event);
       actor.send(event);
       const { value, context } = actor.getSnapshot();
       expect(context.progress).toEqual(progress);
@@ -84,7 +84,7 @@ function compare(machine: typeof progressMachine): readonly string[] {
 
 describe('progress', () => {
   it('behaves the same as a chart and as functions', () => {
-    expect(compare(progressMachine)).toEqual([
+    expect(compareWithChart(progressMachine)).toEqual([
       'probing accepted replicating',
       'probing compacted snapshotting',
       'probing refused probing',
@@ -108,7 +108,7 @@ describe('progress', () => {
     const survivors = mutants.filter(({ rest }) => {
       const chart = createMachine(rest as object, implementations as object);
       try {
-        return compare(chart as unknown as typeof progressMachine).length > 0;
+        return compareWithChart(chart as unknown as typeof progressMachine).length > 0;
       } catch {
         return false;
       }
@@ -118,14 +118,14 @@ describe('progress', () => {
   });
 
   it('keeps matchIndex monotonic and below nextIndex, and counts the bytes in flight', () => {
-    const check = (happened: ProgressEvent[]) => {
+    const check = (sequence: ProgressEvent[]) => {
       let progress = unknownProgress(5, 0);
-      for (const event of happened) {
-        if (isOutOfPlace(progress, event)) continue;
+      for (const event of sequence) {
+        if (isImpossible(progress, event)) continue;
         const { matchIndex, nextIndex } = progress;
         // Sent entries start at `nextIndex`.
         if (event.type === 'sent') event.lastIndex += nextIndex;
-        progress = after(progress, event);
+        progress = applyEvent(progress, event);
         expect(progress.matchIndex).toBeGreaterThanOrEqual(matchIndex);
         expect(progress.nextIndex).toBeGreaterThan(progress.matchIndex);
         const bytes = progress.inFlight.reduce((sum, message) => sum + message.bytes, 0);
@@ -146,11 +146,11 @@ describe('progress', () => {
 
   it('limits the messages and bytes in flight', () => {
     const settings = { ...defaultSettings, messagesInFlightMax: 2, bytesInFlightMax: 100 };
-    const met = accepted(unknownProgress(1, 0), 0, 0);
-    expect(maySend(sent(met, 1, 99, 0), settings)).toBe(true);
-    expect(maySend(sent(met, 1, 100, 0), settings)).toBe(false);
-    expect(maySend(sent(sent(met, 1, 1, 0), 2, 1, 0), settings)).toBe(false);
-    expect(maySend(accepted(sent(sent(met, 1, 1, 0), 2, 1, 0), 1, 0), settings)).toBe(true);
+    const replicating = accepted(unknownProgress(1, 0), 0, 0);
+    expect(maySend(sent(replicating, 1, 99, 0), settings)).toBe(true);
+    expect(maySend(sent(replicating, 1, 100, 0), settings)).toBe(false);
+    expect(maySend(sent(sent(replicating, 1, 1, 0), 2, 1, 0), settings)).toBe(false);
+    expect(maySend(accepted(sent(sent(replicating, 1, 1, 0), 2, 1, 0), 1, 0), settings)).toBe(true);
   });
 
   it('starts by probing from the end of the leader’s log (Figure 2, nextIndex)', () => {
@@ -164,9 +164,9 @@ describe('progress', () => {
   });
 
   it('pauses entries during a snapshot transfer, and resumes after it (§7)', () => {
-    const met = sent(accepted(unknownProgress(5, 0), 4, 0), 5, 10, 0);
-    const behind = compacted(met, logBase(9, 2), 70);
-    expect(behind).toMatchObject({
+    const replicating = sent(accepted(unknownProgress(5, 0), 4, 0), 5, 10, 0);
+    const snapshotting = compacted(replicating, logBase(9, 2), 70);
+    expect(snapshotting).toMatchObject({
       state: 'snapshotting',
       matchIndex: 4,
       nextIndex: 10,
@@ -174,42 +174,42 @@ describe('progress', () => {
       bytesInFlight: 0,
       installing: { base: logBase(9, 2), offset: 0, sentMs: 70 },
     });
-    expect(maySend(behind, defaultSettings)).toBe(false);
-    expect(maySend(accepted(behind, 8, 0), defaultSettings)).toBe(false);
-    expect(accepted(behind, 9, 0)).toMatchObject({ state: 'replicating', nextIndex: 10 });
-    expect(accepted(behind, 11, 0)).toMatchObject({ state: 'replicating', nextIndex: 12 });
+    expect(maySend(snapshotting, defaultSettings)).toBe(false);
+    expect(maySend(accepted(snapshotting, 8, 0), defaultSettings)).toBe(false);
+    expect(accepted(snapshotting, 9, 0)).toMatchObject({ state: 'replicating', nextIndex: 10 });
+    expect(accepted(snapshotting, 11, 0)).toMatchObject({ state: 'replicating', nextIndex: 12 });
   });
 
   it('anchors heartbeats at the last index sent, to detect lost messages', () => {
-    const met = accepted(unknownProgress(5, 0), 4, 0);
+    const replicating = accepted(unknownProgress(5, 0), 4, 0);
     expect(heartbeatIndex(unknownProgress(5, 0), 0, defaultSettings)).toBe(4);
-    expect(heartbeatIndex(met, 0, defaultSettings)).toBe(4);
-    expect(heartbeatIndex(sent(met, 7, 100, 0), 0, defaultSettings)).toBe(7);
+    expect(heartbeatIndex(replicating, 0, defaultSettings)).toBe(4);
+    expect(heartbeatIndex(sent(replicating, 7, 100, 0), 0, defaultSettings)).toBe(7);
   });
 
   it('anchors heartbeats at matchIndex while a large backlog is progressing', () => {
     const settings = { ...defaultSettings, bytesPerMessageMax: 100, electionTimeoutMinMs: 200 };
-    const met = accepted(unknownProgress(5, 0), 4, 0);
-    const little = sent(met, 7, 100, 1_000);
-    const much = sent(little, 8, 1, 1_100);
-    expect(heartbeatIndex(little, 1_100, settings)).toBe(7);
-    expect(heartbeatIndex(much, 1_199, settings)).toBe(4);
-    expect(heartbeatIndex(much, 1_200, settings)).toBe(8);
-    expect(heartbeatIndex(accepted(much, 4, 1_200), 1_200, settings)).toBe(8);
-    const later = sent(accepted(much, 5, 1_190), 9, 50, 1_190);
+    const replicating = accepted(unknownProgress(5, 0), 4, 0);
+    const smallBacklog = sent(replicating, 7, 100, 1_000);
+    const largeBacklog = sent(smallBacklog, 8, 1, 1_100);
+    expect(heartbeatIndex(smallBacklog, 1_100, settings)).toBe(7);
+    expect(heartbeatIndex(largeBacklog, 1_199, settings)).toBe(4);
+    expect(heartbeatIndex(largeBacklog, 1_200, settings)).toBe(8);
+    expect(heartbeatIndex(accepted(largeBacklog, 4, 1_200), 1_200, settings)).toBe(8);
+    const later = sent(accepted(largeBacklog, 5, 1_190), 9, 50, 1_190);
     expect(heartbeatIndex(later, 1_389, settings)).toBe(5);
     expect(heartbeatIndex(later, 1_390, settings)).toBe(9);
   });
 
   it('anchors heartbeats at index 0 during a snapshot transfer (§7)', () => {
-    const behind = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
-    expect(heartbeatIndex(behind, 70, defaultSettings)).toBe(0);
+    const snapshotting = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
+    expect(heartbeatIndex(snapshotting, 70, defaultSettings)).toBe(0);
   });
 
   it('records the offset and send time of the chunk in flight', () => {
-    const behind = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
-    expect(chunkSent(behind, 300, 80)).toEqual({
-      ...behind,
+    const snapshotting = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
+    expect(chunkSent(snapshotting, 300, 80)).toEqual({
+      ...snapshotting,
       installing: { base: logBase(9, 2), offset: 300, sentMs: 80 },
     });
   });

@@ -8,7 +8,7 @@ const ids = ['S1', 'S2', 'S3', 'S4', 'S5', 'S6'] as const;
 
 /** One or two voter sets, which may be empty or overlap. */
 const halves = fc.array(fc.subarray([...ids]), { minLength: 1, maxLength: 2 });
-const some = fc.subarray([...ids]);
+const serverSubsets = fc.subarray([...ids]);
 
 /** The definition of a quorum: more than half of every voter set. */
 const isMajorityOfEach = (voters: Halves, set: readonly ServerId[]) =>
@@ -25,26 +25,26 @@ describe('quorums', () => {
       const agrees = (id: ServerId) => agreeing.includes(id);
       expect(isQuorum(voters, agrees)).toBe(isMajorityOfEach(voters, agreeing));
     };
-    fc.assert(fc.property(halves, some, check), options);
+    fc.assert(fc.property(halves, serverSubsets, check), options);
   });
 
   it('always intersect', () => {
     const check = (voters: ServerId[][]) => {
       const quorums = subsetsOf(ids).filter((set) => isQuorum(voters, (id) => set.includes(id)));
-      for (const one of quorums) {
-        for (const other of quorums) expect(one.some((id) => other.includes(id))).toBe(true);
+      for (const first of quorums) {
+        for (const second of quorums) expect(first.some((id) => second.includes(id))).toBe(true);
       }
     };
     fc.assert(fc.property(halves, check), { seed: 1, numRuns: 5 });
   });
 
   it('are lost when no subset of the non-rejecting servers is a majority', () => {
-    const check = (voters: ServerId[][], refusing: ServerId[]) => {
-      const left = ids.filter((id) => !refusing.includes(id));
-      const canWin = subsetsOf(left).some((set) => isMajorityOfEach(voters, set));
-      expect(isLost(voters, (id) => refusing.includes(id))).toBe(!canWin);
+    const check = (voters: ServerId[][], rejecting: ServerId[]) => {
+      const remaining = ids.filter((id) => !rejecting.includes(id));
+      const canWin = subsetsOf(remaining).some((set) => isMajorityOfEach(voters, set));
+      expect(isLost(voters, (id) => rejecting.includes(id))).toBe(!canWin);
     };
-    fc.assert(fc.property(halves, some, check), options);
+    fc.assert(fc.property(halves, serverSubsets, check), options);
   });
 
   it('yield the largest value that a majority of every half has reached', () => {
@@ -63,10 +63,10 @@ describe('quorums', () => {
   });
 
   it('do not exist for an empty voter set', () => {
-    for (const nobody of [[], [[]], [['S1'], []]]) {
-      expect(isQuorum(nobody, () => true)).toBe(false);
-      expect(isLost(nobody, () => false)).toBe(true);
-      expect(quorumValue(nobody, () => 9)).toBe(0);
+    for (const emptyHalves of [[], [[]], [['S1'], []]]) {
+      expect(isQuorum(emptyHalves, () => true)).toBe(false);
+      expect(isLost(emptyHalves, () => false)).toBe(true);
+      expect(quorumValue(emptyHalves, () => 9)).toBe(0);
     }
   });
 });

@@ -24,7 +24,7 @@ interface GuardArguments {
 
 /** Narrows a guard's event to the type of the transitions that use the guard. */
 function guardFor<T extends ServerEvent['type']>(
-  predicate: (c: ServerContext, e: EventOf<T>) => boolean,
+  predicate: (context: ServerContext, event: EventOf<T>) => boolean,
 ) {
   return ({ context, event }: GuardArguments) => predicate(context, event as EventOf<T>);
 }

@@ -11,7 +11,7 @@ function entriesTo(s1: Stage, to: string): number[][] {
   return messages.map(({ message }) => message.entries.map(({ index }) => index));
 }
 
-const taking: Cases = {
+const appending: Cases = {
   'a new leader appends a no-op and sends it to all followers (§5.4.2, §8)': (start) => {
     const s1 = start({ log: [1, 1, 2], term: 4 }).asLeader();
     expect(s1.logTerms).toEqual([1, 1, 2, 5]);
@@ -44,18 +44,18 @@ const taking: Cases = {
       .asServing()
       .isAsked(5, 6);
     expect(s1.logTerms).toEqual([1, 2, 3, 3, 3]);
-    const asked = s1.context.log.slice(4, 2);
-    expect(asked).toMatchObject([
+    const proposed = s1.context.log.slice(4, 2);
+    expect(proposed).toMatchObject([
       { index: 4, term: 3, kind: 'command' },
       { index: 5, term: 3, kind: 'command' },
     ]);
-    expect(asked.map(({ bytes }) => bytes.length)).toEqual([5, 6]);
-    expect(s1.writes).toMatchObject([{ entries: asked, lastIndex: 5 }]);
+    expect(proposed.map(({ bytes }) => bytes.length)).toEqual([5, 6]);
+    expect(s1.writes).toMatchObject([{ entries: proposed, lastIndex: 5 }]);
   },
 
   'keeps a proposal’s session fields and payload unchanged': (start) => {
     const bytes = Uint8Array.of(1, 2, 3);
-    const asked = {
+    const proposed = {
       kind: 'command',
       sessionId: 7,
       sequence: 8,
@@ -63,8 +63,8 @@ const taking: Cases = {
       bytes,
     } as const;
     const s1 = start().asServing();
-    s1.step({ type: 'ClientRequest', proposals: [asked], wallMs: 0, atMs: 0 });
-    expect(s1.context.log.entryAt(3)).toEqual({ ...asked, index: 3, term: 2, stampMs: 1 });
+    s1.step({ type: 'ClientRequest', proposals: [proposed], wallMs: 0, atMs: 0 });
+    expect(s1.context.log.entryAt(3)).toEqual({ ...proposed, index: 3, term: 2, stampMs: 1 });
     expect(s1.context.log.entryAt(3)!.bytes).toBe(bytes);
   },
 
@@ -121,14 +121,14 @@ const probing: Cases = {
 
   'ignores a rejection of an earlier probe': (start) => {
     const s1 = start({ log: [1, 1, 1, 1] }).asLeader();
-    const refuse = (prevIndex: number) =>
+    const reject = (prevIndex: number) =>
       s1.receives(conflicted({ term: 2, prevIndex, conflictTerm: 0, conflictIndex: 3 }));
-    refuse(3);
+    reject(3);
     expect(s1.sends).toEqual([]);
     expect(s1.context.leadership!.progress.S2).toMatchObject({ nextIndex: 5, isProbed: true });
-    refuse(4);
+    reject(4);
     expect(entriesTo(s1, 'S2')).toEqual([[3, 4, 5]]);
-    refuse(4);
+    reject(4);
     expect(s1.sends).toEqual([]);
   },
 
@@ -255,6 +255,6 @@ const replicating: Cases = {
   },
 };
 
-export const replication: Cases = { ...taking, ...probing, ...replicating };
+export const replication: Cases = { ...appending, ...probing, ...replicating };
 
 runCases(import.meta.filename, 'Replication (§5.3)', replication);

@@ -7,9 +7,9 @@ const inner = () => ({ patch: {}, effects: [] });
 const outer = () => ({ patch: {}, effects: [] });
 const holds = () => true;
 
-function tableOf(a: object) {
+function tableOf(stateConfig: object) {
   const machine = createMachine(
-    { initial: 'a', states: { a, b: {} }, on: { go: { actions: 'outer' } } },
+    { initial: 'a', states: { a: stateConfig, b: {} }, on: { go: { actions: 'outer' } } },
     {
       actions: { inner: rule(inner), outer: rule(outer), plain: () => {} },
       guards: { holds, fails: not('holds') },

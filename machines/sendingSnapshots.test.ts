@@ -17,7 +17,7 @@ import {
   sendingTo2,
 } from '../properties/support/snapshotScenes.js';
 
-const beginning: Cases = {
+const starting: Cases = {
   'a follower that needs compacted entries gets the snapshot (§7)': (start) => {
     const s1 = sendingTo2(start);
     expect(progressOf2(s1)).toMatchObject({ state: 'snapshotting', nextIndex: 7 });
@@ -51,10 +51,10 @@ const beginning: Cases = {
     const s1 = leaderOfTen(start).takesSnapshot(6);
     s1.receives(conflicted({ term: 2, prevIndex: 9, conflictTerm: 1, conflictIndex: 2 }));
     expect(entriesTo2(s1)).toEqual([[10]]);
-    const far = start({ log: [1, 1, 3, 3, 3], settings: nothingTrails, term: 3 }).asLeader();
-    far.isReplicated(['S3']).takesSnapshot(4);
-    far.receives(conflicted({ term: 4, prevIndex: 5, conflictTerm: 2, conflictIndex: 3 }));
-    expect(chunksTo(far)).toEqual([[4, 0]]);
+    const farAhead = start({ log: [1, 1, 3, 3, 3], settings: nothingTrails, term: 3 }).asLeader();
+    farAhead.isReplicated(['S3']).takesSnapshot(4);
+    farAhead.receives(conflicted({ term: 4, prevIndex: 5, conflictTerm: 2, conflictIndex: 3 }));
+    expect(chunksTo(farAhead)).toEqual([[4, 0]]);
   },
 
   'compaction immediately starts a transfer to a follower that it leaves behind': (start) => {
@@ -107,9 +107,9 @@ const sending: Cases = {
 
   'a duplicate response does not resend the chunk': (start) => {
     const s1 = sendingTo2(start);
-    const answer = installed({ term: 2, index: 6, offset: 100 });
-    expect(s1.receives(answer).chunks).toHaveLength(1);
-    expect(s1.receives(answer).chunks).toEqual([]);
+    const response = installed({ term: 2, index: 6, offset: 100 });
+    expect(s1.receives(response).chunks).toHaveLength(1);
+    expect(s1.receives(response).chunks).toEqual([]);
   },
 
   'the transfer restarts if the follower requests offset 0': (start) => {
@@ -245,6 +245,6 @@ const ending: Cases = {
   },
 };
 
-export const sendingSnapshots: Cases = { ...beginning, ...sending, ...ending };
+export const sendingSnapshots: Cases = { ...starting, ...sending, ...ending };
 
 runCases(import.meta.filename, 'Sending snapshots (§7)', sendingSnapshots);

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { defaultSettings, type Settings, settingsFlaw } from './settings.js';
 
-const flawOf = (settings: Partial<Settings>) => settingsFlaw({ ...defaultSettings, ...settings });
+const validate = (settings: Partial<Settings>) => settingsFlaw({ ...defaultSettings, ...settings });
 
 describe('settings', () => {
-  it('are valid by default', () => expect(flawOf({})).toBeUndefined());
+  it('are valid by default', () => expect(validate({})).toBeUndefined());
 
   it('allow zero trailing entries and zero clock drift', () => {
-    const none = { trailingEntriesMax: 0, trailingBytesMax: 0, clockDriftPercentMax: 0 };
-    expect(flawOf(none)).toBeUndefined();
+    const zeros = { trailingEntriesMax: 0, trailingBytesMax: 0, clockDriftPercentMax: 0 };
+    expect(validate(zeros)).toBeUndefined();
   });
 
   it.each([
@@ -41,5 +41,7 @@ describe('settings', () => {
       { clockDriftPercentMax: 100 },
       /clockDriftPercentMax: 100/,
     ],
-  ])('are rejected with %s', (_what, settings, line) => expect(flawOf(settings)).toMatch(line));
+  ])('are rejected with %s', (_title, settings, pattern) =>
+    expect(validate(settings)).toMatch(pattern),
+  );
 });

@@ -12,13 +12,13 @@ import {
 } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 
-const wait = (minMs: number, maxMs: number) => [
+const electionTimers = (minMs: number, maxMs: number) => [
   { type: 'setTimer', timer: 'election', minMs, maxMs },
 ];
-const usual = wait(200, 400);
+const defaultTimers = electionTimers(200, 400);
 
 /** Starts another election by winning the pre-vote. No real votes follow. */
-function campaigns(s1: Stage): Stage {
+function campaign(s1: Stage): Stage {
   s1.timesOut();
   const { currentTerm: term } = s1.context;
   return s1.receives(preVote({ term, forTerm: term + 1, granted: true }));
@@ -40,9 +40,9 @@ export const slowServers: Cases = {
   },
 
   'a candidate’s timeout allows for its own and the voters’ fsync': (start) => {
-    expect(start().asCandidate().timers).toEqual(usual);
-    expect(start().isSlow(20).asCandidate().timers).toEqual(usual);
-    expect(start().isSlow(150).asCandidate().timers).toEqual(wait(600, 1_200));
+    expect(start().asCandidate().timers).toEqual(defaultTimers);
+    expect(start().isSlow(20).asCandidate().timers).toEqual(defaultTimers);
+    expect(start().isSlow(150).asCandidate().timers).toEqual(electionTimers(600, 1_200));
   },
 
   'a candidate’s timeout allows for the round trip measured in the pre-vote': (start) => {
@@ -50,51 +50,51 @@ export const slowServers: Cases = {
     s1.nowMs += 150;
     const { currentTerm: term } = s1.context;
     s1.receives(preVote({ term, forTerm: term + 1, granted: true }));
-    expect(s1.timers).toEqual(wait(300, 600));
+    expect(s1.timers).toEqual(electionTimers(300, 600));
   },
 
   'a voter waits for the result as long as a candidate does': (start) => {
     const s1 = start()
       .isSlow(150)
       .receives(requestVote({ term: 5 }));
-    expect(s1.timers.at(-1)).toEqual(wait(600, 1_200)[0]);
+    expect(s1.timers.at(-1)).toEqual(electionTimers(600, 1_200)[0]);
     const s2 = start()
       .isSlow(150)
       .asPreCandidate()
       .receives(requestVote({ term: 5 }));
-    expect(s2.timers.at(-1)).toEqual(wait(600, 1_200)[0]);
+    expect(s2.timers.at(-1)).toEqual(electionTimers(600, 1_200)[0]);
   },
 
   'the timeout doubles with each failed election, up to four times': (start) => {
     const s1 = start();
-    expect(campaigns(s1).timers).toEqual(usual);
-    expect(campaigns(s1).timers).toEqual(wait(400, 800));
-    expect(campaigns(s1).timers).toEqual(wait(800, 1_600));
-    expect(campaigns(s1).timers).toEqual(wait(800, 1_600));
+    expect(campaign(s1).timers).toEqual(defaultTimers);
+    expect(campaign(s1).timers).toEqual(electionTimers(400, 800));
+    expect(campaign(s1).timers).toEqual(electionTimers(800, 1_600));
+    expect(campaign(s1).timers).toEqual(electionTimers(800, 1_600));
     const { currentTerm: term } = s1.context;
     s1.receives(appendEntries({ term, prevIndex: 1, prevTerm: 1 }));
-    expect(campaigns(s1).timers).toEqual(usual);
+    expect(campaign(s1).timers).toEqual(defaultTimers);
   },
 
   'a follower’s timeout grows with event-loop lag, but not with disk latency': (start) => {
     const heartbeat = appendEntries({ term: 1, prevIndex: 1, prevTerm: 1 });
-    expect(start().isSlow(150).receives(heartbeat).timers).toEqual(usual);
-    expect(start().isSlow(0, 40).receives(heartbeat).timers).toEqual(usual);
-    expect(start().isSlow(0, 150).receives(heartbeat).timers).toEqual(wait(400, 800));
+    expect(start().isSlow(150).receives(heartbeat).timers).toEqual(defaultTimers);
+    expect(start().isSlow(0, 40).receives(heartbeat).timers).toEqual(defaultTimers);
+    expect(start().isSlow(0, 150).receives(heartbeat).timers).toEqual(electionTimers(400, 800));
   },
 
   'only a message fragment from the leader restarts the election timer': (start) => {
-    const piece = { type: 'pieceArrived', from: 'S2', atMs: 0 } as const;
+    const fragment = { type: 'pieceArrived', from: 'S2', atMs: 0 } as const;
     const s1 = start();
-    expect(s1.step(piece).timers).toEqual([]);
+    expect(s1.step(fragment).timers).toEqual([]);
     s1.receives(appendEntries({ from: 'S2', term: 1, prevIndex: 1, prevTerm: 1 }));
-    expect(s1.step(piece).timers).toEqual(usual);
-    expect(s1.step({ ...piece, from: 'S3' }).timers).toEqual([]);
+    expect(s1.step(fragment).timers).toEqual(defaultTimers);
+    expect(s1.step({ ...fragment, from: 'S3' }).timers).toEqual([]);
   },
 
   'a message fragment counts as a heartbeat for stickiness': (start) => {
     const s1 = start().receives(appendEntries({ from: 'S2', term: 1, prevIndex: 1, prevTerm: 1 }));
-    for (let piece = 0; piece < 10; piece++) {
+    for (let fragment = 0; fragment < 10; fragment++) {
       s1.nowMs += 100;
       s1.step({ type: 'pieceArrived', from: 'S2', atMs: s1.nowMs });
     }
@@ -105,12 +105,12 @@ export const slowServers: Cases = {
   'CPU contention extends the timeout, until the leader’s connection closes': (start) => {
     const heartbeat = appendEntries({ from: 'S2', term: 1, prevIndex: 1, prevTerm: 1 });
     const s1 = start().isSlow(0, 0, 400);
-    expect(s1.receives(heartbeat).timers).toEqual(wait(800, 1_600));
+    expect(s1.receives(heartbeat).timers).toEqual(electionTimers(800, 1_600));
     s1.nowMs += 30;
     const ended = { type: 'connectionEnded', atMs: s1.nowMs } as const;
     expect(s1.step({ ...ended, from: 'S3' }).timers).toEqual([]);
     // The configured timeout, counted from the last contact.
-    expect(s1.step({ ...ended, from: 'S2' }).timers).toEqual(wait(170, 370));
+    expect(s1.step({ ...ended, from: 'S2' }).timers).toEqual(electionTimers(170, 370));
     s1.nowMs += 170;
     s1.receives(requestPreVote({ from: 'S3', term: 2 }));
     expect(s1.answer).toMatchObject({ type: 'PreVoteResponse', voteGranted: true });
@@ -132,12 +132,12 @@ export const slowServers: Cases = {
     const heartbeat = appendEntries({ term: 1, prevIndex: 1, prevTerm: 1 });
     const s1 = start().receives(heartbeat);
     s1.nowMs += 300;
-    expect(s1.receives(heartbeat).timers).toEqual(wait(600, 1_200));
-    for (let beat = 0; beat < 60; beat++) {
+    expect(s1.receives(heartbeat).timers).toEqual(electionTimers(600, 1_200));
+    for (let heartbeatCount = 0; heartbeatCount < 60; heartbeatCount++) {
       s1.nowMs += 50;
       s1.receives(heartbeat);
     }
-    expect(s1.timers).toEqual(usual);
+    expect(s1.timers).toEqual(defaultTimers);
   },
 
   'check quorum allows extra time for followers with much data in flight': (start) => {
@@ -150,19 +150,19 @@ export const slowServers: Cases = {
   },
 
   'timeouts are capped at ten times the settings': (start) => {
-    expect(start().isSlow(60_000).asCandidate().timers).toEqual(wait(2_000, 4_000));
+    expect(start().isSlow(60_000).asCandidate().timers).toEqual(electionTimers(2_000, 4_000));
   },
 
   'with slow disks, a follower defers to a pre-candidate once': (start) => {
-    const asked = requestPreVote({ term: 2 });
-    expect(start().receives(asked).timers).toEqual([]);
+    const request = requestPreVote({ term: 2 });
+    expect(start().receives(request).timers).toEqual([]);
     const s1 = start().isSlow(150);
-    expect(s1.receives(asked).timers).toEqual(wait(600, 1_200));
-    expect(s1.receives(asked).timers).toEqual([]);
+    expect(s1.receives(request).timers).toEqual(electionTimers(600, 1_200));
+    expect(s1.receives(request).timers).toEqual([]);
     // Contact with a leader resets this; then the leader fails.
     s1.receives(appendEntries({ term: 1, prevIndex: 1, prevTerm: 1 }));
     s1.nowMs += 400;
-    expect(s1.receives(asked).timers).toEqual(wait(600, 1_200));
+    expect(s1.receives(request).timers).toEqual(electionTimers(600, 1_200));
   },
 
   'leaders and pre-candidates do not defer to a pre-candidate': (start) => {

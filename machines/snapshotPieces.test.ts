@@ -13,9 +13,9 @@ import {
   wants,
 } from '../properties/support/snapshotScenes.js';
 
-const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
+const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
-const losing: Cases = {
+const faults: Cases = {
   'a chunk after a gap gets a response with the expected offset': (start) => {
     const s1 = followerOfThree(start).receives(piece()).storesChunk();
     s1.receives(piece({ offset: 20, sentMs: 55 }));
@@ -47,7 +47,7 @@ const losing: Cases = {
     ]) {
       s1.nowMs = 30;
       s1.receives(piece());
-      expect(s1.effects).toEqual([untilElection]);
+      expect(s1.effects).toEqual([electionTimer]);
       expect(s1.context.leaderContactMs).toBe(30);
     }
   },
@@ -146,7 +146,7 @@ const losing: Cases = {
   },
 };
 
-const others: Cases = {
+const competingSnapshots: Cases = {
   'a newer snapshot from the same leader restarts the installation (Figure 13, 5)': (start) => {
     for (const s1 of [
       followerOfThree(start).receives(piece()),
@@ -215,11 +215,11 @@ const others: Cases = {
     expect(put(s1)).toEqual([]);
     expect(s1.answer).toMatchObject({ baseIndex: 4, isInstalled: true, sentMs: 55 });
     expect(s1.sends[0]!.awaits).toBe(s1.context.writeNumber);
-    expect(s1.timers).toEqual([untilElection]);
+    expect(s1.timers).toEqual([electionTimer]);
     expect(put(s1.receives(piece({ index: 5 })))).toEqual([[5, 0, 10, false]]);
   },
 };
 
-export const snapshotPieces: Cases = { ...losing, ...others };
+export const snapshotPieces: Cases = { ...faults, ...competingSnapshots };
 
 runCases(import.meta.filename, 'Snapshot chunks (§7)', snapshotPieces);

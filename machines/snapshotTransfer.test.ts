@@ -16,7 +16,7 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 const chunkLength = 10;
 
 /** Returns the contents of the snapshot at `index`, which differ in value and length per index. */
-const bytesOf = (index: number) => new Uint8Array(5 * index).fill(index);
+const snapshotBytes = (index: number) => new Uint8Array(5 * index).fill(index);
 
 interface Delivery {
   readonly to: ServerId;
@@ -27,8 +27,8 @@ interface Delivery {
 class Transfer {
   readonly s1: Stage;
   readonly s2: Stage;
-  underWay: Delivery[] = [];
-  #toStore: StoreChunk[] = [];
+  inFlight: Delivery[] = [];
+  #pendingWrites: StoreChunk[] = [];
   #file: number[] = [];
   #snapshots = new Map<number, Snapshot>();
   installedCount = 0;
@@ -37,18 +37,18 @@ class Transfer {
   constructor() {
     this.s1 = leaderOfTen(start, nothingTrails);
     this.s2 = start({ id: 'S2', log: [1] });
-    this.compacts(6);
-    this.beats();
+    this.compact(6);
+    this.heartbeat();
   }
 
   /** Takes another snapshot on the leader, and compacts its log. */
-  compacts(index: number): void {
+  compact(index: number): void {
     if (index <= this.s1.context.snapshot.base.index) return;
     this.#perform(this.s1.takesSnapshot(index));
     this.#snapshots.set(index, this.s1.context.snapshot);
   }
 
-  beats(): void {
+  heartbeat(): void {
     this.#nowMs += 200;
     for (const server of [this.s1, this.s2]) server.nowMs = this.#nowMs;
     // S3 is up to date, and keeps the leader's quorum.
@@ -62,8 +62,8 @@ class Transfer {
   }
 
   /** Completes the follower's oldest pending chunk write. */
-  stores(): void {
-    const next = this.#toStore.shift();
+  completeWrite(): void {
+    const next = this.#pendingWrites.shift();
     if (next === undefined) return;
     if (next.offset === 0) this.#file = [];
     expect(next.offset).toBe(this.#file.length);
@@ -74,55 +74,61 @@ class Transfer {
       this.#perform(this.s2.step({ type: 'chunkStored', base, offset, atMs: this.#nowMs }));
       return;
     }
-    expect(this.#file).toEqual([...bytesOf(base.index)]);
+    expect(this.#file).toEqual([...snapshotBytes(base.index)]);
     this.installedCount++;
     this.#perform(this.s2.storesSnapshot(this.#snapshots.get(base.index)!));
   }
 
-  fails(): void {
-    const [next] = this.#toStore.splice(0);
+  failWrite(): void {
+    const [next] = this.#pendingWrites.splice(0);
     if (next !== undefined) this.#perform(this.s2.failsToStore(next.base));
   }
 
   #perform(server: Stage): void {
     const effects: readonly Effect[] = [...server.effects];
     for (const effect of effects) {
-      if (effect.type === 'send') this.underWay.push(effect);
-      if (effect.type === 'sendChunk') this.underWay.push(filled(effect));
-      if (effect.type === 'storeChunk') this.#toStore.push(effect);
+      if (effect.type === 'send') this.inFlight.push(effect);
+      if (effect.type === 'sendChunk') this.inFlight.push(withChunkBytes(effect));
+      if (effect.type === 'storeChunk') this.#pendingWrites.push(effect);
     }
     if (server.writes.length > 0) this.#perform(server.saves());
   }
 }
 
 /** Fills in a chunk's bytes, as the actor does. */
-function filled({ to, message }: { to: ServerId; message: InstallSnapshotRequest }): Delivery {
-  const all = bytesOf(message.base.index);
+function withChunkBytes({
+  to,
+  message,
+}: {
+  to: ServerId;
+  message: InstallSnapshotRequest;
+}): Delivery {
+  const all = snapshotBytes(message.base.index);
   const bytes = all.slice(message.offset, message.offset + chunkLength);
   const isLast = message.offset + bytes.length >= all.length;
   return { to, message: { ...message, bytes, isLast } };
 }
 
 /** A random action. `choice` selects the message in flight, where one is needed. */
-type Mishap = (transfer: Transfer, at: number) => void;
+type Action = (transfer: Transfer, choice: number) => void;
 
-const take = (transfer: Transfer, at: number) =>
-  transfer.underWay.splice(at % Math.max(1, transfer.underWay.length), 1);
+const takeMessage = (transfer: Transfer, choice: number) =>
+  transfer.inFlight.splice(choice % Math.max(1, transfer.inFlight.length), 1);
 
-const mishaps: readonly Mishap[] = [
-  (transfer) => transfer.underWay.splice(0, 1).forEach((m) => transfer.deliver(m)),
-  (transfer) => transfer.underWay.splice(0, 1).forEach((m) => transfer.deliver(m)),
-  (transfer, at) => take(transfer, at).forEach((m) => transfer.deliver(m)),
-  (transfer, at) => take(transfer, at).forEach((m) => transfer.underWay.push(m, m)),
-  (transfer, at) => take(transfer, at),
-  (transfer) => transfer.stores(),
-  (transfer) => transfer.stores(),
-  (transfer) => transfer.beats(),
-  (transfer, at) => at % 5 === 0 && transfer.fails(),
-  (transfer, at) => at % 5 === 0 && transfer.compacts(7 + (at % 4)),
+const actions: readonly Action[] = [
+  (transfer) => transfer.inFlight.splice(0, 1).forEach((m) => transfer.deliver(m)),
+  (transfer) => transfer.inFlight.splice(0, 1).forEach((m) => transfer.deliver(m)),
+  (transfer, choice) => takeMessage(transfer, choice).forEach((m) => transfer.deliver(m)),
+  (transfer, choice) => takeMessage(transfer, choice).forEach((m) => transfer.inFlight.push(m, m)),
+  (transfer, choice) => takeMessage(transfer, choice),
+  (transfer) => transfer.completeWrite(),
+  (transfer) => transfer.completeWrite(),
+  (transfer) => transfer.heartbeat(),
+  (transfer, choice) => choice % 5 === 0 && transfer.failWrite(),
+  (transfer, choice) => choice % 5 === 0 && transfer.compact(7 + (choice % 4)),
 ];
 
-const histories = fc.array(fc.tuple(fc.nat(mishaps.length - 1), fc.nat(19)), {
+const histories = fc.array(fc.tuple(fc.nat(actions.length - 1), fc.nat(19)), {
   maxLength: 80,
   size: 'max',
 });
@@ -132,12 +138,12 @@ describe('a snapshot transfer', () => {
     let installedCount = 0;
     const check = (history: readonly (readonly [number, number])[]) => {
       const transfer = new Transfer();
-      for (const [mishap, at] of history) mishaps[mishap]!(transfer, at);
-      for (let turn = 0; turn < 40 && transfer.s2.context.log.lastIndex < 10; turn++) {
-        transfer.beats();
-        while (transfer.underWay.length > 0) {
-          transfer.deliver(transfer.underWay.shift()!);
-          transfer.stores();
+      for (const [action, choice] of history) actions[action]!(transfer, choice);
+      for (let round = 0; round < 40 && transfer.s2.context.log.lastIndex < 10; round++) {
+        transfer.heartbeat();
+        while (transfer.inFlight.length > 0) {
+          transfer.deliver(transfer.inFlight.shift()!);
+          transfer.completeWrite();
         }
       }
       const { s1, s2 } = transfer;

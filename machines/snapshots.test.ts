@@ -49,17 +49,17 @@ const compacting: Cases = {
       ...logOfTerms([1]),
       ...[100, 40, 40, 20, 7].map((length, i) => entry(i + 2, 1, new Uint8Array(length))),
     ];
-    const trailing = (trailingBytesMax: number) => {
+    const firstIndexKept = (trailingBytesMax: number) => {
       const s1 = start({ entries, settings: { trailingBytesMax } });
       s1.asLeader().isReplicated();
       return s1.takesSnapshot(5).context.log.firstIndex;
     };
-    expect(trailing(200)).toBe(2);
-    expect(trailing(199)).toBe(3);
-    expect(trailing(100)).toBe(3);
-    expect(trailing(99)).toBe(4);
-    expect(trailing(19)).toBe(6);
-    expect(trailing(0)).toBe(6);
+    expect(firstIndexKept(200)).toBe(2);
+    expect(firstIndexKept(199)).toBe(3);
+    expect(firstIndexKept(100)).toBe(3);
+    expect(firstIndexKept(99)).toBe(4);
+    expect(firstIndexKept(19)).toBe(6);
+    expect(firstIndexKept(0)).toBe(6);
   },
 
   'a follower compacts by the same rule': (start) => {
@@ -98,14 +98,14 @@ const compacting: Cases = {
   'the snapshot supplies the configuration if the log has none (§7)': (start) => {
     const s1 = leaderOfTen(start).takesSnapshot(6);
     const { snapshot, log } = s1.context;
-    const again = start({
+    const restarted = start({
       base: log.base,
       entries: log.slice(log.firstIndex, log.length),
       snapshot,
     });
-    expect(again.context.configuration).toEqual(s1.context.configuration);
-    expect(again.others).toEqual(['S2', 'S3']);
-    expect(again.context.commitIndex).toBe(6);
+    expect(restarted.context.configuration).toEqual(s1.context.configuration);
+    expect(restarted.others).toEqual(['S2', 'S3']);
+    expect(restarted.context.commitIndex).toBe(6);
   },
 };
 
@@ -129,10 +129,10 @@ const retaining: Cases = {
 
   'with two transfers, entries are kept only for the more recent snapshot': (start) => {
     const s1 = leaderOfTen(start, nothingTrails, fiveServers).takesSnapshot(6);
-    const refuse = (from: string) =>
+    const reject = (from: string) =>
       s1.receives(conflicted({ from, term: 2, prevIndex: 9, conflictTerm: 0, conflictIndex: 2 }));
-    refuse('S2').takesSnapshot(8);
-    expect(chunksTo(refuse('S4'), 'S4')).toEqual([[8, 0]]);
+    reject('S2').takesSnapshot(8);
+    expect(chunksTo(reject('S4'), 'S4')).toEqual([[8, 0]]);
     expect(s1.context.log.base.index).toBe(6);
     expect(s1.takesSnapshot(9).context.log.base.index).toBe(8);
     s1.receives(installed({ from: 'S2', term: 2, index: 6 }));

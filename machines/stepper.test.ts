@@ -24,7 +24,7 @@ const input: ServerInput = {
 
 const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
 
-type Resolve = (_: unknown, before: object, said: object) => [ServerSnapshot, unknown, unknown[]?];
+type Resolve = (_: unknown, before: object, args: object) => [ServerSnapshot, unknown, unknown[]?];
 
 /** Rewrites a rule as a plain `enqueueActions` action: one assignment plus its effects. */
 function plainAction({ resolve }: { resolve: Resolve }) {
@@ -69,8 +69,8 @@ describe('the stepper', () => {
       const { stepper, effects } = createStepper(input);
       const byStepper = [traceOf(effects, stepper.snapshot)];
       const byActor = [traceOf(takeEffects(), actor.getSnapshot())];
-      for (const happening of history) {
-        const event = happening(stepper.snapshot);
+      for (const makeEvent of history) {
+        const event = makeEvent(stepper.snapshot);
         rolesAndEvents.add(`${roleOf(stepper.snapshot)} ${event.type}`);
         byStepper.push(traceOf(stepper.step(event), stepper.snapshot));
         actor.send(event);
@@ -95,8 +95,8 @@ describe('the stepper', () => {
   });
 
   it('throws at creation if the configuration is unreadable', () => {
-    const cut = new TextEncoder().encode('{');
-    const entries = [entry(1, 1, cut, 'configuration')];
+    const truncatedJson = new TextEncoder().encode('{');
+    const entries = [entry(1, 1, truncatedJson, 'configuration')];
     expect(() => createStepper({ ...input, entries })).toThrow(SyntaxError);
   });
 

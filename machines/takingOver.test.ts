@@ -8,7 +8,7 @@ import { converse } from '../properties/support/conversation.js';
 import { appendEntries, timeoutNow, vote } from '../properties/support/script.js';
 import type { Stage } from '../properties/support/stage.js';
 
-const standing: Cases = {
+const timeoutNowCases: Cases = {
   'TimeoutNow starts an election immediately, without a pre-vote': (start) => {
     const s3 = start({ id: 'S3' }).receives(appendEntries({ term: 1 }));
     s3.receives(timeoutNow({ term: 1 }));
@@ -74,7 +74,7 @@ const standing: Cases = {
   },
 };
 
-const together: Cases = {
+const clusterCases: Cases = {
   'the target wins votes despite stickiness (thesis §4.2.3)': (start) => {
     const [s1, s2, s3] = ['S1', 'S2', 'S3'].map((id) => start({ id })) as [Stage, Stage, Stage];
     converse(s1.asLeader(), s2, s3);
@@ -93,6 +93,6 @@ const together: Cases = {
   },
 };
 
-export const takingOver: Cases = { ...standing, ...together };
+export const takingOver: Cases = { ...timeoutNowCases, ...clusterCases };
 
 runCases(import.meta.filename, 'Taking over (thesis §3.10)', takingOver);

@@ -15,7 +15,7 @@ import type { Stage, Start } from '../properties/support/stage.js';
 import type { Message } from './messages.js';
 
 /** Factories for a server in each role and substate, in term 4. */
-const inEachState: Readonly<Record<string, (start: Start) => Stage>> = {
+const serversByState: Readonly<Record<string, (start: Start) => Stage>> = {
   follower: (start) => start({ term: 4, votedFor: 'S3' }),
   'follower of a leader': (start) => start({ term: 4 }).receives(appendEntries({ term: 4 })),
   'pre-candidate': (start) => start({ term: 4 }).asPreCandidate(),
@@ -30,7 +30,7 @@ const inEachState: Readonly<Record<string, (start: Start) => Stage>> = {
 };
 
 /** Factories for each message in a given term. The candidate's log is too old to get a vote. */
-const ofTerm: Readonly<Record<string, (term: number) => Message>> = {
+const messagesByName: Readonly<Record<string, (term: number) => Message>> = {
   AppendEntriesRequest: (term) => appendEntries({ term }),
   RequestVoteRequest: (term) => requestVote({ term, lastIndex: 0, lastTerm: 0 }),
   RequestVoteResponse: (term) => vote({ term, granted: false }),
@@ -43,17 +43,17 @@ const ofTerm: Readonly<Record<string, (term: number) => Message>> = {
   'InstallSnapshotResponse of a chunk': (term) => installed({ term, index: 9, offset: 10 }),
 };
 
-type Play = (s1: Stage, message: (term: number) => Message) => void;
+type Check = (s1: Stage, message: (term: number) => Message) => void;
 
 /** Builds one case per message, which delivers it to a server in each state. */
-function forEachMessage(sentence: (message: string) => string, play: Play): Cases {
+function forEachMessage(title: (message: string) => string, check: Check): Cases {
   const cases: Record<string, Case> = {};
-  for (const [name, message] of Object.entries(ofTerm)) {
-    cases[sentence(name)] = (start) => {
-      for (const bring of Object.values(inEachState)) {
-        const s1 = bring(start);
+  for (const [name, message] of Object.entries(messagesByName)) {
+    cases[title(name)] = (start) => {
+      for (const createServer of Object.values(serversByState)) {
+        const s1 = createServer(start);
         s1.nowMs = 1_000_000;
-        play(s1, message);
+        check(s1, message);
       }
     };
   }
@@ -87,10 +87,10 @@ const older = forEachMessage(
   },
 );
 
-const ofOneTerm: Cases = {
+const termChanges: Cases = {
   'a newer AppendEntriesRequest is handled in the new term (raft.tla UpdateTerm)': (start) => {
-    for (const bring of Object.values(inEachState)) {
-      const s1 = bring(start);
+    for (const createServer of Object.values(serversByState)) {
+      const s1 = createServer(start);
       const { lastIndex: prevIndex, lastTerm: prevTerm } = s1.context.log;
       s1.receives(appendEntries({ from: 'S3', term: 5, prevIndex, prevTerm, terms: [5] }));
       expect(s1.context.leaderId).toBe('S3');
@@ -100,8 +100,8 @@ const ofOneTerm: Cases = {
   },
 
   'a newer RequestVoteRequest is handled in the new term (raft.tla UpdateTerm)': (start) => {
-    for (const bring of Object.values(inEachState)) {
-      const s1 = bring(start);
+    for (const createServer of Object.values(serversByState)) {
+      const s1 = createServer(start);
       s1.nowMs = 1_000_000;
       s1.receives(requestVote({ from: 'S3', term: 5 }));
       expect(s1.answer).toMatchObject({ type: 'RequestVoteResponse', term: 5, voteGranted: true });
@@ -141,6 +141,6 @@ const ofOneTerm: Cases = {
   },
 };
 
-export const terms: Cases = { ...newer, ...older, ...ofOneTerm };
+export const terms: Cases = { ...newer, ...older, ...termChanges };
 
 runCases(import.meta.filename, 'Terms (§5.1)', terms);

@@ -14,11 +14,11 @@ import {
 } from '../properties/support/script.js';
 import type { ServerEvent } from './context.js';
 
-const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
-const untilHeartbeat = { type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 };
+const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
+const heartbeatTimer = { type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 };
 
 /** Events for a follower in term 4 with log [1, 4], and whether each restarts its timer. */
-const happenings: readonly { event: ServerEvent; renews: boolean }[] = [
+const followerEvents: readonly { event: ServerEvent; renews: boolean }[] = [
   // requests from a leader
   { event: appendEntries({ term: 4, prevIndex: 2, prevTerm: 4 }), renews: true },
   { event: appendEntries({ term: 4, prevIndex: 2, prevTerm: 4, terms: [4] }), renews: true },
@@ -50,10 +50,10 @@ const happenings: readonly { event: ServerEvent; renews: boolean }[] = [
 
 export const timers: Cases = {
   'only leader requests and granted votes restart a follower’s election timer': (start) => {
-    for (const { event, renews } of happenings) {
+    for (const { event, renews } of followerEvents) {
       const s1 = start({ log: [1, 4] }).step(event);
       expect(s1.role).toBe('follower');
-      expect(s1.timers, JSON.stringify(event)).toEqual(renews ? [untilElection] : []);
+      expect(s1.timers, JSON.stringify(event)).toEqual(renews ? [electionTimer] : []);
     }
   },
 
@@ -72,15 +72,15 @@ export const timers: Cases = {
     for (const message of messages) {
       for (const s1 of [start().asPreCandidate(), start().asCandidate(), start().asLeader()]) {
         s1.nowMs = 1_000;
-        expect(s1.receives(message).timers).toContainEqual(untilElection);
+        expect(s1.receives(message).timers).toContainEqual(electionTimer);
       }
     }
   },
 
   'a new leader stops the election timer and starts the heartbeat timer': (start) => {
     const s1 = start().asLeader();
-    expect(s1.timers).toEqual([{ type: 'clearTimer', timer: 'election' }, untilHeartbeat]);
-    expect(s1.beats().timers).toEqual([untilHeartbeat]);
+    expect(s1.timers).toEqual([{ type: 'clearTimer', timer: 'election' }, heartbeatTimer]);
+    expect(s1.beats().timers).toEqual([heartbeatTimer]);
   },
 
   'each heartbeat goes to every follower (§5.2)': (start) => {
@@ -95,8 +95,8 @@ export const timers: Cases = {
 
   'a heartbeat does not wait for pending entry writes': (start) => {
     const s1 = start().asServing().isAsked(1);
-    const writing = s1.context.writeNumber;
-    for (const { awaits } of s1.beats().sends) expect(awaits).toBeLessThan(writing);
+    const pendingWrite = s1.context.writeNumber;
+    for (const { awaits } of s1.beats().sends) expect(awaits).toBeLessThan(pendingWrite);
   },
 };
 

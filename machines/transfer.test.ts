@@ -8,17 +8,17 @@ import { appended, logOfTerms, members, requestVote } from '../properties/suppor
 import type { Stage } from '../properties/support/stage.js';
 
 /** Returns the recipients of TimeoutNow in the last step. */
-const told = (s1: Stage) => s1.sent('TimeoutNowRequest').map(({ to }) => to);
+const timeoutNowTargets = (s1: Stage) => s1.sent('TimeoutNowRequest').map(({ to }) => to);
 
-const holds = (s1: Stage, from: string, match: number) =>
+const acknowledge = (s1: Stage, from: string, match: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));
 
-const beatsAt = (s1: Stage, ms: number) => {
+const heartbeatAt = (s1: Stage, ms: number) => {
   s1.nowMs = ms;
   return s1.beats();
 };
 
-const choosing: Cases = {
+const choosingTarget: Cases = {
   'an up-to-date target gets TimeoutNow immediately': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
     expect(s1.value).toEqual({ leader: 'transferring' });
@@ -35,11 +35,11 @@ const choosing: Cases = {
 
   'a lagging target gets TimeoutNow once it has caught up': (start) => {
     const s1 = start().asServing().isAsked(1).isAsked(1);
-    expect(told(s1.isToHandOver('S3'))).toEqual([]);
-    expect(told(holds(s1, 'S2', 4))).toEqual([]);
-    expect(told(holds(s1, 'S3', 3))).toEqual([]);
-    expect(told(holds(s1, 'S3', 4))).toEqual(['S3']);
-    expect(told(holds(s1, 'S3', 4))).toEqual([]);
+    expect(timeoutNowTargets(s1.isToHandOver('S3'))).toEqual([]);
+    expect(timeoutNowTargets(acknowledge(s1, 'S2', 4))).toEqual([]);
+    expect(timeoutNowTargets(acknowledge(s1, 'S3', 3))).toEqual([]);
+    expect(timeoutNowTargets(acknowledge(s1, 'S3', 4))).toEqual(['S3']);
+    expect(timeoutNowTargets(acknowledge(s1, 'S3', 4))).toEqual([]);
   },
 
   'proposals are dropped during a transfer': (start) => {
@@ -47,38 +47,38 @@ const choosing: Cases = {
     const { log } = s1.context;
     expect(s1.isAsked(1, 2).effects).toEqual([]);
     expect(s1.context.log).toBe(log);
-    expect(told(holds(s1, 'S3', 3))).toEqual(['S3']);
+    expect(timeoutNowTargets(acknowledge(s1, 'S3', 3))).toEqual(['S3']);
     expect(s1.isAsked(1).context.log).toBe(log);
     s1.nowMs = 399;
-    holds(s1, 'S2', 3);
-    expect(beatsAt(s1, 400).value).toEqual({ leader: 'serving' });
+    acknowledge(s1, 'S2', 3);
+    expect(heartbeatAt(s1, 400).value).toEqual({ leader: 'serving' });
     expect(s1.isAsked(1).context.log.lastIndex).toBe(4);
   },
 
   'the default target is the most up-to-date follower': (start) => {
     const s1 = start({ voters: ['S1', 'S2', 'S3', 'S4'] }).asServing();
     s1.isAsked(1).isAsked(1).saves();
-    holds(s1, 'S2', 3);
-    holds(s1, 'S3', 4);
-    expect(told(s1.isToHandOver())).toEqual(['S3']);
+    acknowledge(s1, 'S2', 3);
+    acknowledge(s1, 'S3', 4);
+    expect(timeoutNowTargets(s1.isToHandOver())).toEqual(['S3']);
   },
 
   'the default target must have responded within the minimum election timeout': (start) => {
     const s1 = start().asServing().isAsked(1).saves();
     s1.nowMs = 100;
-    holds(s1, 'S3', 3);
+    acknowledge(s1, 'S3', 3);
     s1.nowMs = 200;
-    holds(s1, 'S2', 2);
+    acknowledge(s1, 'S2', 2);
     s1.nowMs = 299;
-    expect(told(s1.isToHandOver())).toEqual(['S3']);
+    expect(timeoutNowTargets(s1.isToHandOver())).toEqual(['S3']);
 
     const later = start().asServing().isAsked(1).saves();
     later.nowMs = 100;
-    holds(later, 'S3', 3);
+    acknowledge(later, 'S3', 3);
     later.nowMs = 200;
-    holds(later, 'S2', 2);
+    acknowledge(later, 'S2', 2);
     later.nowMs = 300;
-    expect(told(later.isToHandOver())).toEqual([]);
+    expect(timeoutNowTargets(later.isToHandOver())).toEqual([]);
     expect(later.context.leadership!.transfer).toMatchObject({ to: 'S2', isTold: false });
   },
 
@@ -94,13 +94,13 @@ const choosing: Cases = {
   'a requested target is used even if it is unresponsive': (start) => {
     const s1 = start().asServing();
     s1.nowMs = 300;
-    expect(told(s1.isToHandOver('S3'))).toEqual(['S3']);
+    expect(timeoutNowTargets(s1.isToHandOver('S3'))).toEqual(['S3']);
   },
 
   'a responsive learner is never the default target (thesis §4.2.1)': (start) => {
     const s1 = start({ learners: ['L1'] }).asServing();
     s1.nowMs = 300;
-    holds(s1, 'L1', 2);
+    acknowledge(s1, 'L1', 2);
     expect(s1.isToHandOver().value).toEqual({ leader: 'serving' });
   },
 
@@ -113,16 +113,16 @@ const choosing: Cases = {
       expect(context.leadership!.transfer).toBeUndefined();
     }
     const alone = start({ voters: ['S1'], learners: ['L1'] }).asServing();
-    holds(alone, 'L1', 2);
+    acknowledge(alone, 'L1', 2);
     expect(alone.isToHandOver().value).toEqual({ leader: 'serving' });
   },
 
   'the target may be in either half of a joint configuration (§6)': (start) => {
-    const founders = members(['S1', 'S2']);
-    const joint = { to: members(['S1', 'S4']), outgoing: founders };
+    const initialMembers = members(['S1', 'S2']);
+    const joint = { to: members(['S1', 'S4']), outgoing: initialMembers };
     for (const to of ['S2', 'S4']) {
-      const s1 = start({ entries: logOfTerms([1, 1], founders, joint) }).asServing();
-      expect(told(s1.isToHandOver(to))).toEqual([to]);
+      const s1 = start({ entries: logOfTerms([1, 1], initialMembers, joint) }).asServing();
+      expect(timeoutNowTargets(s1.isToHandOver(to))).toEqual([to]);
     }
   },
 
@@ -146,18 +146,18 @@ const choosing: Cases = {
   },
 };
 
-const lasting: Cases = {
+const duringTransfer: Cases = {
   'TimeoutNow is resent with each heartbeat': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
-    expect(told(s1.beats())).toEqual(['S3']);
-    expect(told(s1.beats())).toEqual(['S3']);
+    expect(timeoutNowTargets(s1.beats())).toEqual(['S3']);
+    expect(timeoutNowTargets(s1.beats())).toEqual(['S3']);
     const waiting = start().asServing().isAsked(1).isToHandOver('S3');
-    expect(told(waiting.beats())).toEqual([]);
+    expect(timeoutNowTargets(waiting.beats())).toEqual([]);
   },
 
   'heartbeats, commits and reads continue during a transfer': (start) => {
     const s1 = start().asServing().isAsked(1).isToHandOver('S3').saves();
-    holds(s1, 'S2', 3);
+    acknowledge(s1, 'S2', 3);
     expect(s1.context.commitIndex).toBe(3);
     expect(s1.beats().sent('AppendEntriesRequest')).toHaveLength(2);
     expect(s1.isRead(1).sent('AppendEntriesRequest')).toHaveLength(2);
@@ -168,12 +168,12 @@ const lasting: Cases = {
     s1.nowMs = 100;
     s1.isToHandOver('S3');
     s1.nowMs = 499;
-    holds(s1, 'S2', 2);
-    expect(beatsAt(s1, 499).value).toEqual({ leader: 'transferring' });
-    beatsAt(s1, 500);
+    acknowledge(s1, 'S2', 2);
+    expect(heartbeatAt(s1, 499).value).toEqual({ leader: 'transferring' });
+    heartbeatAt(s1, 500);
     expect(s1.value).toEqual({ leader: 'serving' });
     expect(s1.context.leadership!.transfer).toBeUndefined();
-    expect(told(s1)).toEqual([]);
+    expect(timeoutNowTargets(s1)).toEqual([]);
     expect(s1.sent('AppendEntriesRequest').map(({ to }) => to)).toEqual(['S2', 'S3']);
     expect(s1.timers).toEqual([{ type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 }]);
   },
@@ -181,9 +181,9 @@ const lasting: Cases = {
   'a new transfer can start after an aborted one': (start) => {
     const s1 = start().asServing().isToHandOver('S3');
     s1.nowMs = 399;
-    holds(s1, 'S2', 2);
-    beatsAt(s1, 400);
-    expect(told(s1.isToHandOver('S2'))).toEqual(['S2']);
+    acknowledge(s1, 'S2', 2);
+    heartbeatAt(s1, 400);
+    expect(timeoutNowTargets(s1.isToHandOver('S2'))).toEqual(['S2']);
     expect(s1.context.leadership!.transfer).toEqual({ to: 'S2', sinceMs: 400, isTold: true });
   },
 
@@ -196,10 +196,10 @@ const lasting: Cases = {
     s1.asServing();
     expect(s1.value).toEqual({ leader: 'serving' });
     expect(s1.context.leadership!.transfer).toBeUndefined();
-    expect(told(s1.beats())).toEqual([]);
+    expect(timeoutNowTargets(s1.beats())).toEqual([]);
   },
 };
 
-export const transfers: Cases = { ...choosing, ...lasting };
+export const transfers: Cases = { ...choosingTarget, ...duringTransfer };
 
 runCases(import.meta.filename, 'Leadership transfer (thesis §3.10)', transfers);

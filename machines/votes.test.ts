@@ -4,10 +4,10 @@ import { type Cases, runCases } from '../properties/support/cases.js';
 import { requestPreVote, requestVote } from '../properties/support/script.js';
 import type { Stage, Start } from '../properties/support/stage.js';
 
-const untilElection = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
+const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
 /** §5.4.1, for a voter whose log ends at index 3 with an entry of term 2. */
-const upToDate: readonly { lastTerm: number; lastIndex: number; grants: boolean }[] = [
+const candidateLogs: readonly { lastTerm: number; lastIndex: number; grants: boolean }[] = [
   { lastTerm: 1, lastIndex: 2, grants: false },
   { lastTerm: 1, lastIndex: 3, grants: false },
   { lastTerm: 1, lastIndex: 9, grants: false },
@@ -19,8 +19,8 @@ const upToDate: readonly { lastTerm: number; lastIndex: number; grants: boolean 
   { lastTerm: 3, lastIndex: 9, grants: true },
 ];
 
-function eachLog(check: (log: (typeof upToDate)[number]) => void) {
-  for (const log of upToDate) check(log);
+function forEachCandidateLog(check: (log: (typeof candidateLogs)[number]) => void) {
+  for (const log of candidateLogs) check(log);
 }
 
 /** Servers in each role, in term 3, whose log ends at index 3 with an entry of term 2. */
@@ -29,12 +29,12 @@ const candidate = (start: Start) => start({ log: [1, 1, 2], term: 2 }).asCandida
 const leader = (start: Start) => start({ log: [1, 1, 2], term: 2 }).asLeader();
 
 const granted = { type: 'RequestVoteResponse', voteGranted: true };
-const refused = { type: 'RequestVoteResponse', voteGranted: false };
+const rejected = { type: 'RequestVoteResponse', voteGranted: false };
 
 /** Asserts that a pre-vote request changes no state and starts no write or timer. */
-function expectNoTrace(server: Stage, ask: () => void) {
+function expectNoStateChange(server: Stage, sendRequest: () => void) {
   const { value, context } = server;
-  ask();
+  sendRequest();
   expect(server.value).toEqual(value);
   expect(server.context).toEqual(context);
   expect(server.writes).toEqual([]);
@@ -45,13 +45,13 @@ const voting: Cases = {
   'a vote requires a log at least as up-to-date: by last term, then by length (§5.4.1)': (
     start,
   ) => {
-    eachLog(({ lastTerm, lastIndex, grants }) => {
+    forEachCandidateLog(({ lastTerm, lastIndex, grants }) => {
       const s1 = voter(start).receives(requestVote({ term: 3, lastTerm, lastIndex }));
       expect(s1.sent('RequestVoteResponse')).toMatchObject([
         { to: 'S2', message: { term: 3, voteGranted: grants } },
       ]);
       expect(s1.context.votedFor).toBe(grants ? 'S2' : undefined);
-      expect(s1.timers).toEqual(grants ? [untilElection] : []);
+      expect(s1.timers).toEqual(grants ? [electionTimer] : []);
     });
   },
 
@@ -64,7 +64,7 @@ const voting: Cases = {
   'a server votes once per term, for the first candidate (Figure 2, RequestVote 2)': (start) => {
     const s1 = voter(start).receives(requestVote({ from: 'S2', term: 3 }));
     s1.receives(requestVote({ from: 'S3', term: 3 }));
-    expect(s1.answer).toMatchObject({ ...refused, term: 3 });
+    expect(s1.answer).toMatchObject({ ...rejected, term: 3 });
     expect(s1.context.votedFor).toBe('S2');
     expect(s1.writes).toEqual([]);
     expect(s1.timers).toEqual([]);
@@ -75,12 +75,12 @@ const voting: Cases = {
     s1.receives(requestVote({ term: 3 }));
     expect(s1.sends[0]!.message).toMatchObject({ ...granted, term: 3 });
     expect(s1.writes).toEqual([]);
-    expect(s1.timers).toEqual([untilElection]);
+    expect(s1.timers).toEqual([electionTimer]);
   },
 
   'a vote survives a restart': (start) => {
     const s1 = start({ term: 3, votedFor: 'S3' });
-    expect(s1.receives(requestVote({ from: 'S2', term: 3 })).answer).toMatchObject(refused);
+    expect(s1.receives(requestVote({ from: 'S2', term: 3 })).answer).toMatchObject(rejected);
     expect(s1.receives(requestVote({ from: 'S3', term: 3 })).answer).toMatchObject(granted);
   },
 
@@ -88,7 +88,7 @@ const voting: Cases = {
     for (const server of [voter(start), voter(start).asPreCandidate(), candidate(start)]) {
       const { value, context } = server;
       server.receives(requestVote({ term: 2 }));
-      expect(server.answer).toMatchObject({ ...refused, term: 3 });
+      expect(server.answer).toMatchObject({ ...rejected, term: 3 });
       expect(server.value).toEqual(value);
       expect(server.context).toEqual(context);
     }
@@ -103,7 +103,7 @@ const voting: Cases = {
   'a newer term is adopted even if the vote is rejected': (start) => {
     const s1 = start({ log: [1, 1, 2], term: 3 });
     s1.receives(requestVote({ term: 4, lastIndex: 1, lastTerm: 1 }));
-    expect(s1.answer).toMatchObject({ ...refused, term: 4 });
+    expect(s1.answer).toMatchObject({ ...rejected, term: 4 });
     expect(s1.context).toMatchObject({ currentTerm: 4, votedFor: undefined });
   },
 
@@ -117,7 +117,7 @@ const voting: Cases = {
   },
 
   'a pre-candidate that rejects a vote remains a pre-candidate (§5.4.1)': (start) => {
-    eachLog(({ lastTerm, lastIndex, grants }) => {
+    forEachCandidateLog(({ lastTerm, lastIndex, grants }) => {
       const s1 = voter(start).asPreCandidate();
       s1.receives(requestVote({ term: 3, lastTerm, lastIndex }));
       expect(s1.role).toBe(grants ? 'follower' : 'preCandidate');
@@ -127,7 +127,7 @@ const voting: Cases = {
 
   'a candidate rejects rivals, since it has voted for itself': (start) => {
     const s1 = candidate(start).receives(requestVote({ term: 3 }));
-    expect(s1.answer).toMatchObject({ ...refused, term: 3 });
+    expect(s1.answer).toMatchObject({ ...rejected, term: 3 });
     expect(s1.role).toBe('candidate');
     expect(s1.context.votedFor).toBe('S1');
   },
@@ -136,7 +136,7 @@ const voting: Cases = {
     const s1 = leader(start);
     s1.nowMs = 200;
     s1.receives(requestVote({ from: 'S3', term: 3 }));
-    expect(s1.answer).toMatchObject({ ...refused, term: 3 });
+    expect(s1.answer).toMatchObject({ ...rejected, term: 3 });
     expect(s1.role).toBe('leader');
   },
 
@@ -148,9 +148,9 @@ const voting: Cases = {
 
 const preVoting: Cases = {
   'a pre-vote uses the same log check, and changes no state (thesis §9.6)': (start) => {
-    eachLog(({ lastTerm, lastIndex, grants }) => {
+    forEachCandidateLog(({ lastTerm, lastIndex, grants }) => {
       for (const server of [voter(start), voter(start).asPreCandidate(), candidate(start)]) {
-        expectNoTrace(server, () =>
+        expectNoStateChange(server, () =>
           server.receives(requestPreVote({ term: 4, lastTerm, lastIndex })),
         );
         expect(server.answer).toMatchObject({
@@ -164,15 +164,15 @@ const preVoting: Cases = {
   },
 
   'the term of a pre-vote is never adopted': (start) => {
-    const everybody = [
+    const servers = [
       voter(start),
       voter(start).asPreCandidate(),
       candidate(start),
       leader(start),
       leader(start).isReplicated(),
     ];
-    for (const server of everybody) {
-      expectNoTrace(server, () => server.receives(requestPreVote({ term: 99 })));
+    for (const server of servers) {
+      expectNoStateChange(server, () => server.receives(requestPreVote({ term: 99 })));
     }
   },
 

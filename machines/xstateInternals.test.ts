@@ -24,7 +24,7 @@ import * as internals from './xstateInternals.js';
 const work = fromPromise(async () => 1);
 
 /** Steps a machine without an actor, and returns its snapshots and executed actions. */
-function stepped(machine: AnyStateMachine, type = 'go') {
+function stepOnce(machine: AnyStateMachine, type = 'go') {
   const performed: internals.Performed[] = [];
   const scope = internals.inertScope(machine, undefined, (action) => performed.push(action));
   const before = machine.getInitialSnapshot(scope);
@@ -36,7 +36,7 @@ describe('XState internals: machines and snapshots', () => {
   it('`transition` needs only `actionExecutor`, `self` and `system` from its scope', () => {
     const go = { target: 'b', actions: ['pay', raise({ type: 'on' }, { delay: 5, id: 'later' })] };
     const machine = createMachine({ initial: 'a', states: { a: { on: { go } }, b: {} } });
-    const { after, performed } = stepped(machine);
+    const { after, performed } = stepOnce(machine);
     expect(after.value).toBe('b');
     expect(performed.map(({ type }) => type)).toEqual(['pay', 'xstate.raise']);
     expect(performed[1]?.params).toMatchObject({ event: { type: 'on' }, delay: 5, id: 'later' });
@@ -48,9 +48,11 @@ describe('XState internals: machines and snapshots', () => {
       initial: 'a',
       states: { a: { on: { go: 'b' } }, b, c: {} },
     });
-    const { scope, before } = stepped(machine);
+    const { scope, before } = stepOnce(machine);
     const taken: unknown[] = [];
-    internals.onLinesTaken(scope, (lines) => taken.push(...lines.map((line) => line.eventType)));
+    internals.onLinesTaken(scope, (transitions) =>
+      taken.push(...transitions.map((transition) => transition.eventType)),
+    );
     machine.transition(before, { type: 'go' }, scope);
     expect(taken).toEqual(['go', '']);
   });
@@ -68,9 +70,9 @@ describe('XState internals: machines and snapshots', () => {
   it('`_nodes` yields the innermost state, unless the machine is parallel', () => {
     const states = { a: { initial: 'x', states: { x: {} } }, b: {} };
     const nested = createMachine({ id: 'm', initial: 'a', states });
-    expect(internals.innermostNode(stepped(nested).before)?.id).toBe('m.a.x');
+    expect(internals.innermostNode(stepOnce(nested).before)?.id).toBe('m.a.x');
     const parallel = createMachine({ type: 'parallel', states });
-    expect(internals.innermostNode(stepped(parallel).before)).toBeUndefined();
+    expect(internals.innermostNode(stepOnce(parallel).before)).toBeUndefined();
   });
 
   it('a snapshot is a plain object that can be copied with another context', () => {
@@ -78,7 +80,7 @@ describe('XState internals: machines and snapshots', () => {
       context: { n: 1 },
       on: { go: { actions: assign({ n: ({ context }) => context.n + 1 }) } },
     });
-    const { before, scope } = stepped(machine);
+    const { before, scope } = stepOnce(machine);
     const other = internals.withContext(before, { n: 5 });
     expect(Object.entries(other)).toEqual(Object.entries({ ...before, context: { n: 5 } }));
     expect(other.can({ type: 'go' })).toBe(true);
@@ -92,7 +94,7 @@ describe('XState internals: machines and snapshots', () => {
       on: { go: 'b' },
     } as const;
     const machine = createMachine({ id: 'm', initial: 'a', states: { a, b: {} } });
-    expect(internals.remembered(stepped(machine).after)).toEqual({ 'm.a.back': ['m.a.x'] });
+    expect(internals.remembered(stepOnce(machine).after)).toEqual({ 'm.a.back': ['m.a.x'] });
   });
 
   it('`transitions` maps event types to transitions, with their `delay`', () => {
@@ -103,10 +105,20 @@ describe('XState internals: machines and snapshots', () => {
   });
 
   it('a machine can be rebuilt from its `config` and `implementations`', () => {
-    const given = { actions: { pay() {} }, guards: { isUp: () => true }, delays: { soon: 5 } };
-    const first = createMachine({ context: { n: 1 } }, { ...given, actors: { work } } as never);
+    const implementations = {
+      actions: { pay() {} },
+      guards: { isUp: () => true },
+      delays: { soon: 5 },
+    };
+    const first = createMachine({ context: { n: 1 } }, {
+      ...implementations,
+      actors: { work },
+    } as never);
     const machine = internals.reconfigured(first, { context: { n: 2 } });
-    expect(internals.implementationsOf(machine)).toMatchObject({ ...given, actors: { work } });
+    expect(internals.implementationsOf(machine)).toMatchObject({
+      ...implementations,
+      actors: { work },
+    });
     expect(createActor(machine).getSnapshot().context).toEqual({ n: 2 });
     expect(internals.implementationsOf(createMachine({}))).toMatchObject({
       actions: {},
@@ -142,7 +154,7 @@ describe('XState internals: built-in actions, guards and events', () => {
     const spawn = spawnChild('work', { id: 'job', input: 3 } as never);
     const go = { actions: [cancel('later'), emit(event), spawn] as never };
     const machine = createMachine({ on: { go } }, { actors: { work } });
-    expect(stepped(machine).performed).toMatchObject([
+    expect(stepOnce(machine).performed).toMatchObject([
       { type: ownActions.cancel, params: { sendId: 'later' } },
       { type: ownActions.emit, params: { event } },
       { type: ownActions.spawnChild, params: { src: 'work', id: 'job', input: 3 } },

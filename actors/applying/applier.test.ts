@@ -11,8 +11,8 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { AppliedEntry } from './stateMachine.js';
 
 /** Returns a no-op state machine with the given overrides. */
-function machine(parts: Partial<BytesStateMachine> = {}): BytesStateMachine {
-  return { apply: () => undefined, snapshot: () => [], restore: () => {}, ...parts };
+function machine(overrides: Partial<BytesStateMachine> = {}): BytesStateMachine {
+  return { apply: () => undefined, snapshot: () => [], restore: () => {}, ...overrides };
 }
 
 function logOf(entries: readonly Entry[]): Log {
@@ -25,20 +25,20 @@ function commands(count: number): Entry[] {
 
 /** Returns an applier and the outcomes that it reports: index, and value or error. */
 function startApplier(
-  parts: Partial<BytesStateMachine> = {},
+  overrides: Partial<BytesStateMachine> = {},
   lastApplied = 0,
   monotonicMs = () => 0,
 ) {
-  const heard: unknown[][] = [];
+  const reported: unknown[][] = [];
   const applied = ({ index }: Entry, outcome: EntryOutcome) => {
-    if (outcome.type === 'done') heard.push([index, outcome.value]);
-    else heard.push([index, outcome.type, outcome.type === 'threw' ? outcome.error : undefined]);
+    if (outcome.type === 'done') reported.push([index, outcome.value]);
+    else reported.push([index, outcome.type, outcome.type === 'threw' ? outcome.error : undefined]);
   };
   const encodeValue = (value: unknown) => value as Uint8Array;
-  const stateMachine = machine(parts);
+  const stateMachine = machine(overrides);
   const applier = new Applier({ stateMachine, encodeValue, applied, monotonicMs });
   if (lastApplied > 0) applier.become(headAt(lastApplied));
-  return { applier, heard };
+  return { applier, heard: reported };
 }
 
 /** Returns the header of a snapshot at `index`. */
@@ -50,7 +50,7 @@ function headAt(index: number): SnapshotHead {
 describe('the applier', () => {
   it('applies each committed index once, in order', () => {
     const seen: number[] = [];
-    const { applier, heard } = startApplier({
+    const { applier, heard: reported } = startApplier({
       apply: (bytes, { index }) => {
         seen.push(index);
         return bytes[0];
@@ -62,25 +62,25 @@ describe('the applier', () => {
     applier.apply(log, 5);
     applier.apply(log, 3);
     expect(seen).toEqual([1, 2, 3, 4, 5]);
-    expect(heard).toEqual([1, 2, 3, 4, 5].map((index) => [index, index]));
+    expect(reported).toEqual([1, 2, 3, 4, 5].map((index) => [index, index]));
     expect(applier.lastApplied).toBe(5);
   });
 
   it('resumes after a restored snapshot', () => {
-    const { applier, heard } = startApplier({}, 3);
+    const { applier, heard: reported } = startApplier({}, 3);
     expect(applier.lastApplied).toBe(3);
     applier.apply(logOf(commands(5)), 5);
-    expect(heard.map(([index]) => index)).toEqual([4, 5]);
+    expect(reported.map(([index]) => index)).toEqual([4, 5]);
   });
 
   it('ends replay after the last recovered entry', () => {
-    const heard: unknown[] = [];
+    const reported: unknown[] = [];
     const replaying = () => {
       const { applier } = startApplier({
-        apply: (_, { index }) => heard.push(index),
+        apply: (_, { index }) => reported.push(index),
         replay: () => {
-          heard.push('replay');
-          return () => heard.push('end');
+          reported.push('replay');
+          return () => reported.push('end');
         },
       });
       applier.beginReplay({ index: 3, term: 1, stampMs: 0 });
@@ -88,22 +88,22 @@ describe('the applier', () => {
     };
     const applier = replaying();
     applier.apply(logOf(commands(3)), 3);
-    expect(heard.splice(0)).toEqual(['replay', 1, 2, 3]);
+    expect(reported.splice(0)).toEqual(['replay', 1, 2, 3]);
     applier.apply(logOf(commands(5)), 5);
-    expect(heard.splice(0)).toEqual(['end', 4, 5]);
+    expect(reported.splice(0)).toEqual(['end', 4, 5]);
     // A new leader has overwritten the recovered entries.
     replaying().apply(logOf([entry(1, 1), entry(2, 2), entry(3, 2)]), 3);
-    expect(heard).toEqual(['replay', 1, 'end', 2, 3]);
+    expect(reported).toEqual(['replay', 1, 'end', 2, 3]);
   });
 
   it('applies at most 4,096 entries per slice, and returns whether more remain', () => {
-    const { applier, heard } = startApplier();
+    const { applier, heard: reported } = startApplier();
     const log = logOf(commands(3 * 4_096));
     expect(applier.apply(log, log.lastIndex)).toBe(true);
-    expect(heard).toHaveLength(4_096);
+    expect(reported).toHaveLength(4_096);
     expect(applier.apply(log, log.lastIndex)).toBe(true);
     expect(applier.apply(log, log.lastIndex)).toBe(false);
-    expect(heard.map(([index]) => index)).toEqual(commands(3 * 4_096).map(({ index }) => index));
+    expect(reported.map(([index]) => index)).toEqual(commands(3 * 4_096).map(({ index }) => index));
   });
 
   it('limits a slice to about 4 ms, but always makes progress', () => {
@@ -112,31 +112,31 @@ describe('the applier', () => {
       const apply = () => {
         nowMs += msPerEntry;
       };
-      const { applier, heard } = startApplier({ apply }, 0, () => nowMs);
+      const { applier, heard: reported } = startApplier({ apply }, 0, () => nowMs);
       const log = logOf(commands(1_000));
-      for (let turns = 0; applier.lastApplied < 1_000; turns++) {
-        expect(turns).toBeLessThan(100);
+      for (let slices = 0; applier.lastApplied < 1_000; slices++) {
+        expect(slices).toBeLessThan(100);
         const before = { nowMs, lastApplied: applier.lastApplied };
-        const isMore = applier.apply(log, log.lastIndex);
+        const hasMore = applier.apply(log, log.lastIndex);
         expect(applier.lastApplied).toBeGreaterThan(before.lastApplied);
-        expect(isMore).toBe(applier.lastApplied < 1_000);
+        expect(hasMore).toBe(applier.lastApplied < 1_000);
         // The clock is read only every 64 entries, so a slice can overrun by that many.
         expect(nowMs - before.nowMs).toBeLessThanOrEqual(4 + 64 * msPerEntry);
       }
-      expect(heard.map(([index]) => index)).toEqual(commands(1_000).map(({ index }) => index));
+      expect(reported.map(([index]) => index)).toEqual(commands(1_000).map(({ index }) => index));
     }
   });
 
   it('reports a thrown error as the outcome, and continues', () => {
     const error = new Error('no such account');
-    const { applier, heard } = startApplier({
+    const { applier, heard: reported } = startApplier({
       apply: (_bytes, { index }) => {
         if (index === 2) throw error;
         return 'ok';
       },
     });
     applier.apply(logOf(commands(3)), 3);
-    expect(heard).toEqual([
+    expect(reported).toEqual([
       [1, 'ok'],
       [2, 'threw', error],
       [3, 'ok'],
@@ -144,30 +144,33 @@ describe('the applier', () => {
   });
 
   it('distinguishes a thrown undefined from a result', () => {
-    const { applier, heard } = startApplier({
+    const { applier, heard: reported } = startApplier({
       apply: () => {
         throw undefined;
       },
     });
     applier.apply(logOf(commands(1)), 1);
-    expect(heard).toEqual([[1, 'threw', undefined]]);
+    expect(reported).toEqual([[1, 'threw', undefined]]);
   });
 
   it('applies commands, and passes only the time of other entries', () => {
-    const got: string[] = [];
-    const nobody = { members: [], outgoing: [] };
-    const { applier, heard } = startApplier({
-      apply: (_bytes, { index }) => got.push(`command ${index}`),
-      tick: (at) => got.push(`tick ${at}`),
+    const calls: string[] = [];
+    const emptyConfiguration = { members: [], outgoing: [] };
+    const { applier, heard: reported } = startApplier({
+      apply: (_bytes, { index }) => calls.push(`command ${index}`),
+      tick: (at) => calls.push(`tick ${at}`),
     });
     const stamped = (kind: EntryKind, i: number): Entry => ({
-      ...proposal(kind, kind === 'configuration' ? encodeConfiguration(nobody) : undefined),
+      ...proposal(
+        kind,
+        kind === 'configuration' ? encodeConfiguration(emptyConfiguration) : undefined,
+      ),
       index: i + 1,
       term: 1,
       stampMs: 1_000 * (i + 1),
     });
     applier.apply(logOf(entryKinds.map(stamped)), entryKinds.length);
-    expect(got).toEqual([
+    expect(calls).toEqual([
       'command 1',
       'tick 2000',
       'tick 3000',
@@ -176,7 +179,7 @@ describe('the applier', () => {
       'tick 6000',
       'command 7',
     ]);
-    expect(heard.slice(1, 6).map(([, value]) => value)).toEqual(Array(5).fill(undefined));
+    expect(reported.slice(1, 6).map(([, value]) => value)).toEqual(Array(5).fill(undefined));
   });
 
   it('works with a state machine that has no tick', () => {
@@ -211,12 +214,12 @@ describe('the applier', () => {
     applier.apply(log, 2);
     expect(applier.since.entries).toBe(2);
     expect(applier.since.bytes - bytes).toBe(bytes - 1_000);
-    const begun = applier.since;
+    const beforeFreeze = applier.since;
     applier.freeze();
-    expect(applier.since).toEqual(begun);
+    expect(applier.since).toEqual(beforeFreeze);
     applier.covered({ entries, bytes });
-    expect(applier.since).toEqual({ entries: 1, bytes: begun.bytes - bytes });
-    applier.covered(begun);
+    expect(applier.since).toEqual({ entries: 1, bytes: beforeFreeze.bytes - bytes });
+    applier.covered(beforeFreeze);
     expect(applier.since).toEqual({ entries: 0, bytes: 0 });
   });
 
@@ -241,13 +244,16 @@ describe('the applier', () => {
 
 describe('an entry’s random numbers', () => {
   /** Returns the first `count` random numbers that this entry's command draws. */
-  function drawn(count: number, of: Entry): number[] {
+  function drawNumbers(count: number, source: Entry): number[] {
     const numbers: number[] = [];
     const apply = (_bytes: Uint8Array, applied: AppliedEntry) => {
       for (let i = 0; i < count; i++) numbers.push(applied.random());
     };
-    const { applier } = startApplier({ apply }, of.index - 1);
-    applier.apply(Log.empty({ index: of.index - 1, term: 1, stampMs: 0 }).append([of]), of.index);
+    const { applier } = startApplier({ apply }, source.index - 1);
+    applier.apply(
+      Log.empty({ index: source.index - 1, term: 1, stampMs: 0 }).append([source]),
+      source.index,
+    );
     return numbers;
   }
 
@@ -257,18 +263,20 @@ describe('an entry’s random numbers', () => {
       stampMs: 99,
       firstUnacknowledged: 4,
     };
-    expect(drawn(100, entry(7, 2))).toEqual(drawn(100, other));
+    expect(drawNumbers(100, entry(7, 2))).toEqual(drawNumbers(100, other));
   });
 
   it('differ between indexes, terms and draws', () => {
-    const numbers = [entry(7, 2), entry(8, 2), entry(7, 3)].flatMap((one) => drawn(100, one));
+    const numbers = [entry(7, 2), entry(8, 2), entry(7, 3)].flatMap((source) =>
+      drawNumbers(100, source),
+    );
     expect(new Set(numbers).size).toBe(300);
   });
 
   it('are uniformly distributed in [0, 1)', () => {
     const counts = Array<number>(10).fill(0);
     for (let index = 1; index <= 100; index++) {
-      for (const number of drawn(100, entry(index, 3))) {
+      for (const number of drawNumbers(100, entry(index, 3))) {
         expect(number).toBeGreaterThanOrEqual(0);
         expect(number).toBeLessThan(1);
         counts[Math.floor(number * 10)]!++;

@@ -15,7 +15,7 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const hour = 60 * 60 * 1_000;
+const hourMs = 60 * 60 * 1_000;
 
 /** A state machine that sums bytes. It throws on 13, and returns an unencodable result for 99. */
 function adder() {
@@ -53,13 +53,13 @@ function startApplier(log = Log.empty()) {
     },
     monotonicMs: () => 0,
   });
-  let written = log;
+  let currentLog = log;
   /** Appends an entry, applies it and returns its outcome. */
-  const apply = (what: Partial<Proposal>, stampMs = written.lastStampMs): EntryOutcome => {
-    const index = written.lastIndex + 1;
-    const entry = { ...proposal('command'), ...what, index, term: 1, stampMs };
-    written = written.append([entry]);
-    applier.apply(written, index);
+  const apply = (fields: Partial<Proposal>, stampMs = currentLog.lastStampMs): EntryOutcome => {
+    const index = currentLog.lastIndex + 1;
+    const entry = { ...proposal('command'), ...fields, index, term: 1, stampMs };
+    currentLog = currentLog.append([entry]);
+    applier.apply(currentLog, index);
     return outcomes.at(-1)!;
   };
   return { applier, apply, outcomes, applied, ticks, sum, stateMachine };
@@ -71,7 +71,7 @@ function request(sessionId: number, sequence: number, byte: number, firstUnackno
 }
 
 /** Formats an outcome as the client would see it. */
-function textOf(outcome: EntryOutcome): string {
+function describeOutcome(outcome: EntryOutcome): string {
   if (outcome.type !== 'answered') return outcome.type;
   const { threw, index, bytes } = outcome.answer;
   return `${threw ? 'threw' : 'done'} at ${index}: ${decoder.decode(bytes)}`;
@@ -81,9 +81,9 @@ describe('a command of a session', () => {
   it('is applied once if logged twice, and returns the same result both times', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' });
-    expect(textOf(apply(request(1, 1, 5)))).toBe('done at 2: 5');
-    expect(textOf(apply(request(1, 2, 7)))).toBe('done at 3: 12');
-    expect(textOf(apply(request(1, 1, 5)))).toBe('done at 2: 5');
+    expect(describeOutcome(apply(request(1, 1, 5)))).toBe('done at 2: 5');
+    expect(describeOutcome(apply(request(1, 2, 7)))).toBe('done at 3: 12');
+    expect(describeOutcome(apply(request(1, 1, 5)))).toBe('done at 2: 5');
     expect(sum()).toBe(12);
   });
 
@@ -92,7 +92,7 @@ describe('a command of a session', () => {
     apply({ kind: 'openSession' });
     apply(request(1, 2, 7));
     apply(request(1, 1, 5));
-    expect(textOf(apply(request(1, 2, 7)))).toBe('done at 2: 7');
+    expect(describeOutcome(apply(request(1, 2, 7)))).toBe('done at 2: 7');
     expect(sum()).toBe(12);
   });
 
@@ -101,23 +101,23 @@ describe('a command of a session', () => {
     apply({ kind: 'openSession' });
     apply({ kind: 'openSession' });
     apply(request(1, 1, 5));
-    expect(textOf(apply(request(2, 1, 7)))).toBe('done at 4: 12');
+    expect(describeOutcome(apply(request(2, 1, 7)))).toBe('done at 4: 12');
     expect([applier.sessions, sum()]).toEqual([2, 12]);
   });
 
   it('returns its cached error for a duplicate', () => {
     const { apply } = startApplier();
     apply({ kind: 'openSession' });
-    expect(textOf(apply(request(1, 1, 13)))).toBe('threw at 2: unlucky');
-    expect(textOf(apply(request(1, 1, 13)))).toBe('threw at 2: unlucky');
+    expect(describeOutcome(apply(request(1, 1, 13)))).toBe('threw at 2: unlucky');
+    expect(describeOutcome(apply(request(1, 1, 13)))).toBe('threw at 2: unlucky');
   });
 
   it('reports an unencodable result as an error, without stopping the server', () => {
     const { apply, applier, sum } = startApplier();
     apply({ kind: 'openSession' });
-    expect(textOf(apply(request(1, 1, 99)))).toBe('threw at 2: a BigInt has no bytes');
-    expect(textOf(apply(request(1, 1, 99)))).toBe('threw at 2: a BigInt has no bytes');
-    expect(textOf(apply(request(1, 2, 1)))).toBe('done at 4: 100');
+    expect(describeOutcome(apply(request(1, 1, 99)))).toBe('threw at 2: a BigInt has no bytes');
+    expect(describeOutcome(apply(request(1, 1, 99)))).toBe('threw at 2: a BigInt has no bytes');
+    expect(describeOutcome(apply(request(1, 2, 1)))).toBe('done at 4: 100');
     expect([applier.lastApplied, sum()]).toEqual([4, 100]);
   });
 
@@ -137,8 +137,8 @@ describe('a command of a session', () => {
   it('is expired after an hour of idle log time', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' }, 1_000);
-    expect(textOf(apply(request(1, 1, 5), 1_000 + hour))).toBe('done at 2: 5');
-    expect(apply(request(1, 2, 5), 1_001 + 2 * hour)).toMatchObject({ type: 'expired' });
+    expect(describeOutcome(apply(request(1, 1, 5), 1_000 + hourMs))).toBe('done at 2: 5');
+    expect(apply(request(1, 2, 5), 1_001 + 2 * hourMs)).toMatchObject({ type: 'expired' });
     expect(sum()).toBe(5);
   });
 
@@ -154,7 +154,7 @@ describe('a command of a session', () => {
     const { apply, sum } = startApplier();
     apply({ kind: 'openSession' });
     expect(apply(request(1, 257, 5))).toMatchObject({ type: 'notDone' });
-    expect(textOf(apply(request(1, 256, 5)))).toBe('done at 3: 5');
+    expect(describeOutcome(apply(request(1, 256, 5)))).toBe('done at 3: 5');
     expect(sum()).toBe(5);
   });
 
@@ -178,7 +178,7 @@ describe('a command of a session', () => {
 
 describe('a snapshot', () => {
   /** Decodes a snapshot and restores a new applier from it. */
-  function restored(pieces: Iterable<Uint8Array>) {
+  function restored(chunks: Iterable<Uint8Array>) {
     let head: SnapshotHead | undefined;
     const state: Uint8Array[] = [];
     const reader = new SnapshotDecoder({
@@ -187,7 +187,7 @@ describe('a snapshot', () => {
       },
       state: (chunk) => state.push(chunk.slice()),
     });
-    for (const piece of pieces) reader.push(piece);
+    for (const bytes of chunks) reader.push(bytes);
     reader.finish();
     const other = startApplier(Log.empty(head!.base));
     other.stateMachine.restore(state);
@@ -209,9 +209,9 @@ describe('a snapshot', () => {
     expect(second.applier.logTimeMs).toBe(3_000);
     expect(second.applier.sessions).toBe(1);
     for (const { apply, sum } of [first, second]) {
-      expect(textOf(apply(request(2, 1, 5)))).toBe('done at 3: 5');
-      expect(textOf(apply(request(2, 2, 13)))).toBe('threw at 4: unlucky');
-      expect(textOf(apply(request(2, 3, 7)))).toBe('done at 7: 12');
+      expect(describeOutcome(apply(request(2, 1, 5)))).toBe('done at 3: 5');
+      expect(describeOutcome(apply(request(2, 2, 13)))).toBe('threw at 4: unlucky');
+      expect(describeOutcome(apply(request(2, 3, 7)))).toBe('done at 7: 12');
       expect(sum()).toBe(12);
     }
     expect(second.applier.freeze().configuration).toEqual(content.configuration);
@@ -226,6 +226,6 @@ describe('a snapshot', () => {
     first.apply({ kind: 'openSession' });
     const second = restored(encodeSnapshot(content));
     expect([second.applier.lastApplied, second.applier.sessions]).toEqual([2, 1]);
-    expect(textOf(second.apply(request(1, 2, 7)))).toBe('done at 3: 12');
+    expect(describeOutcome(second.apply(request(1, 2, 7)))).toBe('done at 3: 12');
   });
 });

@@ -7,14 +7,14 @@ type Words = StateMachine<string, number, string, boolean>;
 
 const entry: AppliedEntry = { index: 1, term: 1, at: 5, random: () => 0.5 };
 
-function startWords(parts: Partial<Words> = {}) {
+function startWords(overrides: Partial<Words> = {}) {
   const words: string[] = [];
   const machine: Words = {
     apply: (word) => words.push(word),
     query: (word) => words.includes(word),
     snapshot: () => [jsonCodec.encode(words)],
     restore: (chunks) => void words.splice(0, Infinity, ...[...chunks].map(String)),
-    ...parts,
+    ...overrides,
   };
   return { words, bytes: onBytes(machine, jsonCodec) };
 }
@@ -57,16 +57,16 @@ describe('a byte-level state machine', () => {
 
   it('has watch only if the typed machine does', () => {
     expect('watch' in startWords().bytes).toBe(false);
-    const taken: string[] = [];
+    const cancellations: string[] = [];
     const watch: Words['watch'] = (word, answer) => {
       answer(word === 'Ilias');
-      return () => taken.push('back');
+      return () => cancellations.push('back');
     };
     const { bytes } = startWords({ watch });
-    const answers: unknown[] = [];
-    const cancel = bytes.watch!(jsonCodec.encode('Ilias'), (answer) => answers.push(answer));
+    const results: unknown[] = [];
+    const cancel = bytes.watch!(jsonCodec.encode('Ilias'), (answer) => results.push(answer));
     cancel();
-    expect([answers, taken]).toEqual([[true], ['back']]);
+    expect([results, cancellations]).toEqual([[true], ['back']]);
   });
 
   it('throws if a command cannot be decoded', () => {

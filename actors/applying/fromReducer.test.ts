@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { fromReducer } from './fromReducer.js';
 import type { AppliedEntry } from './stateMachine.js';
 
-const at = (index: number): AppliedEntry => ({
+const entryAt = (index: number): AppliedEntry => ({
   index,
   term: 1,
   at: 1_000 * index,
@@ -27,14 +27,14 @@ describe('a reducer as a state machine', () => {
   it('returns the result for a command, and the state for a query', () => {
     const machine = counter('a');
     expect(machine.query!()).toBe(0);
-    expect(machine.apply(41, at(1))).toBe('at 0');
-    expect(machine.apply(1, at(2))).toBe('at 41');
+    expect(machine.apply(41, entryAt(1))).toBe('at 0');
+    expect(machine.apply(1, entryAt(2))).toBe('at 41');
     expect(machine.query!()).toBe(42);
   });
 
   it('starts from the initial state on every server', () => {
     const [a, b] = [shelf('a'), shelf('b')];
-    a.apply('Ilias', at(1));
+    a.apply('Ilias', entryAt(1));
     expect(b.query!()).toEqual({ books: [] });
     expect(shelf('a').query!()).toEqual({ books: [] });
   });
@@ -50,8 +50,8 @@ describe('a reducer as a state machine', () => {
 
     it('gives each server its own copy of the initial state', () => {
       const [a, b] = [list('a'), list('b')];
-      for (const machine of [a, b]) expect(machine.apply('second', at(1))).toBe(2);
-      expect(a.apply('third', at(2))).toBe(3);
+      for (const machine of [a, b]) expect(machine.apply('second', entryAt(1))).toBe(2);
+      expect(a.apply('third', entryAt(2))).toBe(3);
       expect(b.query!()).toEqual({ items: ['first', 'second'] });
       expect(list('c').query!()).toEqual({ items: ['first'] });
     });
@@ -59,7 +59,7 @@ describe('a reducer as a state machine', () => {
     it('snapshots the state as of the call', () => {
       const machine = list('a');
       const snapshot = machine.snapshot();
-      machine.apply('later', at(1));
+      machine.apply('later', entryAt(1));
       machine.restore(snapshot);
       expect(machine.query!()).toEqual({ items: ['first'] });
     });
@@ -67,49 +67,49 @@ describe('a reducer as a state machine', () => {
 
   it('passes the entry to the reducer', () => {
     const machine = shelf('a');
-    machine.apply('Ilias', at(7));
+    machine.apply('Ilias', entryAt(7));
     expect(machine.query!()).toEqual({ books: ['Ilias 7'] });
   });
 
   it('keeps its state when a command throws', () => {
     const machine = shelf('a');
-    machine.apply('Ilias', at(1));
-    expect(() => machine.apply('', at(2))).toThrow('a book has a title');
+    machine.apply('Ilias', entryAt(1));
+    expect(() => machine.apply('', entryAt(2))).toThrow('a book has a title');
     expect(machine.query!()).toEqual({ books: ['Ilias 1'] });
   });
 
   it('restores a snapshot regardless of chunk boundaries', () => {
     const machine = shelf('a');
-    machine.apply('Οδύσσεια', at(1));
+    machine.apply('Οδύσσεια', entryAt(1));
     const snapshot = [...machine.snapshot()];
-    machine.apply('Ilias', at(2));
-    const whole = Uint8Array.from(snapshot.flatMap((chunk) => [...chunk]));
-    for (const cut of [0, 1, 12, whole.length]) {
+    machine.apply('Ilias', entryAt(2));
+    const bytes = Uint8Array.from(snapshot.flatMap((chunk) => [...chunk]));
+    for (const splitAt of [0, 1, 12, bytes.length]) {
       const other = shelf('b');
-      other.apply('gone', at(1));
-      other.restore([whole.subarray(0, cut), whole.subarray(cut)]);
+      other.apply('gone', entryAt(1));
+      other.restore([bytes.subarray(0, splitAt), bytes.subarray(splitAt)]);
       expect(other.query!()).toEqual({ books: ['Οδύσσεια 1'] });
     }
   });
 
   it('is not affected by commands applied before the snapshot is read', () => {
     const machine = shelf('a');
-    machine.apply('Ilias', at(1));
+    machine.apply('Ilias', entryAt(1));
     const snapshot = machine.snapshot();
-    machine.apply('Odyssee', at(2));
+    machine.apply('Odyssee', entryAt(2));
     const other = shelf('b');
     other.restore(snapshot);
     expect(other.query!()).toEqual({ books: ['Ilias 1'] });
   });
 
   it('restores an undefined state', () => {
-    const nothing = fromReducer({
+    const optionalState = fromReducer({
       initial: undefined as number | undefined,
       apply: (_state, to: number | undefined) => ({ state: to, result: to }),
     });
-    const machine = nothing('a');
+    const machine = optionalState('a');
     const snapshot = [...machine.snapshot()];
-    machine.apply(1, at(1));
+    machine.apply(1, entryAt(1));
     machine.restore(snapshot);
     expect(machine.query!()).toBeUndefined();
   });

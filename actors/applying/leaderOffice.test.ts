@@ -6,55 +6,55 @@ import { CannotApply } from './stateMachine.js';
 
 /** Returns a server whose state machine records its `lead` and cleanup calls. */
 function stage() {
-  const offices: Office<Uint8Array>[] = [];
-  const left: number[] = [];
+  const contexts: Office<Uint8Array>[] = [];
+  const endedTerms: number[] = [];
   const applied: number[] = [];
   const stateMachine = stateMachineOf({
     apply: (bytes) => applied.push(bytes[0]!),
-    lead(office) {
-      offices.push(office);
-      return () => left.push(office.term);
+    lead(context) {
+      contexts.push(context);
+      return () => endedTerms.push(context.term);
     },
   });
-  return { s1: new ActorStage({ stateMachine }), offices, left, applied };
+  return { s1: new ActorStage({ stateMachine }), offices: contexts, left: endedTerms, applied };
 }
 
 describe('the leader context', () => {
   it('starts once an entry of the leader’s term is applied', () => {
-    const { s1, offices } = stage();
+    const { s1, offices: contexts } = stage();
     s1.asLeader();
-    expect(offices).toEqual([]);
+    expect(contexts).toEqual([]);
     const { term } = s1.status;
     s1.hears(appended({ term, match: s1.log.lastIndex }));
-    expect(offices.map((office) => office.term)).toEqual([term]);
+    expect(contexts.map((context) => context.term)).toEqual([term]);
     s1.proposes(1);
     s1.clock.settle();
     s1.hears(appended({ term, match: s1.log.lastIndex }));
-    expect(offices).toHaveLength(1);
+    expect(contexts).toHaveLength(1);
   });
 
   it('proposes commands, and reports when they are applied', () => {
-    const { s1, offices, applied } = stage();
+    const { s1, offices: contexts, applied } = stage();
     s1.asServing();
-    const ended: boolean[] = [];
-    offices[0]!.propose(Uint8Array.of(7), (isApplied) => ended.push(isApplied));
+    const results: boolean[] = [];
+    contexts[0]!.propose(Uint8Array.of(7), (isApplied) => results.push(isApplied));
     s1.clock.settle();
-    expect([applied, ended]).toEqual([[], []]);
+    expect([applied, results]).toEqual([[], []]);
     s1.hears(appended({ term: s1.status.term, match: s1.log.lastIndex }));
-    expect([applied, ended]).toEqual([[7], [true]]);
+    expect([applied, results]).toEqual([[7], [true]]);
   });
 
   it('proposes a newer command as a newerCommand entry', () => {
-    const offices: Office<Uint8Array>[] = [];
+    const contexts: Office<Uint8Array>[] = [];
     const stateMachine = stateMachineOf({
       isNewer: ([code]) => code === 8,
-      lead(office) {
-        offices.push(office);
+      lead(context) {
+        contexts.push(context);
         return () => {};
       },
     });
     const s1 = new ActorStage({ stateMachine }).asServing();
-    for (const code of [7, 8]) offices[0]!.propose(Uint8Array.of(code));
+    for (const code of [7, 8]) contexts[0]!.propose(Uint8Array.of(code));
     s1.clock.settle();
     const { lastIndex } = s1.log;
     const kinds = [lastIndex - 1, lastIndex].map((index) => s1.log.entryAt(index)!.kind);
@@ -62,43 +62,43 @@ describe('the leader context', () => {
   });
 
   it('ends with leadership, and then reports proposals as not applied', () => {
-    const { s1, offices, left } = stage();
+    const { s1, offices: contexts, left: endedTerms } = stage();
     s1.asServing();
     const { term } = s1.status;
-    const ended: boolean[] = [];
-    offices[0]!.propose(Uint8Array.of(7), (isApplied) => ended.push(isApplied));
+    const results: boolean[] = [];
+    contexts[0]!.propose(Uint8Array.of(7), (isApplied) => results.push(isApplied));
     s1.clock.settle();
-    expect(left).toEqual([]);
+    expect(endedTerms).toEqual([]);
     s1.clock.advance(6_000); // no follower responds
-    expect(left).toEqual([term]);
-    expect(ended).toEqual([false]);
+    expect(endedTerms).toEqual([term]);
+    expect(results).toEqual([false]);
     const { lastIndex } = s1.log;
-    offices[0]!.propose(Uint8Array.of(8), (isApplied) => ended.push(isApplied));
-    expect(ended).toEqual([false]);
+    contexts[0]!.propose(Uint8Array.of(8), (isApplied) => results.push(isApplied));
+    expect(results).toEqual([false]);
     s1.clock.settle();
-    expect(ended).toEqual([false, false]);
+    expect(results).toEqual([false, false]);
     expect(s1.log.lastIndex).toBe(lastIndex);
   });
 
   it('ends once when the server stops', () => {
-    const { s1, left } = stage();
+    const { s1, left: endedTerms } = stage();
     s1.asServing();
     s1.actor.stop(() => {});
     s1.actor.stop(() => {});
     s1.clock.settle();
-    expect(left).toHaveLength(1);
+    expect(endedTerms).toHaveLength(1);
   });
 
   it('starts again in the next term that the server wins', () => {
-    const { s1, offices, left } = stage();
+    const { s1, offices: contexts, left: endedTerms } = stage();
     s1.asServing();
     const { term } = s1.status;
     s1.clock.advance(2_000); // no follower responds
     expect(s1.status.role).not.toBe('leader');
     s1.asServing();
     expect(s1.status.term).toBeGreaterThan(term);
-    expect(offices.map((office) => office.term)).toEqual([term, s1.status.term]);
-    expect(left).toEqual([term]);
+    expect(contexts.map((context) => context.term)).toEqual([term, s1.status.term]);
+    expect(endedTerms).toEqual([term]);
   });
 });
 

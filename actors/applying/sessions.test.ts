@@ -6,7 +6,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
 
 /** Returns a session table, with helpers that assign consecutive log indexes. */
-function table(limits: Partial<SessionLimits> = {}) {
+function createTable(limits: Partial<SessionLimits> = {}) {
   const sessions = new Sessions([], limits);
   let index = 0;
   const entry = (stampMs: number) => ({ index: ++index, stampMs });
@@ -18,16 +18,16 @@ function table(limits: Partial<SessionLimits> = {}) {
     },
     close: (sessionId: number, stampMs = 0) => sessions.close({ sessionId, stampMs }),
     /** Submits a command. Returns the table's decision, or the cached result of a duplicate. */
-    command: (sessionId: number, sequence: number, more: CommandOptions = {}): string => {
-      const { firstUnacknowledged = 0, stampMs = 0, answer = 'ok', threw = false } = more;
+    command: (sessionId: number, sequence: number, options: CommandOptions = {}): string => {
+      const { firstUnacknowledged = 0, stampMs = 0, answer = 'ok', threw = false } = options;
       const command = { ...entry(stampMs), sessionId, sequence, firstUnacknowledged };
-      const admission = sessions.admit(command);
-      if (admission.type === 'answered') {
-        const { index: at, threw: didThrow, bytes: remembered } = admission.answer;
-        return `${at}${didThrow ? ' threw' : ''} ${text(remembered)}`;
+      const decision = sessions.admit(command);
+      if (decision.type === 'answered') {
+        const { index, threw: didThrow, bytes: cached } = decision.answer;
+        return `${index}${didThrow ? ' threw' : ''} ${text(cached)}`;
       }
-      if (admission.type === 'fresh') sessions.remember(command, { threw, bytes: bytes(answer) });
-      return admission.type;
+      if (decision.type === 'fresh') sessions.remember(command, { threw, bytes: bytes(answer) });
+      return decision.type;
     },
     ids: () => sessions.freeze().map(({ id }) => id),
   };
@@ -42,13 +42,13 @@ interface CommandOptions {
 
 describe('a session', () => {
   it('takes its id from the index of its openSession entry', () => {
-    const { open, ids } = table();
+    const { open, ids } = createTable();
     expect([open(), open()]).toEqual([1, 2]);
     expect(ids()).toEqual([1, 2]);
   });
 
   it('applies a command once, and returns the cached result for duplicates (§8)', () => {
-    const { open, command } = table();
+    const { open, command } = createTable();
     const id = open();
     expect(command(id, 1, { answer: 'first' })).toBe('fresh');
     expect(command(id, 1, { answer: 'second' })).toBe('2 first');
@@ -56,28 +56,28 @@ describe('a session', () => {
   });
 
   it('caches errors too', () => {
-    const { open, command } = table();
+    const { open, command } = createTable();
     const id = open();
     command(id, 1, { answer: 'no such account', threw: true });
     expect(command(id, 1)).toBe('2 threw no such account');
   });
 
   it('accepts commands out of order', () => {
-    const { open, command } = table();
+    const { open, command } = createTable();
     const id = open();
     for (const sequence of [3, 1, 256, 2]) expect(command(id, sequence)).toBe('fresh');
     for (const sequence of [1, 2, 3, 256]) expect(command(id, sequence)).toMatch(/ ok$/);
   });
 
   it('is independent of other sessions', () => {
-    const { open, command } = table();
-    const [one, other] = [open(), open()];
-    expect(command(one, 1)).toBe('fresh');
-    expect(command(other, 1)).toBe('fresh');
+    const { open, command } = createTable();
+    const [first, second] = [open(), open()];
+    expect(command(first, 1)).toBe('fresh');
+    expect(command(second, 1)).toBe('fresh');
   });
 
   it('discards an acknowledged result, and never reapplies its command', () => {
-    const { sessions, open, command } = table();
+    const { sessions, open, command } = createTable();
     const id = open();
     for (const sequence of [1, 2, 3]) command(id, sequence);
     expect(command(id, 4, { firstUnacknowledged: 3 })).toBe('fresh');
@@ -87,7 +87,7 @@ describe('a session', () => {
   });
 
   it('ignores an older acknowledgement in a delayed entry', () => {
-    const { open, command } = table();
+    const { open, command } = createTable();
     const id = open();
     command(id, 1);
     command(id, 2, { firstUnacknowledged: 2 });
@@ -95,12 +95,12 @@ describe('a session', () => {
   });
 
   it('does not accept sequence 0', () => {
-    const { open, command } = table();
+    const { open, command } = createTable();
     expect(command(open(), 0)).toBe('forgotten');
   });
 
   it('rejects a sequence 256 or more beyond firstUnacknowledged', () => {
-    const { open, command } = table();
+    const { open, command } = createTable();
     const id = open();
     expect(command(id, 257)).toBe('tooFar');
     expect(command(id, 256)).toBe('fresh');
@@ -109,7 +109,7 @@ describe('a session', () => {
   });
 
   it('discards all results on an acknowledgement far beyond its window', () => {
-    const { sessions, open, command } = table();
+    const { sessions, open, command } = createTable();
     const id = open();
     for (let sequence = 1; sequence <= 256; sequence++) command(id, sequence);
     expect(command(id, 9_000, { firstUnacknowledged: 9_000 })).toBe('fresh');
@@ -117,7 +117,7 @@ describe('a session', () => {
   });
 
   it('expires when closed, and ignores a second close', () => {
-    const { sessions, open, close, command } = table();
+    const { sessions, open, close, command } = createTable();
     const id = open();
     command(id, 1);
     close(id);
@@ -127,18 +127,18 @@ describe('a session', () => {
   });
 
   it('copies the bytes of a result', () => {
-    const { sessions, open } = table();
+    const { sessions, open } = createTable();
     const id = open();
     const command = { index: 2, stampMs: 0, sessionId: id, sequence: 1, firstUnacknowledged: 0 };
-    const given = Buffer.from('kept');
+    const original = Buffer.from('kept');
     sessions.admit(command);
-    sessions.remember(command, { threw: false, bytes: given });
-    given.fill(0);
+    sessions.remember(command, { threw: false, bytes: original });
+    original.fill(0);
     expect(sessions.admit(command)).toMatchObject({ answer: { bytes: bytes('kept') } });
   });
 
   it('throws on a second result for one command', () => {
-    const { sessions, open, command } = table();
+    const { sessions, open, command } = createTable();
     command(open(), 1);
     const entry = { index: 3, sessionId: 1, sequence: 1 };
     const answer = { threw: false, bytes: bytes('other') };
@@ -149,7 +149,7 @@ describe('a session', () => {
 
 describe('a full table', () => {
   it('expires idle sessions permanently', () => {
-    const { open, command, ids } = table({ sessionExpiryMs: 100 });
+    const { open, command, ids } = createTable({ sessionExpiryMs: 100 });
     const [idle, busy] = [open(0), open(0)];
     command(busy, 1, { stampMs: 100 });
     expect(ids()).toEqual([idle, busy]);
@@ -161,7 +161,7 @@ describe('a full table', () => {
   });
 
   it('also expires idle sessions on open and close', () => {
-    const { open, close, ids } = table({ sessionExpiryMs: 100 });
+    const { open, close, ids } = createTable({ sessionExpiryMs: 100 });
     open(0);
     const second = open(101);
     expect(ids()).toEqual([second]);
@@ -170,40 +170,40 @@ describe('a full table', () => {
   });
 
   it('evicts the least recently used session', () => {
-    const { open, command, ids } = table({ sessionsMax: 2 });
-    const [one, two] = [open(), open()];
-    command(one, 1);
-    const three = open();
-    expect(ids()).toEqual([one, three]);
-    expect(command(two, 1)).toBe('expired');
+    const { open, command, ids } = createTable({ sessionsMax: 2 });
+    const [first, second] = [open(), open()];
+    command(first, 1);
+    const third = open();
+    expect(ids()).toEqual([first, third]);
+    expect(command(second, 1)).toBe('expired');
   });
 
   it('counts a duplicate as use', () => {
-    const { open, command, ids } = table({ sessionsMax: 2 });
-    const one = open();
-    command(one, 1);
+    const { open, command, ids } = createTable({ sessionsMax: 2 });
+    const first = open();
+    command(first, 1);
     open();
-    command(one, 1);
-    const three = open();
-    expect(ids()).toEqual([one, three]);
+    command(first, 1);
+    const third = open();
+    expect(ids()).toEqual([first, third]);
   });
 
   it('evicts whole sessions when the cached results are too large', () => {
     const answerBytesMax = 2 * (100 + resultOverheadBytes);
-    const { sessions, open, command, ids } = table({ answerBytesMax });
-    const [one, two, three] = [open(), open(), open()];
+    const { sessions, open, command, ids } = createTable({ answerBytesMax });
+    const [first, second, third] = [open(), open(), open()];
     const answer = 'x'.repeat(100);
-    command(one, 1, { answer });
-    command(two, 1, { answer });
-    expect(ids()).toEqual([three, one, two]);
-    command(two, 2, { answer: '' });
-    expect(ids()).toEqual([two]);
-    expect(command(two, 1)).toBe(`5 ${answer}`);
+    command(first, 1, { answer });
+    command(second, 1, { answer });
+    expect(ids()).toEqual([third, first, second]);
+    command(second, 2, { answer: '' });
+    expect(ids()).toEqual([second]);
+    expect(command(second, 1)).toBe(`5 ${answer}`);
     expect(sessions.answerBytes).toBeLessThanOrEqual(answerBytesMax);
   });
 
   it('evicts a session whose own results exceed the limit', () => {
-    const { sessions, open, command } = table({ answerBytesMax: 1_000 });
+    const { sessions, open, command } = createTable({ answerBytesMax: 1_000 });
     const id = open();
     expect(command(id, 1, { answer: 'x'.repeat(1_000) })).toBe('fresh');
     expect(command(id, 1)).toBe('expired');
@@ -211,9 +211,9 @@ describe('a full table', () => {
   });
 
   it('has the documented default limits', () => {
-    const { open, command, ids } = table();
+    const { open, command, ids } = createTable();
     const first = open();
-    for (let left = 4_095; left > 0; left--) open();
+    for (let remaining = 4_095; remaining > 0; remaining--) open();
     expect(ids()).toHaveLength(4_096);
     open();
     expect(ids()).toHaveLength(4_096);

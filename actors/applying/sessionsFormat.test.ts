@@ -24,7 +24,7 @@ const frozen: readonly Session[] = [
 ];
 
 /** Returns the bytes that `write` produces. */
-function written(write: (writer: ByteWriter) => void): Uint8Array {
+function toBytes(write: (writer: ByteWriter) => void): Uint8Array {
   const writer = new ByteWriter();
   write(writer);
   return writer.finish();
@@ -35,45 +35,45 @@ function writeSession(writer: ByteWriter, id: number, answers: number): void {
   writer.u32(answers);
 }
 
-function writeAnswer(writer: ByteWriter, sequence: number, threw: number, length: number): void {
+function writeResult(writer: ByteWriter, sequence: number, threw: number, length: number): void {
   writer.u53(sequence);
   writer.u53(1);
   writer.u8(threw);
   writer.u32(length);
 }
 
-function read(snapshot: Uint8Array, pieceBytes = snapshot.length): Session[] | undefined {
+function read(snapshot: Uint8Array, chunkBytes = snapshot.length): Session[] | undefined {
   const feed = new ByteFeed(decodeSessions());
-  for (let at = 0; at < snapshot.length; at += pieceBytes)
-    feed.push(snapshot.subarray(at, at + pieceBytes));
+  for (let offset = 0; offset < snapshot.length; offset += chunkBytes)
+    feed.push(snapshot.subarray(offset, offset + chunkBytes));
   return feed.result;
 }
 
-function joined(slices: Iterable<Uint8Array>): Uint8Array {
-  return written((writer) => {
+function concat(slices: Iterable<Uint8Array>): Uint8Array {
+  return toBytes((writer) => {
     for (const slice of slices) writer.bytes(slice);
   });
 }
 
 describe('encoded sessions', () => {
   it('round-trip with any chunk size', () => {
-    const snapshot = joined(encodeSessions(frozen));
+    const snapshot = concat(encodeSessions(frozen));
     expect(read(snapshot)).toEqual(frozen);
-    for (const pieceBytes of [1, 7, 4_096]) {
-      const again = joined(encodeSessions(read(snapshot, pieceBytes)!));
-      expect(Buffer.compare(again, snapshot)).toBe(0);
+    for (const chunkBytes of [1, 7, 4_096]) {
+      const reencoded = concat(encodeSessions(read(snapshot, chunkBytes)!));
+      expect(Buffer.compare(reencoded, snapshot)).toBe(0);
     }
   });
 
   it('keep the order of sessions and results', () => {
-    const [first, second] = read(joined(encodeSessions(frozen)))!;
+    const [first, second] = read(concat(encodeSessions(frozen)))!;
     expect([first!.id, second!.id]).toEqual([12, 3]);
     expect([...second!.answers.keys()]).toEqual([9, 5, 6]);
   });
 
   it('come in slices of about 64 KiB, with a larger result as its own slice', () => {
     const answer = { index: 1, threw: false, bytes: new Uint8Array(1_000) };
-    const answers = new Map(Array.from({ length: 256 }, (_, at) => [5 + at, answer]));
+    const answers = new Map(Array.from({ length: 256 }, (_, offset) => [5 + offset, answer]));
     const slices = [...encodeSessions([session(1, answers), session(2, answers)])];
     expect(slices.length).toBeGreaterThan(5);
     for (const { length } of slices) expect(length).toBeLessThan(64 * 1024 + 2_000);
@@ -81,33 +81,33 @@ describe('encoded sessions', () => {
   });
 
   it('are produced lazily', () => {
-    let made = 0;
+    let accesses = 0;
     const counting = new Proxy(frozen, {
-      get: (target, key) => (made++, Reflect.get(target, key)),
+      get: (target, key) => (accesses++, Reflect.get(target, key)),
     });
     const slices = encodeSessions(counting);
-    expect(made).toBe(0);
+    expect(accesses).toBe(0);
     expect([...slices].length).toBeGreaterThan(1);
   });
 
   it('yield nothing if truncated, and throw on trailing bytes', () => {
-    const snapshot = joined(encodeSessions(frozen));
+    const snapshot = concat(encodeSessions(frozen));
     expect(read(snapshot.subarray(0, -1))).toBeUndefined();
-    expect(() => read(joined([snapshot, Uint8Array.of(0)]))).toThrow('1 bytes after the end');
+    expect(() => read(concat([snapshot, Uint8Array.of(0)]))).toThrow('1 bytes after the end');
   });
 
   it('decode results into their own buffers', () => {
-    const snapshot = joined(encodeSessions(frozen));
+    const snapshot = concat(encodeSessions(frozen));
     const sessions = read(snapshot)!;
     const before = Buffer.from(snapshot);
     snapshot.fill(0);
-    expect(Buffer.compare(joined(encodeSessions(sessions)), before)).toBe(0);
+    expect(Buffer.compare(concat(encodeSessions(sessions)), before)).toBe(0);
   });
 });
 
 describe('malformed sessions', () => {
   const { sessionsMax, requestsInFlightMax, answerBytesMax } = sessionLimits;
-  const hostile: Readonly<Record<string, (writer: ByteWriter) => void>> = {
+  const malformed: Readonly<Record<string, (writer: ByteWriter) => void>> = {
     [`${sessionsMax + 1} sessions exceed the limit of ${sessionsMax}`](writer) {
       writer.u32(sessionsMax + 1);
     },
@@ -118,12 +118,12 @@ describe('malformed sessions', () => {
     [`bytes of results exceed the limit of ${answerBytesMax}`](writer) {
       writer.u32(1);
       writeSession(writer, 1, 1);
-      writeAnswer(writer, 1, 0, answerBytesMax);
+      writeResult(writer, 1, 0, answerBytesMax);
     },
     'invalid threw flag 2': (writer) => {
       writer.u32(1);
       writeSession(writer, 1, 1);
-      writeAnswer(writer, 1, 2, 0);
+      writeResult(writer, 1, 2, 0);
     },
     'duplicate session 1': (writer) => {
       writer.u32(2);
@@ -133,36 +133,36 @@ describe('malformed sessions', () => {
     'session 1 has a duplicate or out-of-range sequence 0': (writer) => {
       writer.u32(1);
       writeSession(writer, 1, 1);
-      writeAnswer(writer, 0, 0, 0);
+      writeResult(writer, 0, 0, 0);
     },
     [`session 1 has a duplicate or out-of-range sequence ${requestsInFlightMax + 1}`](writer) {
       writer.u32(1);
       writeSession(writer, 1, 1);
-      writeAnswer(writer, requestsInFlightMax + 1, 0, 0);
+      writeResult(writer, requestsInFlightMax + 1, 0, 0);
     },
     'session 1 has a duplicate or out-of-range sequence 1': (writer) => {
       writer.u32(1);
       writeSession(writer, 1, 2);
-      writeAnswer(writer, 1, 0, 0);
-      writeAnswer(writer, 1, 0, 0);
+      writeResult(writer, 1, 0, 0);
+      writeResult(writer, 1, 0, 0);
     },
   };
 
-  it.each(Object.entries(hostile))('are rejected: %s', (message, write) => {
-    expect(() => read(written(write))).toThrow(RangeError);
-    expect(() => read(written(write))).toThrow(message);
+  it.each(Object.entries(malformed))('are rejected: %s', (message, write) => {
+    expect(() => read(toBytes(write))).toThrow(RangeError);
+    expect(() => read(toBytes(write))).toThrow(message);
   });
 
   it('are rejected if the results exceed the limit only in total', () => {
-    const most = answerBytesMax - 128 - 100;
+    const largeLength = answerBytesMax - 128 - 100;
     const feed = new ByteFeed(decodeSessions());
-    const push = (write: (writer: ByteWriter) => void) => feed.push(written(write));
+    const push = (write: (writer: ByteWriter) => void) => feed.push(toBytes(write));
     push((writer) => {
       writer.u32(1);
       writeSession(writer, 1, 2);
-      writeAnswer(writer, 1, 0, most);
+      writeResult(writer, 1, 0, largeLength);
     });
-    feed.push(new Uint8Array(most));
-    expect(() => push((writer) => writeAnswer(writer, 2, 0, 0))).toThrow('exceed the limit of 100');
+    feed.push(new Uint8Array(largeLength));
+    expect(() => push((writer) => writeResult(writer, 2, 0, 0))).toThrow('exceed the limit of 100');
   });
 });

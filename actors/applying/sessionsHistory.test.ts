@@ -53,14 +53,14 @@ describe('the session table under random operations', () => {
 
   it('deduplicates, respects its limits, and keeps frozen views unchanged', () => {
     const seen = new Set<string>();
-    const check = (happened: readonly Step[]) => {
+    const check = (history: readonly Step[]) => {
       let sessions = new Sessions([], limits);
       let stampMs = 0;
       const opened: number[] = [];
       const applied = new Map<string, { index: number; threw: boolean; bytes: Uint8Array }>();
       const views: { frozen: readonly Session[]; bytes: Uint8Array }[] = [];
-      for (const [at, step] of happened.entries()) {
-        const index = at + 1;
+      for (const [position, step] of history.entries()) {
+        const index = position + 1;
         stampMs += step.afterMs;
         const sessionId = opened[step.session % Math.max(1, opened.length)] ?? 99;
         const { kind, sequence, firstUnacknowledged, answer } = step;
@@ -74,15 +74,15 @@ describe('the session table under random operations', () => {
           if (kind === 'restore') sessions = new Sessions(decoded(encoded(frozen)), limits);
         }
         if (kind !== 'command') continue;
-        const admission = sessions.admit(entry);
-        seen.add(admission.type);
+        const decision = sessions.admit(entry);
+        seen.add(decision.type);
         const key = `${sessionId}/${sequence}`;
-        if (admission.type === 'answered') expect(admission.answer).toEqual(applied.get(key));
-        if (admission.type !== 'fresh') continue;
+        if (decision.type === 'answered') expect(decision.answer).toEqual(applied.get(key));
+        if (decision.type !== 'fresh') continue;
         expect(applied.has(key)).toBe(false);
-        const remembered = { threw: answer.length % 2 === 1, bytes: answer };
-        applied.set(key, { index, ...remembered });
-        sessions.remember(entry, remembered);
+        const result = { threw: answer.length % 2 === 1, bytes: answer };
+        applied.set(key, { index, ...result });
+        sessions.remember(entry, result);
         expect(sessions.size).toBeLessThanOrEqual(limits.sessionsMax);
         expect(sessions.answerBytes).toBeLessThanOrEqual(limits.answerBytesMax);
       }
@@ -93,15 +93,15 @@ describe('the session table under random operations', () => {
   });
 
   it('is the same after restores as after applying the whole log', () => {
-    const check = (happened: readonly Step[]) => {
+    const check = (history: readonly Step[]) => {
       let restoring = new Sessions([], limits);
-      const whole = new Sessions([], limits);
+      const uninterrupted = new Sessions([], limits);
       let stampMs = 0;
-      for (const [at, step] of happened.entries()) {
+      for (const [position, step] of history.entries()) {
         stampMs += step.afterMs;
         const { sequence, firstUnacknowledged, answer } = step;
         const entry = {
-          index: at + 1,
+          index: position + 1,
           stampMs,
           sessionId: step.session,
           sequence,
@@ -109,14 +109,14 @@ describe('the session table under random operations', () => {
         };
         if (step.kind === 'restore')
           restoring = new Sessions(decoded(encoded(restoring.freeze())), limits);
-        for (const sessions of [whole, restoring]) {
+        for (const sessions of [uninterrupted, restoring]) {
           if (step.kind === 'open') sessions.open(entry);
           if (step.kind === 'close') sessions.close(entry);
           if (step.kind !== 'command' || sessions.admit(entry).type !== 'fresh') continue;
           sessions.remember(entry, { threw: false, bytes: answer });
         }
-        expect(encoded(restoring.freeze())).toEqual(encoded(whole.freeze()));
-        expect(restoring.answerBytes).toBe(whole.answerBytes);
+        expect(encoded(restoring.freeze())).toEqual(encoded(uninterrupted.freeze()));
+        expect(restoring.answerBytes).toBe(uninterrupted.answerBytes);
       }
     };
     fc.assert(fc.property(steps, check), { seed: 1, numRuns: 100 });

@@ -16,14 +16,14 @@ const counter = fromReducer({
 
 type Counter = Server<number, number, void, number>;
 
-const patient = { timeoutMs: 60_000 };
+const longTimeout = { timeoutMs: 60_000 };
 
 /** Starts three servers on real sockets, and returns a function that replaces them all. */
-async function cluster() {
+async function startCluster() {
   const clock = systemClock();
   const ports = await freePorts(6);
   const addresses = ports.map((port, i) => [`s${i + 1}`, `127.0.0.1:${port}`] as const);
-  const founders = Object.fromEntries(addresses.slice(0, 3));
+  const initialMembers = Object.fromEntries(addresses.slice(0, 3));
   const running = new Map<string, Counter>();
   onTestFinished(async () => {
     for (const server of running.values()) await server.stop();
@@ -31,12 +31,14 @@ async function cluster() {
 
   async function start(id: string, address: string): Promise<void> {
     const store = memoryStore({ defer: (run) => clock.defer(run) });
-    const self = { id, cluster: 'main', store };
-    const isFounder = Object.hasOwn(founders, id);
-    await (isFounder ? foundServer({ ...self, servers: founders }) : joinServer(self));
-    const servers = isFounder ? founders : { [id]: address };
-    const parts = { servers, stateMachine: counter, transport: tcpTransport() };
-    const server = createServer({ ...self, ...parts });
+    const identity = { id, cluster: 'main', store };
+    const isInitialMember = Object.hasOwn(initialMembers, id);
+    await (isInitialMember
+      ? foundServer({ ...identity, servers: initialMembers })
+      : joinServer(identity));
+    const servers = isInitialMember ? initialMembers : { [id]: address };
+    const dependencies = { servers, stateMachine: counter, transport: tcpTransport() };
+    const server = createServer({ ...identity, ...dependencies });
     running.set(id, server);
     await server.start();
   }
@@ -44,15 +46,15 @@ async function cluster() {
   async function replaceAll(): Promise<void> {
     for (const [i, [id, address]] of addresses.slice(3).entries()) {
       await start(id, address);
-      const gone = `s${i + 1}`;
-      const change = { add: { [id]: address }, remove: [gone] };
+      const removedId = `s${i + 1}`;
+      const change = { add: { [id]: address }, remove: [removedId] };
       await running.get(`s${i + 2}`)!.changeMembers(change);
-      await running.get(gone)!.stop();
+      await running.get(removedId)!.stop();
     }
   }
 
-  for (const [id, address] of Object.entries(founders)) await start(id, address);
-  return { founders, replaceAll };
+  for (const [id, address] of Object.entries(initialMembers)) await start(id, address);
+  return { founders: initialMembers, replaceAll };
 }
 
 function clientOf(servers: readonly string[]): ClientOf<typeof counter> {
@@ -64,18 +66,18 @@ function clientOf(servers: readonly string[]): ClientOf<typeof counter> {
 }
 
 it('busy and idle clients find the new servers, and each command applies once', async () => {
-  const { founders, replaceAll } = await cluster();
-  const busy = clientOf(Object.values(founders));
-  const idle = Object.values(founders).map((address) => clientOf([address]));
+  const { founders: initialMembers, replaceAll } = await startCluster();
+  const busy = clientOf(Object.values(initialMembers));
+  const idle = Object.values(initialMembers).map((address) => clientOf([address]));
   let count = 0;
-  for (const client of [busy, ...idle]) expect(await client.execute(1, patient)).toBe(++count);
+  for (const client of [busy, ...idle]) expect(await client.execute(1, longTimeout)).toBe(++count);
   let isChanging = true;
   const counting = (async () => {
-    while (isChanging) expect(await busy.execute(1, patient)).toBe(++count);
+    while (isChanging) expect(await busy.execute(1, longTimeout)).toBe(++count);
   })();
   await replaceAll();
   isChanging = false;
   await counting;
-  for (const client of idle) expect(await client.execute(1, patient)).toBe(++count);
-  expect(await busy.query(undefined, patient)).toBe(count);
+  for (const client of idle) expect(await client.execute(1, longTimeout)).toBe(++count);
+  expect(await busy.query(undefined, longTimeout)).toBe(count);
 });

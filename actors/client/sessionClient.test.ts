@@ -14,7 +14,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
 
 /** Returns a client whose port records calls for the test to respond to. */
-function scripted(settings = {}) {
+function scriptedClient(settings = {}) {
   const clock = new ManualClock();
   const calls: { what: ForwardRequest; done: (answer: ForwardAnswer) => void }[] = [];
   const port = {
@@ -23,11 +23,11 @@ function scripted(settings = {}) {
   };
   const client = new SessionClient({ port, clock, settings });
   const outcomes: string[] = [];
-  const ask = (kind: 'command' | 'query', content: string, timeoutMs = 1_000) =>
+  const submit = (kind: 'command' | 'query', content: string, timeoutMs = 1_000) =>
     client.ask(kind, bytes(content), timeoutMs, (outcome) =>
       outcomes.push(`${content}: ${describeOutcome(outcome)}`),
     );
-  return { clock, calls, client, outcomes, ask };
+  return { clock, calls, client, outcomes, ask: submit };
 }
 
 function describeOutcome(outcome: CallOutcome): string {
@@ -44,9 +44,9 @@ const done = (index: number, content = ''): ForwardAnswer => ({
 
 describe('SessionClient', () => {
   it('sends requests through its port, and reports their outcomes', () => {
-    const { calls, outcomes, ask } = scripted();
-    ask('command', 'a');
-    ask('query', 'b');
+    const { calls, outcomes, ask: submit } = scriptedClient();
+    submit('command', 'a');
+    submit('query', 'b');
     calls[0]!.done(done(7));
     expect(calls.map(({ what }) => [what.kind, what.sessionId, text(what.bytes)])).toEqual([
       ['openSession', 0, ''],
@@ -59,15 +59,15 @@ describe('SessionClient', () => {
   });
 
   it('reports an outcome once, even if the port responds twice', () => {
-    const { calls, outcomes, ask } = scripted();
-    ask('query', 'a');
+    const { calls, outcomes, ask: submit } = scriptedClient();
+    submit('query', 'a');
     for (const content of ['1', '2']) calls[0]!.done(done(7, content));
     expect(outcomes).toEqual(['a: done 1']);
   });
 
   it('retries after a backoff, and fails at the deadline', () => {
-    const { clock, calls, outcomes, ask } = scripted({ retryMinMs: 20 });
-    ask('query', 'a', 100);
+    const { clock, calls, outcomes, ask: submit } = scriptedClient({ retryMinMs: 20 });
+    submit('query', 'a', 100);
     calls[0]!.done({ type: 'unknown', reason: 'lost' });
     clock.advance(20);
     expect(calls).toHaveLength(2);
@@ -78,8 +78,8 @@ describe('SessionClient', () => {
   });
 
   it('uses one timer, and none after stopping', () => {
-    const { clock, client, ask } = scripted();
-    for (let count = 0; count < 10; count++) ask('query', 'a', 1_000 - count);
+    const { clock, client, ask: submit } = scriptedClient();
+    for (let count = 0; count < 10; count++) submit('query', 'a', 1_000 - count);
     expect(clock.timers).toBe(1);
     client.stop(() => {});
     expect(clock.timers).toBe(0);
@@ -111,14 +111,14 @@ describe('SessionClient', () => {
   });
 
   it('settles an aborted request', () => {
-    const { client, outcomes, ask } = scripted();
-    client.abort(ask('command', 'a'));
+    const { client, outcomes, ask: submit } = scriptedClient();
+    client.abort(submit('command', 'a'));
     expect(outcomes).toEqual(['a: notDone aborted']);
   });
 
   it('calls every stop callback once its session is closed', () => {
-    const { calls, client, outcomes, ask } = scripted();
-    ask('command', 'a');
+    const { calls, client, outcomes, ask: submit } = scriptedClient();
+    submit('command', 'a');
     calls[0]!.done(done(7));
     let stopped = 0;
     for (let count = 0; count < 2; count++) client.stop(() => stopped++);
@@ -132,34 +132,34 @@ describe('SessionClient', () => {
 });
 
 /** What the network does to one call. Times are in ms. */
-interface Fate {
-  readonly thereMs: number;
-  readonly backMs: number;
+interface NetworkBehavior {
+  readonly requestDelayMs: number;
+  readonly responseDelayMs: number;
   /** Delay of a duplicate, if there is one. */
-  readonly copyAfterMs: number | undefined;
+  readonly duplicateAfterMs: number | undefined;
   /** A failure that is reported before, or instead of, the real response. */
-  readonly lie: 'none' | 'unknown' | 'silence' | 'notDone';
+  readonly failure: 'none' | 'unknown' | 'silence' | 'notDone';
 }
 
-const fates: fc.Arbitrary<readonly Fate[]> = fc.array(
-  fc.record<Fate>({
-    thereMs: fc.nat(90),
-    backMs: fc.nat(90),
-    copyAfterMs: fc.option(fc.nat(200), { nil: undefined, freq: 3 }),
-    lie: fc.constantFrom('none', 'none', 'none', 'unknown', 'silence', 'notDone'),
+const behaviors: fc.Arbitrary<readonly NetworkBehavior[]> = fc.array(
+  fc.record<NetworkBehavior>({
+    requestDelayMs: fc.nat(90),
+    responseDelayMs: fc.nat(90),
+    duplicateAfterMs: fc.option(fc.nat(200), { nil: undefined, freq: 3 }),
+    failure: fc.constantFrom('none', 'none', 'none', 'unknown', 'silence', 'notDone'),
   }),
   { minLength: 1, maxLength: 40, size: 'max' },
 );
 
-interface Asked {
+interface PlannedRequest {
   readonly afterMs: number;
   readonly kind: 'command' | 'query';
   readonly timeoutMs: number;
   readonly abortAfterMs: number | undefined;
 }
 
-const load: fc.Arbitrary<readonly Asked[]> = fc.array(
-  fc.record<Asked>({
+const load: fc.Arbitrary<readonly PlannedRequest[]> = fc.array(
+  fc.record<PlannedRequest>({
     afterMs: fc.nat(40),
     kind: fc.constantFrom('command', 'command', 'command', 'query'),
     timeoutMs: fc.integer({ min: 1, max: 900 }),
@@ -174,35 +174,40 @@ const load: fc.Arbitrary<readonly Asked[]> = fc.array(
  */
 class FaultyCluster {
   readonly clock: ManualClock;
-  readonly #fates: readonly Fate[];
+  readonly #behaviors: readonly NetworkBehavior[];
   readonly #sessions = new Sessions([], { sessionsMax: 2, sessionExpiryMs: 400 });
   #calls = 0;
   #index = 0;
   /** The payload of each applied command, once per application. */
   readonly applied: string[] = [];
 
-  constructor(clock: ManualClock, fateOfCalls: readonly Fate[]) {
+  constructor(clock: ManualClock, callBehaviors: readonly NetworkBehavior[]) {
     this.clock = clock;
-    this.#fates = fateOfCalls;
+    this.#behaviors = callBehaviors;
   }
 
   request(what: ForwardRequest, answer: (answer: ForwardAnswer) => void): void {
-    const fate = this.#fates[this.#calls++ % this.#fates.length]!;
-    const { thereMs, backMs, copyAfterMs, lie } = fate;
+    const behavior = this.#behaviors[this.#calls++ % this.#behaviors.length]!;
+    const {
+      requestDelayMs: thereMs,
+      responseDelayMs: backMs,
+      duplicateAfterMs: copyAfterMs,
+      failure: lie,
+    } = behavior;
     if (lie === 'unknown') this.#after(backMs, () => answer({ type: 'unknown', reason: 'lost' }));
     // `notDone` must be true, so neither the call nor a duplicate is delivered.
     if (lie === 'notDone')
       return this.#after(backMs, () => answer({ type: 'notDone', reason: 'no leader' }));
     const arrive = () => {
-      const truth = this.#answerTo(what);
-      if (lie !== 'silence') this.#after(backMs, () => answer(truth));
+      const response = this.#respondTo(what);
+      if (lie !== 'silence') this.#after(backMs, () => answer(response));
     };
     this.#after(thereMs, arrive);
     if (copyAfterMs !== undefined) this.#after(thereMs + copyAfterMs, arrive);
   }
 
   /** Opens another client's session, which may evict this client's. */
-  crowd(): void {
+  openOtherSession(): void {
     this.#sessions.open({ index: ++this.#index, stampMs: this.clock.wallMs() });
   }
 
@@ -210,26 +215,26 @@ class FaultyCluster {
     this.clock.schedule(ms, run);
   }
 
-  #answerTo({ kind, bytes: content, ...call }: ForwardRequest): ForwardAnswer {
+  #respondTo({ kind, bytes: content, ...call }: ForwardRequest): ForwardAnswer {
     if (kind === 'query') return done(this.#index, 'looked');
     const entry = { ...call, index: ++this.#index, stampMs: this.clock.wallMs() };
     if (kind === 'openSession') this.#sessions.open(entry);
     if (kind === 'closeSession') this.#sessions.close(entry);
     if (kind !== 'command') return done(entry.index);
-    const admission = this.#sessions.admit(entry);
-    switch (admission.type) {
+    const decision = this.#sessions.admit(entry);
+    switch (decision.type) {
       case 'fresh':
         this.applied.push(text(content));
         this.#sessions.remember(entry, { threw: false, bytes: content });
         return { type: 'done', index: entry.index, bytes: content };
       case 'answered':
-        return { type: 'done', index: admission.answer.index, bytes: admission.answer.bytes };
+        return { type: 'done', index: decision.answer.index, bytes: decision.answer.bytes };
       case 'tooFar':
-        return { type: 'notDone', reason: admission.type };
+        return { type: 'notDone', reason: decision.type };
       case 'forgotten':
-        return { type: 'unknown', reason: admission.type };
+        return { type: 'unknown', reason: decision.type };
       default:
-        return { type: 'expired', reason: admission.type };
+        return { type: 'expired', reason: decision.type };
     }
   }
 }
@@ -237,16 +242,20 @@ class FaultyCluster {
 describe('SessionClient with a session table and a faulty network', () => {
   it('applies each command at most once, and reports true outcomes', () => {
     const seen = new Map<string, number>();
-    const check = (fateOfCalls: readonly Fate[], asked: readonly Asked[], crowdEvery: number) => {
+    const check = (
+      callBehaviors: readonly NetworkBehavior[],
+      planned: readonly PlannedRequest[],
+      otherSessionEvery: number,
+    ) => {
       const clock = new ManualClock();
-      const cluster = new FaultyCluster(clock, fateOfCalls);
+      const cluster = new FaultyCluster(clock, callBehaviors);
       const settings = { requestsInFlightMax: 8, patienceMs: 150, retryMinMs: 10, retryMaxMs: 80 };
       const client = new SessionClient({ port: cluster, clock, settings });
       const outcomes = new Map<string, CallOutcome>();
-      for (const [at, { afterMs, kind, timeoutMs, abortAfterMs }] of asked.entries()) {
+      for (const [index, { afterMs, kind, timeoutMs, abortAfterMs }] of planned.entries()) {
         clock.advance(afterMs);
-        if (at % crowdEvery === crowdEvery - 1) cluster.crowd();
-        const content = `${kind} ${at}`;
+        if (index % otherSessionEvery === otherSessionEvery - 1) cluster.openOtherSession();
+        const content = `${kind} ${index}`;
         const number = client.ask(kind, bytes(content), timeoutMs, (outcome) => {
           expect(outcomes.has(content)).toBe(false);
           outcomes.set(content, outcome);
@@ -260,20 +269,20 @@ describe('SessionClient with a session table and a faulty network', () => {
       });
       clock.advance(2_000);
       expect(hasStopped).toBe(true);
-      expect(outcomes.size).toBe(asked.length);
+      expect(outcomes.size).toBe(planned.length);
       expect(new Set(cluster.applied).size).toBe(cluster.applied.length);
       const applied = new Set(cluster.applied);
       for (const [content, outcome] of outcomes) {
-        const how = describeOutcome(outcome).replace(/ (command|query) \d+$/u, '');
-        seen.set(how, (seen.get(how) ?? 0) + 1);
+        const summary = describeOutcome(outcome).replace(/ (command|query) \d+$/u, '');
+        seen.set(summary, (seen.get(summary) ?? 0) + 1);
         if (content.startsWith('query')) continue;
         if (outcome.type === 'done') expect(text(outcome.bytes)).toBe(content);
         if (outcome.type === 'done') expect(applied.has(content)).toBe(true);
         if (outcome.type === 'notDone') expect(applied.has(content)).toBe(false);
       }
     };
-    const crowdEvery = fc.constantFrom(3, 1_000, 1_000);
-    fc.assert(fc.property(fates, load, crowdEvery, check), { seed: 1, numRuns: 150 });
+    const otherSessionEvery = fc.constantFrom(3, 1_000, 1_000);
+    fc.assert(fc.property(behaviors, load, otherSessionEvery, check), { seed: 1, numRuns: 150 });
     expect([...seen.keys()].sort()).toEqual([
       'done',
       'done looked',

@@ -8,23 +8,23 @@ import { WatchRequests } from './watchRequests.js';
 const bytes = Uint8Array.of(1);
 const done: ForwardAnswer = { type: 'done', index: 7, bytes: Uint8Array.of(9) };
 const lost: ForwardAnswer = { type: 'unknown', reason: 'the connection ended' };
-const refused: ForwardAnswer = { type: 'notDone', reason: 'overloaded' };
+const rejected: ForwardAnswer = { type: 'notDone', reason: 'overloaded' };
 
-function scripted() {
+function scriptedWatches() {
   const clock = new ManualClock();
   const calls: { what: ForwardRequest; answer: (answer: ForwardAnswer) => void }[] = [];
   const request = (what: ForwardRequest, answer: (answer: ForwardAnswer) => void) =>
     void calls.push({ what, answer });
   const watches = new WatchRequests({ port: { request }, clock });
   const outcomes: CallOutcome[] = [];
-  const ask = () => watches.ask(bytes, (outcome) => outcomes.push(outcome));
-  return { clock, calls, watches, outcomes, ask };
+  const addWatch = () => watches.ask(bytes, (outcome) => outcomes.push(outcome));
+  return { clock, calls, watches, outcomes, ask: addWatch };
 }
 
 describe('a client’s watch', () => {
   it('is sent without a session, and reports its result once', () => {
-    const { calls, outcomes, ask } = scripted();
-    ask();
+    const { calls, outcomes, ask: addWatch } = scriptedWatches();
+    addWatch();
     const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
     expect(calls.map(({ what }) => what)).toEqual([{ kind: 'watch', ...noSession, bytes }]);
     calls[0]!.answer(done);
@@ -33,46 +33,46 @@ describe('a client’s watch', () => {
   });
 
   it('is retried with exponential backoff after a rejection or a lost connection', () => {
-    const { clock, calls, outcomes, ask } = scripted();
-    ask();
-    const pauses: number[] = [];
+    const { clock, calls, outcomes, ask: addWatch } = scriptedWatches();
+    addWatch();
+    const backoffs: number[] = [];
     for (let attempt = 0; attempt < 8; attempt++) {
-      calls.at(-1)!.answer(attempt % 2 === 0 ? lost : refused);
+      calls.at(-1)!.answer(attempt % 2 === 0 ? lost : rejected);
       const before = clock.monotonicMs();
-      const asked = calls.length;
-      while (calls.length === asked) clock.advance(1);
-      pauses.push(clock.monotonicMs() - before);
+      const callCount = calls.length;
+      while (calls.length === callCount) clock.advance(1);
+      backoffs.push(clock.monotonicMs() - before);
     }
-    expect(pauses).toEqual([20, 40, 80, 160, 320, 640, 1_000, 1_000]);
+    expect(backoffs).toEqual([20, 40, 80, 160, 320, 640, 1_000, 1_000]);
     calls.at(-1)!.answer(done);
     expect([outcomes, clock.timers]).toEqual([[done], 0]);
   });
 
   it('is not retried after a state machine error', () => {
-    const { clock, outcomes, calls, ask } = scripted();
-    ask();
+    const { clock, outcomes, calls, ask: addWatch } = scriptedWatches();
+    addWatch();
     calls[0]!.answer({ type: 'threw', message: 'no' });
     expect([outcomes, clock.timers]).toEqual([[{ type: 'threw', message: 'no' }], 0]);
   });
 
   it('stops retrying and drops its response when cancelled', () => {
-    const { clock, calls, outcomes, ask } = scripted();
-    const cancels = [ask(), ask()];
-    calls[0]!.answer(refused);
+    const { clock, calls, outcomes, ask: addWatch } = scriptedWatches();
+    const cancels = [addWatch(), addWatch()];
+    calls[0]!.answer(rejected);
     for (const cancel of cancels) cancel();
-    calls[1]!.answer(refused);
+    calls[1]!.answer(rejected);
     calls[1]!.answer(done);
     clock.advance(10_000);
     expect([calls.length, outcomes, clock.timers]).toEqual([2, [], 0]);
   });
 
   it('ends as notDone when the client stops', () => {
-    const { clock, calls, watches, outcomes, ask } = scripted();
-    ask();
-    ask();
-    calls[0]!.answer(refused);
+    const { clock, calls, watches, outcomes, ask: addWatch } = scriptedWatches();
+    addWatch();
+    addWatch();
+    calls[0]!.answer(rejected);
     watches.stop();
-    ask();
+    addWatch();
     expect(outcomes).toHaveLength(3);
     for (const outcome of outcomes)
       expect(outcome).toMatchObject({ type: 'notDone', cause: 'stopped' });

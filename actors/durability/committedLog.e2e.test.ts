@@ -31,45 +31,45 @@ async function start(id: string): Promise<Server<number, number, void, number>> 
   return server;
 }
 
-const inTime = { timeoutMs: 60_000 };
+const longTimeout = { timeoutMs: 60_000 };
 
 it('stops a server that would lose committed entries, and keeps its log', async () => {
   for (const id of Object.keys(servers))
     await foundServer({ id, cluster: 'main', servers, store: directoryStore(folder(id)) });
   cpSync(folder('s2'), folder('copy'), { recursive: true });
   const [s1, s2] = await Promise.all(['s1', 's2'].map(start));
-  for (let count = 1; count <= 50; count++) expect(await s1!.execute(1, inTime)).toBe(count);
+  for (let count = 1; count <= 50; count++) expect(await s1!.execute(1, longTimeout)).toBe(count);
   const { term } = s1!.status();
   await Promise.all([s1!.stop(), s2!.stop()]);
 
   rmSync(folder('s2'), { recursive: true });
   cpSync(folder('copy'), folder('s2'), { recursive: true });
-  const [forgetful, late] = await Promise.all(['s2', 's3'].map(start));
-  expect(await late!.execute(7, inTime)).toBe(7);
+  const [restored, newServer] = await Promise.all(['s2', 's3'].map(start));
+  expect(await newServer!.execute(7, longTimeout)).toBe(7);
   // A server that lost its vote can elect a second leader in the same term, so force a new term.
-  while (late!.status().term <= term) {
-    const leader = [forgetful!, late!].find((server) => server.status().role === 'leader');
+  while (newServer!.status().term <= term) {
+    const leader = [restored!, newServer!].find((server) => server.status().role === 'leader');
     await leader?.transferLeadership().catch(() => {});
-    await late!.execute(0, inTime); // waits for a leader
+    await newServer!.execute(0, longTimeout); // waits for a leader
   }
-  await late!.execute(1, inTime);
+  await newServer!.execute(1, longTimeout);
 
-  const back = await start('s1');
+  const restarted = await start('s1');
   const failure = await new Promise<Error>((resolve) => {
-    back.events$.subscribe((event) => event.type === 'failed' && resolve(event.error));
+    restarted.events$.subscribe((event) => event.type === 'failed' && resolve(event.error));
   });
   expect(failure).toMatchObject({ code: 'RAFT_COMMITTED_LOST' });
   expect(failure.message).toMatch(
     /has lost committed entries: .* Server s1 stopped, and keeps its/,
   );
-  await Promise.all([back.stop(), forgetful!.stop(), late!.stop()]);
+  await Promise.all([restarted.stop(), restored!.stop(), newServer!.stop()]);
 
-  const kept = directoryStore(folder('s1'));
+  const store = directoryStore(folder('s1'));
   const commands = await new Promise<number>((resolve) => {
-    kept.open((_error, { entries }) =>
+    store.open((_error, { entries }) =>
       resolve(entries.filter(({ kind }) => kind === 'command').length),
     );
   });
   expect(commands).toBeGreaterThanOrEqual(50);
-  await new Promise<void>((resolve) => kept.close(resolve));
+  await new Promise<void>((resolve) => store.close(resolve));
 });

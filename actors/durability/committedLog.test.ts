@@ -4,7 +4,7 @@ import { entry } from '../../testing/contracts/logStoreSteps.js';
 import { assertKeepsCommitted } from './committedLog.js';
 
 const write = { type: 'persist', number: 1, currentTerm: 9, votedFor: undefined } as const;
-const keep = (changes: Pick<Persist, 'entries' | 'base'>) => () =>
+const check = (changes: Pick<Persist, 'entries' | 'base'>) => () =>
   assertKeepsCommitted({ ...write, isVote: false, lastIndex: 9, ...changes }, 5, 's1', 's2');
 
 it('rejects a write that replaces committed entries, and names the leader', () => {
@@ -14,9 +14,9 @@ it('rejects a write that replaces committed entries, and names the leader', () =
     { entries: [entry(6, 9, 'a')] },
     { entries: [], base: base(5) },
   ])
-    expect(keep(allowed)).not.toThrow();
-  expect(keep({ entries: [entry(5, 9, 'a')] })).toThrow(
+    expect(check(allowed)).not.toThrow();
+  expect(check({ entries: [entry(5, 9, 'a')] })).toThrow(
     /^s2, elected in term 9, .* from 5 to 5 here/,
   );
-  expect(keep({ entries: [], base: base(4) })).toThrow(/from 4 to 5 here/);
+  expect(check({ entries: [], base: base(4) })).toThrow(/from 4 to 5 here/);
 });

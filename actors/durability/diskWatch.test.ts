@@ -5,50 +5,57 @@ import { DiskMonitor } from './diskWatch.js';
 
 const stallMs = 400;
 
-function startWatch() {
+function startMonitor() {
   const clock = new ManualClock();
-  const told: string[] = [];
-  const searches: number[] = [];
-  const synced: number[] = [];
-  const usual = { ms: 0 };
-  const watch: DiskMonitor = new DiskMonitor({
+  const changes: string[] = [];
+  const polls: number[] = [];
+  const samples: number[] = [];
+  const recentLatency = { ms: 0 };
+  const monitor: DiskMonitor = new DiskMonitor({
     clock,
     stallMs,
-    recentLatencyMs: () => usual.ms,
-    onLatencySample: (ms) => synced.push(ms),
-    findRoom: () => searches.push(clock.monotonicMs()),
-    onChange: (disk) => told.push(`${disk} at ${clock.monotonicMs()}`),
+    recentLatencyMs: () => recentLatency.ms,
+    onLatencySample: (ms) => samples.push(ms),
+    findRoom: () => polls.push(clock.monotonicMs()),
+    onChange: (disk) => changes.push(`${disk} at ${clock.monotonicMs()}`),
   });
-  return { clock, watch, told, searches, synced, usual };
+  return {
+    clock,
+    watch: monitor,
+    told: changes,
+    searches: polls,
+    synced: samples,
+    usual: recentLatency,
+  };
 }
 
 describe('a responsive disk', () => {
   it('stays ok, without notifications', () => {
-    const { clock, watch, told } = startWatch();
+    const { clock, watch: monitor, told: changes } = startMonitor();
     for (let number = 1; number <= 20; number++) {
-      watch.onWrite(number);
+      monitor.onWrite(number);
       clock.advance(stallMs - 1);
-      watch.onPersisted(number);
+      monitor.onPersisted(number);
     }
     clock.advance(10_000);
-    expect([watch.condition, told, clock.timers]).toEqual(['ok', [], 0]);
+    expect([monitor.condition, changes, clock.timers]).toEqual(['ok', [], 0]);
   });
 
   it('stays ok with many pending writes, as long as each completes in time', () => {
-    const { clock, watch, told } = startWatch();
-    for (let number = 1; number <= 20; number++) watch.onWrite(number);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    for (let number = 1; number <= 20; number++) monitor.onWrite(number);
     for (let number = 1; number <= 20; number++) {
       clock.advance(stallMs - 1);
-      watch.onPersisted(number);
+      monitor.onPersisted(number);
     }
-    expect(told).toEqual([]);
+    expect(changes).toEqual([]);
   });
 
   it('needs only one timer for many writes', () => {
-    const { clock, watch } = startWatch();
+    const { clock, watch: monitor } = startMonitor();
     for (let number = 1; number <= 1_000; number++) {
-      watch.onWrite(number);
-      watch.onPersisted(number);
+      monitor.onWrite(number);
+      monitor.onPersisted(number);
     }
     expect(clock.timers).toBe(1);
     expect(clock.scheduled).toBe(1);
@@ -57,178 +64,178 @@ describe('a responsive disk', () => {
 
 describe('a disk whose write hangs', () => {
   it('is reported as stalled once, and as ok when the write completes', () => {
-    const { clock, watch, told } = startWatch();
-    watch.onWrite(1);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.onWrite(1);
     clock.advance(stallMs - 1);
-    expect(watch.condition).toBe('ok');
+    expect(monitor.condition).toBe('ok');
     clock.advance(1);
-    expect(watch.condition).toBe('stalled');
+    expect(monitor.condition).toBe('stalled');
     clock.advance(3_000);
-    watch.onPersisted(1);
-    expect(watch.condition).toBe('ok');
-    expect(told).toEqual(['stalled at 400', 'ok at 3400']);
+    monitor.onPersisted(1);
+    expect(monitor.condition).toBe('ok');
+    expect(changes).toEqual(['stalled at 400', 'ok at 3400']);
     clock.advance(10_000);
-    expect([told.length, clock.timers]).toEqual([2, 0]);
+    expect([changes.length, clock.timers]).toEqual([2, 0]);
   });
 
   it('is stalled even if the previous write completed in time', () => {
-    const { clock, watch, told } = startWatch();
-    watch.onWrite(1);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.onWrite(1);
     clock.advance(300);
-    watch.onWrite(2);
-    watch.onPersisted(1);
+    monitor.onWrite(2);
+    monitor.onPersisted(1);
     clock.advance(stallMs - 1);
-    expect(told).toEqual([]);
+    expect(changes).toEqual([]);
     clock.advance(1);
-    expect(told).toEqual(['stalled at 700']);
+    expect(changes).toEqual(['stalled at 700']);
   });
 
   it('is reported again if it hangs again', () => {
-    const { clock, watch, told } = startWatch();
+    const { clock, watch: monitor, told: changes } = startMonitor();
     for (const number of [1, 2]) {
-      watch.onWrite(number);
+      monitor.onWrite(number);
       clock.advance(stallMs);
-      watch.onPersisted(number);
+      monitor.onPersisted(number);
       clock.advance(1_000);
     }
-    expect(told.map((text) => text.split(' ')[0])).toEqual(['stalled', 'ok', 'stalled', 'ok']);
+    expect(changes.map((text) => text.split(' ')[0])).toEqual(['stalled', 'ok', 'stalled', 'ok']);
   });
 
   it('is not reported as stalled after a process pause', () => {
-    const { clock, watch, told } = startWatch();
-    watch.onWrite(1);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.onWrite(1);
     clock.stall(60_000); // the write completed during the pause
     clock.wake();
-    watch.onPersisted(1);
+    monitor.onPersisted(1);
     clock.settle();
-    expect([watch.condition, told]).toEqual(['ok', []]);
+    expect([monitor.condition, changes]).toEqual(['ok', []]);
   });
 });
 
 describe('a disk without free space', () => {
   it('is reported as full, polled every second, and ok once it has space', () => {
-    const { clock, watch, told, searches } = startWatch();
+    const { clock, watch: monitor, told: changes, searches: polls } = startMonitor();
     clock.advance(500);
-    watch.setHasFreeSpace(false);
-    expect(watch.condition).toBe('full');
+    monitor.setHasFreeSpace(false);
+    expect(monitor.condition).toBe('full');
     clock.advance(999);
-    expect(searches).toEqual([]);
+    expect(polls).toEqual([]);
     clock.advance(1);
-    watch.setHasFreeSpace(false);
+    monitor.setHasFreeSpace(false);
     clock.advance(1_000);
-    watch.setHasFreeSpace(false);
-    expect(searches).toEqual([1_500, 2_500]);
-    watch.setHasFreeSpace(true);
+    monitor.setHasFreeSpace(false);
+    expect(polls).toEqual([1_500, 2_500]);
+    monitor.setHasFreeSpace(true);
     clock.advance(10_000);
-    expect([watch.condition, searches.length, clock.timers]).toEqual(['ok', 2, 0]);
-    expect(told).toEqual(['full at 500', 'ok at 2500']);
+    expect([monitor.condition, polls.length, clock.timers]).toEqual(['ok', 2, 0]);
+    expect(changes).toEqual(['full at 500', 'ok at 2500']);
   });
 
   it('is polled once a second despite repeated reports', () => {
-    const { clock, watch, searches } = startWatch();
-    for (let time = 0; time < 5; time++) watch.setHasFreeSpace(false);
+    const { clock, watch: monitor, searches: polls } = startMonitor();
+    for (let report = 0; report < 5; report++) monitor.setHasFreeSpace(false);
     expect(clock.timers).toBe(1);
     clock.advance(1_000);
-    expect(searches).toEqual([1_000]);
+    expect(polls).toEqual([1_000]);
   });
 
   it('does not count the wait for space as latency', () => {
-    const { clock, watch, synced } = startWatch();
-    watch.onWrite(1);
-    watch.setHasFreeSpace(false);
-    watch.onWrite(2);
+    const { clock, watch: monitor, synced: samples } = startMonitor();
+    monitor.onWrite(1);
+    monitor.setHasFreeSpace(false);
+    monitor.onWrite(2);
     clock.advance(600_000);
-    watch.onPersisted(2);
-    watch.setHasFreeSpace(true);
-    watch.onWrite(3);
+    monitor.onPersisted(2);
+    monitor.setHasFreeSpace(true);
+    monitor.onWrite(3);
     clock.advance(3);
-    watch.onPersisted(3);
-    expect(synced).toEqual([3]);
+    monitor.onPersisted(3);
+    expect(samples).toEqual([3]);
   });
 
   it('is reported as full even if it is also stalled', () => {
-    const { clock, watch, told } = startWatch();
-    watch.onWrite(1);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.onWrite(1);
     clock.advance(stallMs);
-    watch.setHasFreeSpace(false);
-    expect(watch.condition).toBe('full');
-    watch.setHasFreeSpace(true);
-    expect(watch.condition).toBe('stalled');
-    watch.onPersisted(1);
-    expect(told.map((text) => text.split(' ')[0])).toEqual(['stalled', 'full', 'stalled', 'ok']);
+    monitor.setHasFreeSpace(false);
+    expect(monitor.condition).toBe('full');
+    monitor.setHasFreeSpace(true);
+    expect(monitor.condition).toBe('stalled');
+    monitor.onPersisted(1);
+    expect(changes.map((text) => text.split(' ')[0])).toEqual(['stalled', 'full', 'stalled', 'ok']);
   });
 });
 
 describe('a stopped monitor', () => {
   it('leaves no timer, and reports nothing more', () => {
-    const { clock, watch, told } = startWatch();
-    watch.onWrite(1);
-    watch.setHasFreeSpace(false);
-    told.length = 0;
-    watch.stop();
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.onWrite(1);
+    monitor.setHasFreeSpace(false);
+    changes.length = 0;
+    monitor.stop();
     expect(clock.timers).toBe(0);
     clock.advance(10_000);
-    expect(told).toEqual([]);
+    expect(changes).toEqual([]);
   });
 
   it('drops a check that was already due', () => {
-    const { clock, watch, told } = startWatch();
-    watch.onWrite(1);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.onWrite(1);
     clock.stall(stallMs);
     clock.wake();
-    watch.stop();
+    monitor.stop();
     clock.advance(10_000);
-    expect([told.length, clock.timers]).toEqual([0, 0]);
+    expect([changes.length, clock.timers]).toEqual([0, 0]);
   });
 
   it('starts no timer if the store reports a full disk while closing', () => {
-    const { clock, watch, told } = startWatch();
-    watch.stop();
-    watch.setHasFreeSpace(false);
-    expect([clock.timers, told.length]).toEqual([0, 0]);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.stop();
+    monitor.setHasFreeSpace(false);
+    expect([clock.timers, changes.length]).toEqual([0, 0]);
   });
 });
 
 describe('a slow disk', () => {
   it('is stalled only after four times its recent latency', () => {
-    const { clock, watch, told, usual } = startWatch();
-    usual.ms = 500;
-    watch.onWrite(1);
+    const { clock, watch: monitor, told: changes, usual: recentLatency } = startMonitor();
+    recentLatency.ms = 500;
+    monitor.onWrite(1);
     clock.advance(1_999);
-    expect(told).toEqual([]);
+    expect(changes).toEqual([]);
     clock.advance(1);
-    expect(watch.condition).toBe('stalled');
+    expect(monitor.condition).toBe('stalled');
   });
 
   it('is always stalled after five times stallMs', () => {
-    const { clock, watch, usual } = startWatch();
-    usual.ms = 60_000;
-    watch.onWrite(1);
+    const { clock, watch: monitor, usual: recentLatency } = startMonitor();
+    recentLatency.ms = 60_000;
+    monitor.onWrite(1);
     clock.advance(5 * stallMs);
-    expect(watch.condition).toBe('stalled');
+    expect(monitor.condition).toBe('stalled');
   });
 
   it('gets extra time only while a large write is pending', () => {
-    const { clock, watch, told } = startWatch();
-    watch.onWrite(1, 8_000_000);
+    const { clock, watch: monitor, told: changes } = startMonitor();
+    monitor.onWrite(1, 8_000_000);
     clock.advance(1_199);
-    expect(told).toEqual([]);
-    watch.onPersisted(1);
-    watch.onWrite(2);
+    expect(changes).toEqual([]);
+    monitor.onPersisted(1);
+    monitor.onWrite(2);
     clock.advance(2 * stallMs);
-    expect(watch.condition).toBe('stalled');
+    expect(monitor.condition).toBe('stalled');
   });
 
   it('has its latency sampled on one write at a time', () => {
-    const { clock, watch, synced } = startWatch();
-    watch.onWrite(1);
+    const { clock, watch: monitor, synced: samples } = startMonitor();
+    monitor.onWrite(1);
     clock.advance(5);
-    watch.onWrite(2);
+    monitor.onWrite(2);
     clock.advance(5);
-    watch.onPersisted(1);
-    watch.onWrite(3);
+    monitor.onPersisted(1);
+    monitor.onWrite(3);
     clock.advance(20);
-    watch.onPersisted(3);
-    expect(synced).toEqual([10, 20]);
+    monitor.onPersisted(3);
+    expect(samples).toEqual([10, 20]);
   });
 });

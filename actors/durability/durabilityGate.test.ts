@@ -5,9 +5,9 @@ import { vote } from '../../properties/support/script.js';
 import { DurabilityGate } from './durabilityGate.js';
 
 /** Returns a gate and the ids of the messages it released. A message's term serves as its id. */
-function openGate() {
-  const left: number[] = [];
-  const gate = new DurabilityGate(({ message }) => left.push(message.term));
+function createGate() {
+  const released: number[] = [];
+  const gate = new DurabilityGate(({ message }) => released.push(message.term));
   const send = (number: number, awaits: number) => {
     const message = vote({ term: number, granted: true });
     gate.send({ type: 'send', to: 'S2', message, awaits });
@@ -22,35 +22,35 @@ function openGate() {
       entries: [],
       lastIndex,
     });
-  return { gate, left, send, write };
+  return { gate, left: released, send, write };
 }
 
 describe('the durability gate', () => {
   it('immediately sends a message that awaits no write, or a durable one', () => {
-    const { gate, left, send, write } = openGate();
+    const { gate, left: released, send, write } = createGate();
     send(1, 0);
     write(1);
     gate.persisted(1);
     send(2, 1);
-    expect(left).toEqual([1, 2]);
+    expect(released).toEqual([1, 2]);
   });
 
   it('holds a message until its write is durable and the gate is released', () => {
-    const { gate, left, send, write } = openGate();
+    const { gate, left: released, send, write } = createGate();
     write(1);
     send(1, 1);
     gate.open();
-    expect(left).toEqual([]);
+    expect(released).toEqual([]);
     gate.persisted(1);
-    expect(left).toEqual([]);
+    expect(released).toEqual([]);
     gate.open();
-    expect(left).toEqual([1]);
+    expect(released).toEqual([1]);
     gate.open();
-    expect(left).toEqual([1]);
+    expect(released).toEqual([1]);
   });
 
   it('releases all messages covered by one sync, in their original order', () => {
-    const { gate, left, send, write } = openGate();
+    const { gate, left: released, send, write } = createGate();
     for (const number of [1, 2, 3, 4]) write(number);
     send(1, 2);
     send(2, 4);
@@ -58,14 +58,14 @@ describe('the durability gate', () => {
     send(4, 3);
     gate.persisted(3);
     gate.open();
-    expect(left).toEqual([1, 3, 4]);
+    expect(released).toEqual([1, 3, 4]);
     gate.persisted(4);
     gate.open();
-    expect(left).toEqual([1, 3, 4, 2]);
+    expect(released).toEqual([1, 3, 4, 2]);
   });
 
   it('returns the last log index of the latest durable write', () => {
-    const { gate, write } = openGate();
+    const { gate, write } = createGate();
     write(1, 7);
     write(2, 9);
     write(3, 4); // a conflicting suffix was truncated
@@ -74,7 +74,7 @@ describe('the durability gate', () => {
   });
 
   it('ignores a repeated or older completion', () => {
-    const { gate, left, send, write } = openGate();
+    const { gate, left: released, send, write } = createGate();
     write(1, 5);
     write(2, 6);
     expect(gate.persisted(2)).toBe(6);
@@ -82,7 +82,7 @@ describe('the durability gate', () => {
     expect(gate.persisted(1)).toBe(0);
     expect(gate.durableWrite).toBe(2);
     send(1, 2);
-    expect(left).toEqual([1]);
+    expect(released).toEqual([1]);
   });
 
   it('sends every message exactly once, and never before its write', () => {
@@ -92,27 +92,28 @@ describe('the durability gate', () => {
       fc.record({ type: fc.constant('sync' as const), back: fc.nat(5) }),
     );
     const property = fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
-      const { gate, left, send, write } = openGate();
+      const { gate, left: released, send, write } = createGate();
       const awaits: number[] = [];
       let writes = 0;
       let durable = 0;
-      for (const one of actions) {
-        const checked = left.length;
-        if (one.type === 'write') write(++writes, writes * 10);
-        else if (one.type === 'send')
-          send(awaits.push(Math.max(0, writes - one.back)) - 1, awaits.at(-1)!);
+      for (const step of actions) {
+        const checked = released.length;
+        if (step.type === 'write') write(++writes, writes * 10);
+        else if (step.type === 'send')
+          send(awaits.push(Math.max(0, writes - step.back)) - 1, awaits.at(-1)!);
         else {
-          const number = Math.max(durable, writes - one.back);
+          const number = Math.max(durable, writes - step.back);
           const lastIndex = gate.persisted(number);
           if (number > durable) expect(lastIndex).toBe(number * 10);
           durable = number;
           gate.open();
         }
-        for (const sent of left.slice(checked)) expect(awaits[sent]).toBeLessThanOrEqual(durable);
+        for (const sent of released.slice(checked))
+          expect(awaits[sent]).toBeLessThanOrEqual(durable);
       }
       gate.persisted(writes);
       gate.open();
-      expect(left.toSorted((a, b) => a - b)).toEqual(awaits.map((_, number) => number));
+      expect(released.toSorted((a, b) => a - b)).toEqual(awaits.map((_, number) => number));
     });
     fc.assert(property, { seed: 1, numRuns: 200 });
   });

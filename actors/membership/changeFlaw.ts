@@ -10,28 +10,28 @@ import type { MembersChange } from '../membersFormat.js';
  */
 export function targetVoters(
   { add = {}, remove = [] }: MembersChange,
-  c: Configuration,
+  config: Configuration,
 ): readonly ServerId[] {
-  const voters = votersOf(c);
-  const learners = c.wanted.filter((id) => !voters.includes(id));
+  const voters = votersOf(config);
+  const learners = config.wanted.filter((id) => !voters.includes(id));
   const isCancellation =
     learners.length > 0 &&
     learners.every((id) => remove.includes(id)) &&
     remove.every((id) => learners.includes(id));
-  const baseVoters = c.wanted.length === 0 || isCancellation ? voters : c.wanted;
+  const baseVoters = config.wanted.length === 0 || isCancellation ? voters : config.wanted;
   return [...baseVoters.filter((id) => !remove.includes(id)), ...Object.keys(add)];
 }
 
 /** Returns why a change is invalid, or undefined. `knownMembers` has the current addresses. */
 export function validateChange(
   { add = {}, remove = [], move = {} }: MembersChange,
-  c: Configuration,
+  config: Configuration,
   knownMembers: readonly Member[],
 ): string | undefined {
   const newAddresses = { ...add, ...move };
   if (Object.keys(newAddresses).length + remove.length === 0)
     return 'it changes nothing: say whom to add, remove or move';
-  const ids = serversOf(c);
+  const ids = serversOf(config);
   const nonMember = [...remove, ...Object.keys(move)].find((id) => !ids.includes(id));
   if (nonMember !== undefined) return `${nonMember} is no member: these are ${ids.join(', ')}`;
   const existingId = Object.keys(add).find((id) => ids.includes(id));

@@ -4,65 +4,73 @@ import { ManualClock } from '../../properties/support/manualClock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 import { handshakeWithLearners } from './meetNewcomers.js';
 
-type Meet = NonNullable<Transport['meet']>;
+type Handshake = NonNullable<Transport['meet']>;
 
 /** Starts handshakes with d and e over a scripted transport, and collects the results. */
-function meeting(meet: Meet | undefined, servers = {}) {
+function startHandshakes(meet: Handshake | undefined, servers = {}) {
   const clock = new ManualClock();
-  const endings: [refusal: string | undefined, ids: string[]][] = [];
+  const results: [refusal: string | undefined, ids: string[]][] = [];
   const transport = { meet } as unknown as Transport;
-  handshakeWithLearners({ transport, clock, servers }, { d: 'there', e: 'here' }, (refusal, met) =>
-    endings.push([refusal, met.map(({ id, storeId }) => `${id}: ${storeId}`)]),
+  handshakeWithLearners(
+    { transport, clock, servers },
+    { d: 'there', e: 'here' },
+    (refusal, learners) =>
+      results.push([refusal, learners.map(({ id, storeId }) => `${id}: ${storeId}`)]),
   );
-  return { clock, endings };
+  return { clock, endings: results };
 }
 
-const came = (id: string, featureLevel = 3): Newcomer => ({ storeId: `of ${id}`, featureLevel });
+const peerInfo = (id: string, featureLevel = 3): Newcomer => ({
+  storeId: `of ${id}`,
+  featureLevel,
+});
 
 it('completes once all servers respond, in any order, and leaves no timer', () => {
   const waiting = new Map<string, () => void>();
-  const { clock, endings } = meeting((id, _address, done) =>
-    waiting.set(id, () => done(undefined, came(id))),
+  const { clock, endings: results } = startHandshakes((id, _address, done) =>
+    waiting.set(id, () => done(undefined, peerInfo(id))),
   );
   waiting.get('e')!();
-  expect(endings).toEqual([]);
+  expect(results).toEqual([]);
   waiting.get('d')!();
-  expect(endings).toEqual([[undefined, ['e: of e', 'd: of d']]]);
+  expect(results).toEqual([[undefined, ['e: of e', 'd: of d']]]);
   expect(clock.timers).toBe(0);
 });
 
 it('fails once, with the reason of the first server that cannot be added', () => {
-  const { clock, endings } = meeting((id, _address, done) =>
-    id === 'd' ? done(new Error('it belongs to another cluster')) : done(undefined, came(id)),
+  const { clock, endings: results } = startHandshakes((id, _address, done) =>
+    id === 'd' ? done(new Error('it belongs to another cluster')) : done(undefined, peerInfo(id)),
   );
   clock.advance(10_000);
-  expect(endings).toEqual([['d at there cannot be added: it belongs to another cluster', []]]);
+  expect(results).toEqual([['d at there cannot be added: it belongs to another cluster', []]]);
 });
 
 it('rejects a server whose release lacks membership changes', () => {
-  const { endings } = meeting((id, _address, done) => done(undefined, came(id, 2)));
-  expect(endings).toEqual([
+  const { endings: results } = startHandshakes((id, _address, done) =>
+    done(undefined, peerInfo(id, 2)),
+  );
+  expect(results).toEqual([
     ['d at there cannot be added: it runs an older release; upgrade it', []],
   ]);
 });
 
 it('times out after three seconds', () => {
-  const { clock, endings } = meeting(
-    (id, _address, done) => id === 'd' && done(undefined, came(id)),
+  const { clock, endings: results } = startHandshakes(
+    (id, _address, done) => id === 'd' && done(undefined, peerInfo(id)),
   );
   clock.advance(2_999);
-  expect(endings).toEqual([]);
+  expect(results).toEqual([]);
   clock.advance(1);
-  expect(endings).toEqual([
+  expect(results).toEqual([
     ['e at here cannot be added: it has not answered for 3000 ms', ['d: of d']],
   ]);
 });
 
 it('accepts only known servers if the transport has no handshakes', () => {
-  expect(meeting(undefined, { d: 'there', e: 'here' }).endings).toEqual([
+  expect(startHandshakes(undefined, { d: 'there', e: 'here' }).endings).toEqual([
     [undefined, ['d: ', 'e: ']],
   ]);
-  expect(meeting(undefined, { e: 'here' }).endings).toEqual([
+  expect(startHandshakes(undefined, { e: 'here' }).endings).toEqual([
     [expect.stringContaining('d at there cannot be added: this transport reaches only'), []],
   ]);
 });

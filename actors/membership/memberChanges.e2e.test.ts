@@ -6,15 +6,15 @@ import { systemClock } from '../time/clock.js';
 import { freePorts } from '../transport/nodeFreePorts.fixture.js';
 import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 import {
-  findsByLog,
-  findsMoved,
-  findsStrangers,
-  type Ground,
+  findsMovedPeers,
+  findsPeersInLog,
+  findsReplacedPeers,
   removesLeader,
-  replacesOne,
+  replacesServer,
+  type TestEnvironment,
 } from './memberChanges.fixture.js';
 
-async function tcpGround(): Promise<Ground> {
+async function tcpEnvironment(): Promise<TestEnvironment> {
   const ports = await freePorts(5);
   const addresses = ports.map((port, i) => [`s${i + 1}`, `127.0.0.1:${port}`]);
   return {
@@ -23,14 +23,17 @@ async function tcpGround(): Promise<Ground> {
     clock: systemClock(),
     random: systemRandom,
     settled: (promise) => promise,
-    eventually: (holds) => eventually(holds, String(holds)),
+    eventually: (condition) => eventually(condition, String(condition)),
   };
 }
 
 describe('membership changes over TCP', () => {
-  it('replace a server', async () => replacesOne(await tcpGround()));
-  it('reach a server that knows no current member', async () => findsStrangers(await tcpGround()));
-  it('let servers find their peers from the log', async () => findsByLog(await tcpGround()));
-  it('follow servers to new addresses', async () => findsMoved(await tcpGround()));
-  it('transfer leadership from a removed leader', async () => removesLeader(await tcpGround()));
+  it('replace a server', async () => replacesServer(await tcpEnvironment()));
+  it('reach a server that knows no current member', async () =>
+    findsReplacedPeers(await tcpEnvironment()));
+  it('let servers find their peers from the log', async () =>
+    findsPeersInLog(await tcpEnvironment()));
+  it('follow servers to new addresses', async () => findsMovedPeers(await tcpEnvironment()));
+  it('transfer leadership from a removed leader', async () =>
+    removesLeader(await tcpEnvironment()));
 });

@@ -21,7 +21,7 @@ const counter = fromReducer({
 });
 
 /** The network, clock and randomness that a scenario runs on. */
-export interface Ground {
+export interface TestEnvironment {
   /**
    * Addresses by server id, including spare ones for joining servers. Scenarios may change them.
    */
@@ -31,7 +31,7 @@ export interface Ground {
   readonly random: (id: ServerId) => Random;
   /** `settled` and `eventually` advance time until a promise settles or a condition holds. */
   readonly settled: <T>(promise: Promise<T>) => Promise<T>;
-  readonly eventually: (holds: () => boolean) => Promise<void>;
+  readonly eventually: (condition: () => boolean) => Promise<void>;
 }
 
 /** A test cluster whose membership can change. */
@@ -40,39 +40,39 @@ export class ChangingCluster {
   /** Each server's event types, with the reason for each election that it started. */
   readonly events: Record<ServerId, string[]> = {};
   /** The reasons of rejected handshakes. */
-  readonly refusals: string[] = [];
-  readonly #ground: Ground;
+  readonly rejections: string[] = [];
+  readonly #env: TestEnvironment;
   readonly #stores = new Map<ServerId, LogStore>();
 
-  constructor(ground: Ground) {
-    this.#ground = ground;
+  constructor(env: TestEnvironment) {
+    this.#env = env;
   }
 
   /** Bootstraps and starts these servers. */
-  async found(...ids: readonly ServerId[]): Promise<void> {
+  async bootstrap(...ids: readonly ServerId[]): Promise<void> {
     const servers = this.#addressesOf(ids);
     for (const id of ids) {
       const store = this.#storeOf(id);
-      await this.#ground.settled(foundServer({ id, cluster: 'main', servers, store }));
+      await this.#env.settled(foundServer({ id, cluster: 'main', servers, store }));
       await this.start(id, ids);
     }
   }
 
   /** Starts a joining server, with an empty store and only its own address. */
   async join(id: ServerId): Promise<void> {
-    await this.#ground.settled(joinServer({ id, cluster: 'main', store: this.#storeOf(id) }));
+    await this.#env.settled(joinServer({ id, cluster: 'main', store: this.#storeOf(id) }));
     await this.start(id, [id]);
   }
 
   /** Starts a server with the addresses of `knownIds`. */
-  async start(id: ServerId, known: readonly ServerId[]): Promise<void> {
-    const { clock } = this.#ground;
-    const transport = this.#ground.transport(id);
-    const random = this.#ground.random(id);
+  async start(id: ServerId, knownIds: readonly ServerId[]): Promise<void> {
+    const { clock } = this.#env;
+    const transport = this.#env.transport(id);
+    const random = this.#env.random(id);
     transport.notices$.subscribe((notice) => {
-      if (notice.type === 'refused') this.refusals.push(`${id}: ${notice.reason}`);
+      if (notice.type === 'refused') this.rejections.push(`${id}: ${notice.reason}`);
     });
-    const options = { id, cluster: 'main', servers: this.#addressesOf(known), transport, clock };
+    const options = { id, cluster: 'main', servers: this.#addressesOf(knownIds), transport, clock };
     const server: Counter = createServer({
       ...options,
       store: this.#storeOf(id),
@@ -85,13 +85,14 @@ export class ChangingCluster {
     insideOf(server).actor.events$.subscribe((event) =>
       events.push(event.type === 'electionStarted' ? `stood: ${event.reason}` : event.type),
     );
-    await this.#ground.settled(server.start());
+    await this.#env.settled(server.start());
   }
 
   /** Waits for a leader and returns it. */
   async leader(): Promise<ServerActor> {
-    const find = () => [...this.servers.values()].find((one) => one.status().role === 'leader');
-    await this.#ground.eventually(() => find() !== undefined);
+    const find = () =>
+      [...this.servers.values()].find((server) => server.status().role === 'leader');
+    await this.#env.eventually(() => find() !== undefined);
     return insideOf(find()!).actor;
   }
 
@@ -100,101 +101,101 @@ export class ChangingCluster {
    * A change can be lost with its leader, so it is retried on the next one.
    */
   async change(change: MembersChange, members: string): Promise<void> {
-    const wanted = members.split(' ').map((id) => `${id} at ${this.#ground.addresses[id]}`);
+    const wanted = members.split(' ').map((id) => `${id} at ${this.#env.addresses[id]}`);
     for (;;) {
       const leader = await this.leader();
-      let found: string | undefined;
-      await this.#ground.eventually(() => {
-        found = membersAtRest(leader.snapshot?.context);
-        return found !== undefined || !leader.isLeader;
+      let current: string | undefined;
+      await this.#env.eventually(() => {
+        current = settledMembers(leader.snapshot?.context);
+        return current !== undefined || !leader.isLeader;
       });
-      if (found === wanted.join()) return;
-      if (found !== undefined) await this.#ground.settled(this.#begin(leader, change));
+      if (current === wanted.join()) return;
+      if (current !== undefined) await this.#env.settled(this.#begin(leader, change));
     }
   }
 
   #begin(leader: ServerActor, change: MembersChange): Promise<void> {
     return new Promise((resolve, reject) =>
-      leader.changeMembers(change, (refusal, _, isForLater = false) => {
+      leader.changeMembers(change, (rejection, _, isRetryable = false) => {
         // On a busy machine, peers may look unreachable for a moment.
-        if (refusal === undefined || isForLater || refusal.startsWith('too few')) resolve();
-        else reject(new Error(refusal));
+        if (rejection === undefined || isRetryable || rejection.startsWith('too few')) resolve();
+        else reject(new Error(rejection));
       }),
     );
   }
 
   /** Increments the counter through a server, and returns the total. */
-  count(id: ServerId): Promise<number> {
-    return this.#ground.settled(this.servers.get(id)!.execute(1, { timeoutMs: 60_000 }));
+  increment(id: ServerId): Promise<number> {
+    return this.#env.settled(this.servers.get(id)!.execute(1, { timeoutMs: 60_000 }));
   }
 
   async stop(...ids: readonly ServerId[]): Promise<void> {
     for (const id of ids.length > 0 ? ids : this.servers.keys())
-      await this.#ground.settled(this.servers.get(id)!.stop());
+      await this.#env.settled(this.servers.get(id)!.stop());
   }
 
   #storeOf(id: ServerId): LogStore {
-    const { clock } = this.#ground;
+    const { clock } = this.#env;
     const store = this.#stores.get(id) ?? memoryStore({ defer: (run) => clock.defer(run) });
     this.#stores.set(id, store);
     return store;
   }
 
   #addressesOf(ids: readonly ServerId[]): Record<ServerId, string> {
-    return Object.fromEntries(ids.map((id) => [id, this.#ground.addresses[id]!]));
+    return Object.fromEntries(ids.map((id) => [id, this.#env.addresses[id]!]));
   }
 }
 
 /** Formats the voters and their addresses; undefined unless settled and committed. */
-function membersAtRest(context: ServerContext | undefined): string | undefined {
+function settledMembers(context: ServerContext | undefined): string | undefined {
   if (context === undefined || context.configuration.index > context.commitIndex) return undefined;
   const { outgoing, wanted, members, level } = context.configuration;
   if (outgoing.length + wanted.length > 0) return undefined;
-  const places = members.map(({ id, address }) => `${id} at ${address}`);
-  return level < membersLevel ? 'never changed' : places.sort().join();
+  const descriptions = members.map(({ id, address }) => `${id} at ${address}`);
+  return level < membersLevel ? 'never changed' : descriptions.sort().join();
 }
 
 /** A new server replaces another, which learns of its removal. Commands keep working. */
-export async function replacesOne(ground: Ground): Promise<void> {
-  const cluster = new ChangingCluster(ground);
-  await cluster.found('s1', 's2', 's3');
+export async function replacesServer(env: TestEnvironment): Promise<void> {
+  const cluster = new ChangingCluster(env);
+  await cluster.bootstrap('s1', 's2', 's3');
   await cluster.join('s4');
   const leader = await cluster.leader();
-  const [removed = '', ...stay] = ['s1', 's2', 's3'].filter((id) => id !== leader.id);
-  for (let total = 1; total <= 5; total++) expect(await cluster.count(removed)).toBe(total);
-  const members = [...stay, leader.id, 's4'].sort().join(' ');
-  await cluster.change({ add: { s4: ground.addresses.s4! }, remove: [removed] }, members);
-  await ground.eventually(() => cluster.events[removed]!.includes('removed'));
+  const [removed = '', ...remaining] = ['s1', 's2', 's3'].filter((id) => id !== leader.id);
+  for (let total = 1; total <= 5; total++) expect(await cluster.increment(removed)).toBe(total);
+  const members = [...remaining, leader.id, 's4'].sort().join(' ');
+  await cluster.change({ add: { s4: env.addresses.s4! }, remove: [removed] }, members);
+  await env.eventually(() => cluster.events[removed]!.includes('removed'));
   expect(cluster.servers.get(removed)!.status().role).toBe('stopped');
-  expect(await cluster.count('s4')).toBe(6);
-  expect(await cluster.count(leader.id)).toBe(7);
+  expect(await cluster.increment('s4')).toBe(6);
+  expect(await cluster.increment(leader.id)).toBe(7);
   await cluster.stop();
 }
 
 /** A server that was down while all its peers were replaced finds the new ones. */
-export async function findsStrangers(ground: Ground): Promise<void> {
-  const cluster = new ChangingCluster(ground);
-  await cluster.found('s1', 's2', 's3');
+export async function findsReplacedPeers(env: TestEnvironment): Promise<void> {
+  const cluster = new ChangingCluster(env);
+  await cluster.bootstrap('s1', 's2', 's3');
   await cluster.leader();
-  expect(await cluster.count('s1')).toBe(1);
+  expect(await cluster.increment('s1')).toBe(1);
   await cluster.stop('s3');
-  const { s4 = '', s5 = '' } = ground.addresses;
+  const { s4 = '', s5 = '' } = env.addresses;
   await cluster.join('s4');
   await cluster.change({ add: { s4 }, remove: ['s1'] }, 's2 s3 s4');
   await cluster.join('s5');
   await cluster.change({ add: { s5 }, remove: ['s2'] }, 's3 s4 s5');
   await cluster.start('s3', ['s1', 's2', 's3']);
-  expect(await cluster.count('s3')).toBe(2);
+  expect(await cluster.increment('s3')).toBe(2);
   await cluster.stop();
-  expect(cluster.refusals.filter((line) => /knows of no|store/u.test(line))).toEqual([]);
+  expect(cluster.rejections.filter((line) => /knows of no|store/u.test(line))).toEqual([]);
 }
 
 /** Servers started with only their own address find their peers in the log. */
-export async function findsByLog(ground: Ground): Promise<void> {
-  const cluster = new ChangingCluster(ground);
-  await cluster.found('s1', 's2', 's3');
+export async function findsPeersInLog(env: TestEnvironment): Promise<void> {
+  const cluster = new ChangingCluster(env);
+  await cluster.bootstrap('s1', 's2', 's3');
   await cluster.leader();
-  for (const change of [undefined, { add: { s4: ground.addresses.s4! } }]) {
+  for (const change of [undefined, { add: { s4: env.addresses.s4! } }]) {
     if (change !== undefined) {
       await cluster.join('s4');
       await cluster.change(change, 's1 s2 s3 s4');
@@ -203,42 +204,42 @@ export async function findsByLog(ground: Ground): Promise<void> {
     await cluster.stop();
     for (const id of ids) await cluster.start(id, [id]);
     await cluster.leader();
-    await cluster.count('s1');
+    await cluster.increment('s1');
   }
   await cluster.stop();
-  expect(cluster.refusals.filter((line) => /knows of no|store/u.test(line))).toEqual([]);
+  expect(cluster.rejections.filter((line) => /knows of no|store/u.test(line))).toEqual([]);
 }
 
 /**
  * Servers move to new addresses and find each other through their startup options. A server that
  * was down learns the new addresses from its peers.
  */
-export async function findsMoved(ground: Ground): Promise<void> {
-  const { addresses } = ground;
-  const cluster = new ChangingCluster(ground);
-  await cluster.found('s1', 's2', 's3');
+export async function findsMovedPeers(env: TestEnvironment): Promise<void> {
+  const { addresses } = env;
+  const cluster = new ChangingCluster(env);
+  await cluster.bootstrap('s1', 's2', 's3');
   await cluster.change({ move: { s1: addresses.s1! } }, 's1 s2 s3');
   await cluster.stop();
   const { s1, s2 } = addresses;
   [addresses.s1, addresses.s2] = [addresses.s4!, addresses.s5!];
   for (const id of ['s1', 's2']) await cluster.start(id, ['s1', 's2', 's3']);
-  expect(await cluster.count('s1')).toBe(1);
+  expect(await cluster.increment('s1')).toBe(1);
   await cluster.change({ move: { s1: addresses.s1, s2: addresses.s2 } }, 's1 s2 s3');
   Object.assign(addresses, { s1, s2 });
   await cluster.start('s3', ['s1', 's2', 's3']);
-  expect(await cluster.count('s3')).toBe(2);
+  expect(await cluster.increment('s3')).toBe(2);
   await cluster.stop();
 }
 
 /** A removed leader transfers leadership before it stops, so no election timeout is needed. */
-export async function removesLeader(ground: Ground): Promise<void> {
-  const cluster = new ChangingCluster(ground);
-  await cluster.found('s1', 's2', 's3');
+export async function removesLeader(env: TestEnvironment): Promise<void> {
+  const cluster = new ChangingCluster(env);
+  await cluster.bootstrap('s1', 's2', 's3');
   const leader = await cluster.leader();
-  const stay = ['s1', 's2', 's3'].filter((id) => id !== leader.id);
-  await cluster.change({ remove: [leader.id] }, stay.join(' '));
-  await ground.eventually(() => cluster.events[leader.id]!.includes('removed'));
-  expect(await cluster.count(stay[0]!)).toBe(1);
+  const remaining = ['s1', 's2', 's3'].filter((id) => id !== leader.id);
+  await cluster.change({ remove: [leader.id] }, remaining.join(' '));
+  await env.eventually(() => cluster.events[leader.id]!.includes('removed'));
+  expect(await cluster.increment(remaining[0]!)).toBe(1);
   expect(cluster.events[(await cluster.leader()).id]).toContain('stood: transfer');
   await cluster.stop();
 }

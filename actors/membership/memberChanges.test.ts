@@ -4,23 +4,23 @@ import { ManualClock } from '../../properties/support/manualClock.js';
 import { serverRandom } from '../../sim/chance.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';
 import {
-  findsByLog,
-  findsStrangers,
-  type Ground,
+  findsPeersInLog,
+  findsReplacedPeers,
   removesLeader,
-  replacesOne,
+  replacesServer,
+  type TestEnvironment,
 } from './memberChanges.fixture.js';
 
-function memoryGround(seed: number): Ground {
+function memoryEnvironment(seed: number): TestEnvironment {
   const clock = new ManualClock();
   const network = memoryNetwork({ defer: (run) => clock.defer(run) });
-  const eventually = async (holds: () => boolean) => {
+  const eventually = async (condition: () => boolean) => {
     for (let turn = 0; turn < 10_000; turn++) {
-      if (holds()) return;
+      if (condition()) return;
       clock.advance(10);
       await Promise.resolve();
     }
-    throw new Error(`condition never held: ${String(holds)}`);
+    throw new Error(`condition never held: ${String(condition)}`);
   };
   return {
     addresses: { s1: 's1', s2: 's2', s3: 's3', s4: 's4', s5: 's5' },
@@ -41,10 +41,10 @@ function memoryGround(seed: number): Ground {
 }
 
 describe.each([1, 2, 3, 4])('membership changes with seed %i', (seed) => {
-  const ground = () => memoryGround(seed);
+  const env = () => memoryEnvironment(seed);
 
-  it('replace a server', () => replacesOne(ground()));
-  it('reach a server that knows no current member', () => findsStrangers(ground()));
-  it('let servers find their peers from the log', () => findsByLog(ground()));
-  it('transfer leadership from a removed leader', () => removesLeader(ground()));
+  it('replace a server', () => replacesServer(env()));
+  it('reach a server that knows no current member', () => findsReplacedPeers(env()));
+  it('let servers find their peers from the log', () => findsPeersInLog(env()));
+  it('transfer leadership from a removed leader', () => removesLeader(env()));
 });

@@ -100,26 +100,28 @@ export class MembershipManager {
    * log. After a membership change, `onStep` supplies the log's addresses instead, and the startup
    * addresses serve as fallbacks.
    */
-  initialPeers(c: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
+  initialPeers(config: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
     const { id, servers, transport } = this.#options;
-    const isNewcomer = !serversOf(c).includes(id) && !c.retired.includes(id);
+    const isNewcomer = !serversOf(config).includes(id) && !config.retired.includes(id);
     if (isNewcomer) return { servers, isNewcomer };
-    const usesLogAddresses = c.level >= membersLevel && transport.reach !== undefined;
-    const fromLog = [...c.outgoing, ...c.members].filter((m) => !usesLogAddresses || m.id === id);
+    const usesLogAddresses = config.level >= membersLevel && transport.reach !== undefined;
+    const fromLog = [...config.outgoing, ...config.members].filter(
+      (m) => !usesLogAddresses || m.id === id,
+    );
     return { servers: { ...fieldById(fromLog, 'address'), ...servers }, isNewcomer };
   }
 
   /** Called after every step. Updates the transport if the configuration or the leader changed. */
   onStep(context: ServerContext): void {
-    const { configuration: c, commitIndex, leaderId } = context;
+    const { configuration: config, commitIndex, leaderId } = context;
     const hasChanged =
-      c !== this.#lastConfiguration || (!this.#isCommitted && commitIndex >= c.index);
+      config !== this.#lastConfiguration || (!this.#isCommitted && commitIndex >= config.index);
     if (!hasChanged && leaderId === this.#leaderId) return;
-    if (c !== this.#lastConfiguration) this.#waits.reached(c.index);
-    this.#lastConfiguration = c;
-    this.#isCommitted = commitIndex >= c.index;
+    if (config !== this.#lastConfiguration) this.#waits.reached(config.index);
+    this.#lastConfiguration = config;
+    this.#isCommitted = commitIndex >= config.index;
     this.#leaderId = leaderId;
-    if (c.level < membersLevel) return;
+    if (config.level < membersLevel) return;
     const peers = peersOf(context, this.#peerAddresses);
     this.#peerAddresses = peers.servers;
     this.#options.transport.reach?.(peers);
@@ -145,20 +147,20 @@ export class MembershipManager {
   }
 
   /** Called for each committed configuration, from an applied entry or a restored snapshot. */
-  onApplied(c: Configuration): void {
-    if (c.index <= this.#reportedIndex || c.level < membersLevel) return;
-    this.#reportedIndex = c.index;
-    this.#options.onCommitted(c);
+  onApplied(config: Configuration): void {
+    if (config.index <= this.#reportedIndex || config.level < membersLevel) return;
+    this.#reportedIndex = config.index;
+    this.#options.onCommitted(config);
   }
 
   /** Whether this server's removal is committed and it has no leadership to transfer. */
-  isRemoved({ id, configuration: c, commitIndex, leadership }: ServerContext): boolean {
-    return c.index <= commitIndex && leadership === undefined && c.retired.includes(id);
+  isRemoved({ id, configuration: config, commitIndex, leadership }: ServerContext): boolean {
+    return config.index <= commitIndex && leadership === undefined && config.retired.includes(id);
   }
 
   /** Whether this server is a removed leader, which stops after transferring leadership. */
-  isHandingOver({ id, configuration: c, leadership }: ServerContext): boolean {
-    return leadership !== undefined && c.retired.includes(id);
+  isHandingOver({ id, configuration: config, leadership }: ServerContext): boolean {
+    return leadership !== undefined && config.retired.includes(id);
   }
 
   /** Whether this removed leader must keep running, because it has not yet sent TimeoutNow. */
@@ -192,16 +194,16 @@ export class MembershipManager {
   }
 
   #changeEvent(
-    { configuration: c }: ServerContext,
+    { configuration: config }: ServerContext,
     change: MembersChange,
     learners: readonly Member[],
   ): EventOf<'ChangeMembers'> {
     const { clock } = this.#options;
     return {
       type: 'ChangeMembers',
-      wanted: targetVoters(change, c),
-      known: [...learners, ...this.#knownMembers(c, change.move)],
-      founding: this.#fingerprintOf(c),
+      wanted: targetVoters(change, config),
+      known: [...learners, ...this.#knownMembers(config, change.move)],
+      founding: this.#fingerprintOf(config),
       ifIndex: change.ifIndex,
       atMs: clock.monotonicMs(),
     };
@@ -212,11 +214,11 @@ export class MembershipManager {
     event: EventOf<'ChangeMembers'>,
     change: MembersChange,
   ): string | undefined {
-    const { configuration: c } = context;
+    const { configuration: config } = context;
     return (
-      validateChange(change, c, this.#knownMembers(c)) ??
+      validateChange(change, config, this.#knownMembers(config)) ??
       objectionToChange(context, event) ??
-      (c.level < membersLevel ? this.#checkFeatureLevels(event.wanted, change) : undefined)
+      (config.level < membersLevel ? this.#checkFeatureLevels(event.wanted, change) : undefined)
     );
   }
 
@@ -228,32 +230,37 @@ export class MembershipManager {
     if (current?.leadership !== undefined) {
       const isNewLeader = current.commitIndex < current.leadership.noOpIndex;
       if (!isNewLeader && !this.isHandingOver(current)) return current;
-      reason = isNewLeader ? 'was only just elected; try again' : 'was removed and is handing over; try again';
+      reason = isNewLeader
+        ? 'was only just elected; try again'
+        : 'was removed and is handing over; try again';
     }
     done(`server ${id} ${reason}`, undefined, true);
     return undefined;
   }
 
   /** Returns the current members and their addresses. */
-  report({ configuration: c, commitIndex, leaderId }: ServerContext): MembersReport {
+  report({ configuration: config, commitIndex, leaderId }: ServerContext): MembersReport {
     const { cluster } = this.#options;
-    const addresses = new Map(this.#knownMembers(c).map(({ id, address }) => [id, address]));
-    const { index, wanted, retired } = c;
+    const addresses = new Map(this.#knownMembers(config).map(({ id, address }) => [id, address]));
+    const { index, wanted, retired } = config;
     return {
       cluster,
-      founding: this.#fingerprintOf(c),
+      founding: this.#fingerprintOf(config),
       leaderId,
       index,
       isCommitted: index <= commitIndex,
-      members: membersOf(c).map((member) => ({ ...member, address: addresses.get(member.id)! })),
+      members: membersOf(config).map((member) => ({
+        ...member,
+        address: addresses.get(member.id)!,
+      })),
       wanted,
       retired,
     };
   }
 
   /** Returns the bootstrap fingerprint. A joined server has it only in the configuration. */
-  #fingerprintOf(c: Configuration): string {
-    return c.founding || this.#options.fingerprint();
+  #fingerprintOf(config: Configuration): string {
+    return config.founding || this.#options.fingerprint();
   }
 
   /** Returns an error if a remaining server may run a release without membership changes. */
@@ -272,11 +279,11 @@ export class MembershipManager {
   }
 
   /** Returns the members with current addresses. The first change records the startup addresses. */
-  #knownMembers(c: Configuration, move: MembersChange['move'] = {}): readonly Member[] {
+  #knownMembers(config: Configuration, move: MembersChange['move'] = {}): readonly Member[] {
     const { servers } = this.#options;
-    return [...c.members, ...c.outgoing].map((member) => {
+    return [...config.members, ...config.outgoing].map((member) => {
       const { id, storeId } = member;
-      const startupAddress = c.level < membersLevel ? servers[id] : undefined;
+      const startupAddress = config.level < membersLevel ? servers[id] : undefined;
       const address = move[id] ?? startupAddress ?? member.address;
       return { ...member, address, storeId: storeId || (this.#storeIds.get(id) ?? '') };
     });

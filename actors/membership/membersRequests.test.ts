@@ -5,17 +5,17 @@ import { decodeReport } from '../membersFormat.js';
 import { insideOf } from '../server.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
-const three = ['a', 'b', 'c'];
+const threeIds = ['a', 'b', 'c'];
 
-function reportIn(answer: ForwardAnswer) {
-  if (answer.type !== 'done') throw new Error(`answered ${answer.type}`);
-  return decodeReport(answer.bytes);
+function reportIn(response: ForwardAnswer) {
+  if (response.type !== 'done') throw new Error(`answered ${response.type}`);
+  return decodeReport(response.bytes);
 }
 
 describe('a membership report', () => {
   it('is served by any server from its own log', async () => {
-    const { asks, leader } = await changingCluster(three, ['d']);
-    for (const id of three) {
+    const { asks, leader } = await changingCluster(threeIds, ['d']);
+    for (const id of threeIds) {
       const report = reportIn(await asks(id, 'members'));
       expect(report).toEqual({
         cluster: 'proof',
@@ -23,13 +23,13 @@ describe('a membership report', () => {
         leaderId: leader().id,
         index: 1,
         isCommitted: true,
-        members: three.map((member) => ({ id: member, address: member, role: 'voter' })),
+        members: threeIds.map((member) => ({ id: member, address: member, role: 'voter' })),
         wanted: [],
         retired: [],
       });
     }
-    const newcomer = reportIn(await asks('d', 'members'));
-    expect(newcomer).toMatchObject({ cluster: 'proof', founding: '', index: 0, members: [] });
+    const joining = reportIn(await asks('d', 'members'));
+    expect(joining).toMatchObject({ cluster: 'proof', founding: '', index: 0, members: [] });
   });
 
   it('has the startup addresses rather than the bootstrap addresses', async () => {
@@ -43,52 +43,54 @@ describe('a membership report', () => {
 
 describe('a long-polling membership request', () => {
   /** Sends the request of a client that knows the configuration at `index`. */
-  async function follower(index: number) {
+  async function longPoll(index: number) {
     const cluster = await changingCluster(['a'], ['b']);
     const { port } = insideOf(cluster.servers.get('a')!);
-    const answers: ForwardAnswer[] = [];
-    const question = { kind: 'members', sessionId: 0, sequence: index } as const;
+    const responses: ForwardAnswer[] = [];
+    const request = { kind: 'members', sessionId: 0, sequence: index } as const;
     const bytes = new Uint8Array(0);
-    port.request({ ...question, firstUnacknowledged: 0, bytes }, (answer) => answers.push(answer));
-    return { ...cluster, answers };
+    port.request({ ...request, firstUnacknowledged: 0, bytes }, (response) =>
+      responses.push(response),
+    );
+    return { ...cluster, answers: responses };
   }
 
   it('returns the next configuration before it is committed', async () => {
-    const { answers, clock, servers } = await follower(1);
+    const { answers: responses, clock, servers } = await longPoll(1);
     clock.advance(10_000);
-    expect(answers).toEqual([]);
+    expect(responses).toEqual([]);
     const change = servers.get('a')!.changeMembers({ add: { b: 'b' } });
     clock.advance(2_000);
     await change;
-    expect(answers).toHaveLength(1);
-    expect(reportIn(answers[0]!)).toMatchObject({ isCommitted: false, wanted: ['a', 'b'] });
+    expect(responses).toHaveLength(1);
+    expect(reportIn(responses[0]!)).toMatchObject({ isCommitted: false, wanted: ['a', 'b'] });
   });
 
   it('returns immediately if the client’s configuration differs', async () => {
-    const { answers } = await follower(7);
-    expect(reportIn(answers[0]!).index).toBe(1);
+    const { answers: responses } = await longPoll(7);
+    expect(reportIn(responses[0]!).index).toBe(1);
   });
 
   it('ends as notDone when the server stops', async () => {
-    const { answers, servers, wait } = await follower(1);
+    const { answers: responses, servers, wait } = await longPoll(1);
     await wait(servers.get('a')!.stop());
-    expect(answers).toEqual([{ type: 'notDone', reason: 'the server stopped' }]);
+    expect(responses).toEqual([{ type: 'notDone', reason: 'the server stopped' }]);
   });
 });
 
 describe('a membership change', () => {
   it('can be requested through a follower, and completes on its own', async () => {
-    const { asks, clock, leader, servers } = await changingCluster(three, ['d']);
-    const follower = three.find((id) => id !== leader().id)!;
-    const [gone] = three.filter((id) => id !== leader().id && id !== follower);
-    const begun = await asks(follower, 'changeMembers', { add: { d: 'd' }, remove: [gone] });
+    const { asks, clock, leader, servers } = await changingCluster(threeIds, ['d']);
+    const follower = threeIds.find((id) => id !== leader().id)!;
+    const [removedId] = threeIds.filter((id) => id !== leader().id && id !== follower);
+    const begun = await asks(follower, 'changeMembers', { add: { d: 'd' }, remove: [removedId] });
     expect(begun).toMatchObject({ type: 'done' });
     clock.advance(2_000);
     const { members, wanted, retired, isCommitted } = reportIn(await asks('d', 'members'));
     expect(members.map(({ id }) => id).sort()).toEqual([leader().id, follower, 'd'].sort());
     expect({ wanted, retired, isCommitted }).toEqual({
       wanted: [],
-      retired: [gone],
+      retired: [removedId],
       isCommitted: true,
     });
     expect(servers.get('d')!.status().lastApplied).toBe(leader().status().lastApplied);
@@ -96,7 +98,7 @@ describe('a membership change', () => {
 
   it('is rejected with a one-line message if it is malformed', async () => {
     const { asks, leader } = await changingCluster(['a'], []);
-    const flaws = {
+    const errorsByInput = {
       'add d': 'a change of members is JSON, such as',
       '[]': 'a change of members is an object, such as',
       null: 'a change of members is an object',
@@ -109,10 +111,10 @@ describe('a membership change', () => {
       '{"ifIndex":-1}': '"ifIndex" of a change of members is an index of the log',
     };
     const { lastIndex } = leader().status();
-    for (const [text, flaw] of Object.entries(flaws)) {
-      const answer = await asks('a', 'changeMembers', text);
-      expect(answer).toEqual({ type: 'threw', message: expect.stringContaining(flaw) });
-      expect(answer).toEqual({ type: 'threw', message: expect.not.stringContaining('\n') });
+    for (const [text, expected] of Object.entries(errorsByInput)) {
+      const response = await asks('a', 'changeMembers', text);
+      expect(response).toEqual({ type: 'threw', message: expect.stringContaining(expected) });
+      expect(response).toEqual({ type: 'threw', message: expect.not.stringContaining('\n') });
     }
     expect(leader().status().lastIndex).toBe(lastIndex);
   });

@@ -19,7 +19,7 @@ export function peersOf(
 ): Reach {
   const { configuration, leaderId = '' } = context;
   const configurations = configurationsInForce(context).toReversed();
-  const members = configurations.flatMap((c) => [...c.outgoing, ...c.members]);
+  const members = configurations.flatMap((config) => [...config.outgoing, ...config.members]);
   const [servers, stores] = [fieldById(members, 'address'), fieldById(members, 'storeId')];
   const { level, founding, index } = configuration;
   const leaderAddress = currentPeers[leaderId];

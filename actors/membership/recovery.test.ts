@@ -21,42 +21,42 @@ const newDisk = () => new SectorDisk((_kind, _file, run) => queueMicrotask(run))
 const storeOn = (disk: SectorDisk) => walStore({ disk, segmentBytes: 65_536 });
 /** Longer than the default five seconds, for busy machines. */
 const timeoutMs = 60_000;
-const surveyed = async (disk: SectorDisk) => (await promisify(surveyFolder)(disk))!;
+const surveyDisk = async (disk: SectorDisk) => (await promisify(surveyFolder)(disk))!;
 
 /** The disks hold the logs and snapshots of three servers after this many increments. */
-const times = 12;
+const increments = 12;
 const disks = ids.map(newDisk);
 
 beforeAll(async () => {
   const network = memoryNetwork(systemClock());
   const running: Server<number, number, void, number>[] = [];
   for (const [i, id] of ids.entries()) {
-    const given = { id, cluster: 'c', servers, store: storeOn(disks[i]!) };
-    await foundServer(given);
+    const options = { id, cluster: 'c', servers, store: storeOn(disks[i]!) };
+    await foundServer(options);
     const settings = { snapshotAfterEntries: 5 };
     const transport = network.transport(id);
-    running.push(createServer({ ...given, transport, stateMachine: sum, settings, timeoutMs }));
+    running.push(createServer({ ...options, transport, stateMachine: sum, settings, timeoutMs }));
   }
   await Promise.all(running.map((server) => server.start()));
-  for (let i = 0; i < times; i++) await running[0]!.execute(1);
+  for (let i = 0; i < increments; i++) await running[0]!.execute(1);
   await Promise.all(running.map((server) => server.stop()));
 });
 
-function started(id: string, disk: SectorDisk) {
+function createOn(id: string, disk: SectorDisk) {
   const transport = memoryNetwork(systemClock()).transport(id);
-  const given = { id, cluster: 'c', servers, transport, store: storeOn(disk) };
-  return createServer({ ...given, stateMachine: sum, timeoutMs });
+  const options = { id, cluster: 'c', servers, transport, store: storeOn(disk) };
+  return createServer({ ...options, stateMachine: sum, timeoutMs });
 }
 
 it('lets a survivor lead with all its data, and retires the other ids', async () => {
   const [, disk] = disks;
-  const survey = await surveyed(disk!);
+  const survey = await surveyDisk(disk!);
   expect([isAlone(survey), objectionToRecovery(survey)]).toEqual([false, undefined]);
-  expect(survey.commitIndex).toBeGreaterThan(times / 2);
+  expect(survey.commitIndex).toBeGreaterThan(increments / 2);
   expect(survey.last.index).toBeGreaterThanOrEqual(survey.commitIndex);
   await promisify(recoverAlone)(storeOn(disk!), survey);
 
-  const after = await surveyed(disk!);
+  const after = await surveyDisk(disk!);
   expect(after.currentTerm).toBeGreaterThan(survey.currentTerm);
   expect([isAlone(after), after.identity.membersChanged]).toEqual([true, true]);
   const { retired, level, founding } = after.configuration;
@@ -66,22 +66,22 @@ it('lets a survivor lead with all its data, and retires the other ids', async ()
     membersLevel,
     's1,s2,s3',
   ]);
-  const server = started('s2', disk!);
+  const server = createOn('s2', disk!);
   await server.start();
-  expect(await server.execute(1)).toBe(times + 1);
+  expect(await server.execute(1)).toBe(increments + 1);
   await server.stop();
 });
 
 it('writes nothing if the folder has changed or is in use', async () => {
   const [disk] = disks;
-  const survey = await surveyed(disk!);
+  const survey = await surveyDisk(disk!);
   const older = { ...survey, last: { ...survey.last, index: survey.last.index - 1 } };
   const recover = promisify(recoverAlone);
   await expect(recover(storeOn(disk!), older)).rejects.toThrow(/written .* meanwhile/u);
-  expect(await surveyed(disk!)).toEqual(survey);
+  expect(await surveyDisk(disk!)).toEqual(survey);
   const store = storeOn(disk!);
   await new Promise<unknown>((resolve) => store.open(resolve));
-  await expect(surveyed(disk!)).rejects.toMatchObject({ code: 'RAFT_STORE_LOCKED' });
+  await expect(surveyDisk(disk!)).rejects.toMatchObject({ code: 'RAFT_STORE_LOCKED' });
   await expect(recover(storeOn(disk!), survey)).rejects.toMatchObject({
     code: 'RAFT_STORE_LOCKED',
   });
@@ -89,7 +89,7 @@ it('writes nothing if the folder has changed or is in use', async () => {
 
 it('rejects a server that is not a member', async () => {
   const [, , disk] = disks;
-  const survey = await surveyed(disk!);
+  const survey = await surveyDisk(disk!);
   const identity = { ...survey.identity, serverId: 's9' };
   expect(objectionToRecovery({ ...survey, identity })).toMatch(
     /^server s9 is no member .* s1, s2/u,
@@ -99,5 +99,5 @@ it('rejects a server that is not a member', async () => {
 });
 
 it('surveys an uninitialized folder as undefined', async () => {
-  expect(await surveyed(newDisk())).toBe(undefined);
+  expect(await surveyDisk(newDisk())).toBe(undefined);
 });

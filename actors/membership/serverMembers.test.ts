@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { changingCluster } from '../../properties/support/changingCluster.js';
 import type { RaftEvent } from '../server.js';
 
-const three = ['a', 'b', 'c'];
+const threeIds = ['a', 'b', 'c'];
 
-const refused = (message: string) => ({
+const refusedWith = (message: string) => ({
   code: 'RAFT_CHANGE_REFUSED',
   outcome: 'notDone',
   message: expect.stringContaining(message),
@@ -13,46 +13,46 @@ const refused = (message: string) => ({
 
 describe('a membership change', () => {
   it('works through any server, and resolves once it is settled', async () => {
-    const { servers, wait, leader } = await changingCluster(three, ['d', 'e']);
-    const follower = three.find((id) => id !== leader().id)!;
+    const { servers, wait, leader } = await changingCluster(threeIds, ['d', 'e']);
+    const follower = threeIds.find((id) => id !== leader().id)!;
     await wait(servers.get(follower)!.changeMembers({ add: { d: 'd', e: 'e' } }));
     const { members, membersWanted } = servers.get(follower)!.status();
     expect(members.map(({ id, role }) => [id, role])).toEqual(
-      [...three, 'd', 'e'].map((id) => [id, 'voter']),
+      [...threeIds, 'd', 'e'].map((id) => [id, 'voter']),
     );
     expect(membersWanted).toEqual([]);
     expect(await wait(servers.get('e')!.execute(1))).toBe(2);
   });
 
   it('can replace the leader, which then stops', async () => {
-    const { servers, wait, leader, clock } = await changingCluster(three, ['d']);
-    const gone = leader();
+    const { servers, wait, leader, clock } = await changingCluster(threeIds, ['d']);
+    const removedServer = leader();
     const types: string[] = [];
-    gone.events$.subscribe(({ type }) => types.push(type));
-    await wait(gone.changeMembers({ add: { d: 'd' }, remove: [gone.id] }));
+    removedServer.events$.subscribe(({ type }) => types.push(type));
+    await wait(removedServer.changeMembers({ add: { d: 'd' }, remove: [removedServer.id] }));
     clock.advance(2_000);
-    expect(gone.status().role).toBe('stopped');
+    expect(removedServer.status().role).toBe('stopped');
     expect(types).toContain('removed');
     expect(await wait(servers.get('d')!.execute(1))).toBe(2);
   });
 
   it('stops a removed leader after the transfer, even if it is cut off', async () => {
-    const { network, servers, wait, leader } = await changingCluster(three, []);
-    const gone = leader();
+    const { network, servers, wait, leader } = await changingCluster(threeIds, []);
+    const removedServer = leader();
     const types: string[] = [];
-    gone.events$.subscribe(({ type }) => {
+    removedServer.events$.subscribe(({ type }) => {
       if (type !== 'changed') types.push(type);
-      if (type === 'transferStarted') for (const id of three) network.cut(id, gone.id);
+      if (type === 'transferStarted') for (const id of threeIds) network.cut(id, removedServer.id);
     });
-    const [stays] = three.filter((id) => id !== gone.id);
-    await wait(servers.get(stays!)!.changeMembers({ remove: [gone.id] }));
-    await wait(servers.get(stays!)!.execute(1));
-    await wait(gone.watch().catch(() => {}));
+    const [remainingId] = threeIds.filter((id) => id !== removedServer.id);
+    await wait(servers.get(remainingId!)!.changeMembers({ remove: [removedServer.id] }));
+    await wait(servers.get(remainingId!)!.execute(1));
+    await wait(removedServer.watch().catch(() => {}));
     expect(types.slice(types.indexOf('transferStarted'))).toEqual(['transferStarted', 'removed']);
   });
 
   it('can change only addresses', async () => {
-    const { servers, wait } = await changingCluster(three, []);
+    const { servers, wait } = await changingCluster(threeIds, []);
     await wait(servers.get('a')!.changeMembers({ move: { b: 'elsewhere' } }));
     const addresses = servers
       .get('a')!
@@ -62,12 +62,12 @@ describe('a membership change', () => {
   });
 
   it('changes nothing when rejected, and gives the reason', async () => {
-    const { servers, wait, leader } = await changingCluster(three, ['d']);
+    const { servers, wait, leader } = await changingCluster(threeIds, ['d']);
     const server = servers.get('a')!;
     const { membersIndex } = server.status();
     const reasons = [
       [{}, 'it changes nothing'],
-      [{ remove: three }, 'the last one cannot be removed'],
+      [{ remove: threeIds }, 'the last one cannot be removed'],
       [{ remove: ['z'] }, 'z is no member: these are a, b, c'],
       [{ add: { b: 'd' } }, 'b is a member already'],
       [{ add: { d: 'b' } }, 'b is the address of b; give d another one'],
@@ -76,43 +76,47 @@ describe('a membership change', () => {
     ] as const;
     for (const [change, reason] of reasons) {
       await expect(wait(server.changeMembers(change)), reason).rejects.toMatchObject(
-        refused(reason),
+        refusedWith(reason),
       );
     }
     expect(leader().status().membersIndex).toBe(membersIndex);
   });
 
   it('cannot reuse a removed id', async () => {
-    const { servers, wait, leader } = await changingCluster(three, ['d']);
-    const [, gone] = three.filter((id) => id !== leader().id);
-    await wait(leader().changeMembers({ add: { d: 'd' }, remove: [gone!] }));
-    const again = wait(servers.get('d')!.changeMembers({ add: { [gone!]: gone! } }));
-    await expect(again).rejects.toMatchObject(refused(`${gone} was removed from this cluster`));
+    const { servers, wait, leader } = await changingCluster(threeIds, ['d']);
+    const [, removedId] = threeIds.filter((id) => id !== leader().id);
+    await wait(leader().changeMembers({ add: { d: 'd' }, remove: [removedId!] }));
+    const readding = wait(servers.get('d')!.changeMembers({ add: { [removedId!]: removedId! } }));
+    await expect(readding).rejects.toMatchObject(
+      refusedWith(`${removedId} was removed from this cluster`),
+    );
   });
 
   it('waits for its learners, and blocks other changes until it is cancelled', async () => {
-    const { network, wait, leader, clock } = await changingCluster(three, ['d']);
-    for (const id of three) network.cut('d', id);
+    const { network, wait, leader, clock } = await changingCluster(threeIds, ['d']);
+    for (const id of threeIds) network.cut('d', id);
     const waiting = leader().changeMembers({ add: { d: 'd' } });
-    const ended = expect(waiting).rejects.toMatchObject(refused('the change was cancelled'));
+    const rejection = expect(waiting).rejects.toMatchObject(
+      refusedWith('the change was cancelled'),
+    );
     clock.advance(1_000);
-    const [, other] = three.filter((id) => id !== leader().id);
+    const [, other] = threeIds.filter((id) => id !== leader().id);
     await expect(wait(leader().changeMembers({ remove: [other!] }))).rejects.toMatchObject(
-      refused(
+      refusedWith(
         'a change to a, b, c, d is under way; wait until it is done, or remove d to cancel it',
       ),
     );
     await wait(leader().changeMembers({ remove: ['d'] }));
-    await ended;
+    await rejection;
     expect(
       leader()
         .status()
         .members.map(({ id }) => id),
-    ).toEqual(three);
+    ).toEqual(threeIds);
   });
 
   it('continues after the caller aborts', async () => {
-    const { wait, leader, clock } = await changingCluster(three, ['d']);
+    const { wait, leader, clock } = await changingCluster(threeIds, ['d']);
     const caller = new AbortController();
     const waiting = leader().changeMembers({ add: { d: 'd' } }, caller);
     clock.advance(1);
@@ -130,9 +134,9 @@ describe('a membership change', () => {
   });
 
   it('is retried if the leader is lost before it responds', async () => {
-    const { network, servers, wait, leader, clock } = await changingCluster(three, ['d']);
+    const { network, servers, wait, leader, clock } = await changingCluster(threeIds, ['d']);
     const first = leader().id;
-    const others = three.filter((id) => id !== first);
+    const others = threeIds.filter((id) => id !== first);
     const changing = servers.get(others[0]!)!.changeMembers({ add: { d: 'd' } });
     for (const id of [...others, 'd']) {
       network.cut(first, id);
@@ -151,9 +155,9 @@ describe('a membership change', () => {
 
 describe('a change that is lost with its leader after starting', () => {
   it('is retried by the waiting caller', async () => {
-    const { network, servers, wait, leader, clock } = await changingCluster(three, ['d']);
+    const { network, servers, wait, leader, clock } = await changingCluster(threeIds, ['d']);
     const first = leader();
-    const others = three.filter((id) => id !== first.id);
+    const others = threeIds.filter((id) => id !== first.id);
     const links = others.flatMap((id) => [[first.id, id] as const, [id, first.id] as const]);
     for (const [from, to] of links) network.cut(from, to);
     const { lastIndex } = first.status();
@@ -170,45 +174,45 @@ describe('a change that is lost with its leader after starting', () => {
 
 describe('events', () => {
   it('report each committed configuration once, on every server', async () => {
-    const { servers, wait, leader, clock } = await changingCluster(three, ['d']);
-    const told = new Map<string, number[]>();
+    const { servers, wait, leader, clock } = await changingCluster(threeIds, ['d']);
+    const indexesByServer = new Map<string, number[]>();
     for (const [id, server] of servers) {
       const indexes: number[] = [];
-      told.set(id, indexes);
+      indexesByServer.set(id, indexes);
       server.events$.subscribe((event: RaftEvent) => {
         if (event.type === 'membersChanged') indexes.push(event.status.membersIndex);
       });
     }
     await wait(leader().changeMembers({ add: { d: 'd' } }));
     clock.advance(1_000);
-    const indexes = told.get(leader().id)!;
+    const indexes = indexesByServer.get(leader().id)!;
     expect(indexes).toHaveLength(3);
-    for (const id of three) expect(told.get(id), id).toEqual(indexes);
-    expect(told.get('d')!.at(-1)).toBe(indexes.at(-1));
+    for (const id of threeIds) expect(indexesByServer.get(id), id).toEqual(indexes);
+    expect(indexesByServer.get('d')!.at(-1)).toBe(indexes.at(-1));
   });
 });
 
 describe('a removed server', () => {
   it('rejects pending and later requests with the reason', async () => {
-    const { servers, wait, leader, clock } = await changingCluster(three, ['d']);
-    const gone = leader();
+    const { servers, wait, leader, clock } = await changingCluster(threeIds, ['d']);
+    const removedServer = leader();
     await wait(servers.get('d')!.stop());
-    const watching = gone.watch();
-    const ended = expect(watching).rejects.toMatchObject({
+    const watching = removedServer.watch();
+    const rejection = expect(watching).rejects.toMatchObject({
       code: 'RAFT_STOPPED',
       message: 'the server was removed from its cluster',
     });
-    await wait(gone.changeMembers({ remove: [gone.id] }));
+    await wait(removedServer.changeMembers({ remove: [removedServer.id] }));
     clock.advance(2_000);
-    await ended;
+    await rejection;
     const removed = { code: 'RAFT_STOPPED', outcome: 'notDone', message: /removed/u };
-    for (const late of [
-      gone.execute(1),
-      gone.query(),
-      gone.transferLeadership(),
-      gone.changeMembers({ remove: ['a'] }),
+    for (const request of [
+      removedServer.execute(1),
+      removedServer.query(),
+      removedServer.transferLeadership(),
+      removedServer.changeMembers({ remove: ['a'] }),
     ])
-      await expect(late).rejects.toMatchObject({
+      await expect(request).rejects.toMatchObject({
         ...removed,
         message: expect.stringMatching(removed.message),
       });

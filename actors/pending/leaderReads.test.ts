@@ -10,16 +10,16 @@ import { LeaderReads } from './leaderReads.js';
 function startReads(dueMs?: number) {
   const clock = new ManualClock();
   const due: { ms: number | undefined } = { ms: dueMs };
-  const now = { isLeader: true, mayPropose: true };
+  const flags = { isLeader: true, mayPropose: true };
   const proposed: { what: Proposal; settle: Settle }[] = [];
   const errors: unknown[] = [];
   const reads = new LeaderReads({
     stateMachine: stateMachineOf({ dueMs: () => due.ms }),
     clock,
-    isLeader: () => now.isLeader,
+    isLeader: () => flags.isLeader,
     propose(what, settle) {
-      if (now.mayPropose) proposed.push({ what, settle });
-      return now.mayPropose;
+      if (flags.mayPropose) proposed.push({ what, settle });
+      return flags.mayPropose;
     },
     runGuarded(run) {
       try {
@@ -30,56 +30,56 @@ function startReads(dueMs?: number) {
     },
   });
   /** Adds a read confirmed at `readIndex`, and returns the list that receives its outcome. */
-  const confirmed = (readIndex: number): string[] => {
-    const answers: string[] = [];
-    reads.queue.add((refusal) => answers.push(refusal ?? 'ok'));
+  const addConfirmedRead = (readIndex: number): string[] => {
+    const outcomes: string[] = [];
+    reads.queue.add((rejection) => outcomes.push(rejection ?? 'ok'));
     reads.queue.confirm(reads.queue.nextBatch()!, readIndex);
-    return answers;
+    return outcomes;
   };
-  return { clock, due, now, proposed, errors, reads, confirmed };
+  return { clock, due, now: flags, proposed, errors, reads, confirmed: addConfirmedRead };
 }
 
 describe('a read', () => {
   it('is served once its read index is applied, without a tick', () => {
-    const { reads, confirmed, proposed } = startReads();
-    const answers = confirmed(5);
+    const { reads, confirmed: addConfirmedRead, proposed } = startReads();
+    const outcomes = addConfirmedRead(5);
     reads.serveReady(4);
-    expect(answers).toEqual([]);
+    expect(outcomes).toEqual([]);
     reads.serveReady(5);
-    expect(answers).toEqual(['ok']);
+    expect(outcomes).toEqual(['ok']);
     expect(proposed).toEqual([]);
   });
 
   it('waits for a tick if a timer is due, and shares it with other ready reads', () => {
-    const { clock, reads, confirmed, proposed } = startReads(100);
+    const { clock, reads, confirmed: addConfirmedRead, proposed } = startReads(100);
     clock.stall(100);
-    const answers = [confirmed(5), confirmed(5), confirmed(6)];
+    const outcomes = [addConfirmedRead(5), addConfirmedRead(5), addConfirmedRead(6)];
     reads.serveReady(5);
     expect(proposed.map(({ what }) => what.kind)).toEqual(['tick']);
-    expect(answers).toEqual([[], [], []]);
+    expect(outcomes).toEqual([[], [], []]);
     proposed[0]!.settle({ type: 'done', index: 6, value: undefined });
-    expect(answers).toEqual([['ok'], ['ok'], []]);
+    expect(outcomes).toEqual([['ok'], ['ok'], []]);
   });
 
   it('fails if its tick is not applied', () => {
-    const { now, reads, confirmed, proposed } = startReads(0);
-    const lost = confirmed(5);
+    const { now: flags, reads, confirmed: addConfirmedRead, proposed } = startReads(0);
+    const lost = addConfirmedRead(5);
     reads.serveReady(5);
     proposed[0]!.settle({ type: 'notDone', reason: 'another entry took its place' });
     expect(lost).toEqual(['the leader changed during the read']);
-    now.mayPropose = false;
-    const late = confirmed(5);
+    flags.mayPropose = false;
+    const late = addConfirmedRead(5);
     reads.serveReady(5);
     expect(late).toEqual(['the leader changed during the read']);
   });
 
   it('survives losing leadership only if its read index is committed, and fails on stop', () => {
-    const { reads, confirmed } = startReads();
-    const [near, far] = [confirmed(5), confirmed(9)];
+    const { reads, confirmed: addConfirmedRead } = startReads();
+    const [committed, uncommitted] = [addConfirmedRead(5), addConfirmedRead(9)];
     reads.onLeadershipLost('deposed', 5);
-    expect([near, far]).toEqual([[], ['deposed']]);
+    expect([committed, uncommitted]).toEqual([[], ['deposed']]);
     reads.stop('stopped');
-    expect(near).toEqual(['stopped']);
+    expect(committed).toEqual(['stopped']);
   });
 });
 
@@ -128,9 +128,9 @@ describe('a tick', () => {
 
   it('is not proposed after losing leadership or stopping', () => {
     for (const end of ['leave', 'stop', 'silently'] as const) {
-      const { clock, now, reads, proposed } = startReads(1_000);
+      const { clock, now: flags, reads, proposed } = startReads(1_000);
       reads.scheduleTick();
-      now.isLeader = false;
+      flags.isLeader = false;
       if (end === 'leave') reads.onLeadershipLost('deposed', 0);
       if (end === 'stop') reads.stop('stopped');
       if (end !== 'silently') expect(clock.timers).toBe(0);

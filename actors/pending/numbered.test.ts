@@ -10,34 +10,37 @@ const step = fc.record({
 it('behaves like a Map, however far apart the keys are', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
-      const [numbered, map] = [new Numbered<{ at: number }>(), new Map<number, { at: number }>()];
+      const [sequenceMap, map] = [
+        new Numbered<{ at: number }>(),
+        new Map<number, { at: number }>(),
+      ];
       for (const [at, { number, isTaken }] of steps.entries()) {
         if (isTaken) {
-          expect(numbered.take(number)).toBe(map.get(number));
+          expect(sequenceMap.take(number)).toBe(map.get(number));
           map.delete(number);
         } else {
-          numbered.set(number, { at });
-          map.set(number, numbered.get(number)!);
+          sequenceMap.set(number, { at });
+          map.set(number, sequenceMap.get(number)!);
         }
-        expect(numbered.size).toBe(map.size);
-        const sorted = [...map].sort(([a], [b]) => a - b).map(([, what]) => what);
-        expect(numbered.all()).toEqual(sorted);
+        expect(sequenceMap.size).toBe(map.size);
+        const sorted = [...map].sort(([a], [b]) => a - b).map(([, value]) => value);
+        expect(sequenceMap.all()).toEqual(sorted);
       }
-      expect(numbered.takeAll()).toHaveLength(map.size);
-      expect(numbered.all()).toEqual([]);
+      expect(sequenceMap.takeAll()).toHaveLength(map.size);
+      expect(sequenceMap.all()).toEqual([]);
     }),
     { seed: 1, numRuns: 500 },
   );
 });
 
 it('keeps a long-lived entry while many others pass through', () => {
-  const numbered = new Numbered<{ number: number }>();
-  const waiting = { number: 0 };
-  numbered.set(0, waiting);
+  const sequenceMap = new Numbered<{ number: number }>();
+  const longLived = { number: 0 };
+  sequenceMap.set(0, longLived);
   for (let number = 1; number < 1e5; number++) {
-    numbered.set(number, { number });
-    if (number > 64) expect(numbered.take(number - 64)?.number).toBe(number - 64);
+    sequenceMap.set(number, { number });
+    if (number > 64) expect(sequenceMap.take(number - 64)?.number).toBe(number - 64);
   }
-  expect(numbered.size).toBe(65);
-  expect(numbered.take(0)).toBe(waiting);
+  expect(sequenceMap.size).toBe(65);
+  expect(sequenceMap.take(0)).toBe(longLived);
 });

@@ -6,16 +6,16 @@ import { ReadQueue } from './readQueue.js';
 /** Returns a queue and helpers that record each read's outcome by name: `ok` or a reason. */
 function startQueue() {
   const queue = new ReadQueue();
-  const answers: Record<string, string[]> = {};
+  const outcomes: Record<string, string[]> = {};
   const read = (name: string) => {
-    const got: string[] = [];
-    answers[name] = got;
-    queue.add((refusal) => got.push(refusal ?? 'ok'));
+    const received: string[] = [];
+    outcomes[name] = received;
+    queue.add((rejection) => received.push(rejection ?? 'ok'));
   };
   const apply = (lastApplied: number) => {
-    for (const answer of queue.takeReady(lastApplied)) answer(undefined);
+    for (const callback of queue.takeReady(lastApplied)) callback(undefined);
   };
-  return { queue, answers, read, apply };
+  return { queue, answers: outcomes, read, apply };
 }
 
 describe('reads', () => {
@@ -25,16 +25,16 @@ describe('reads', () => {
   });
 
   it('share a round if they arrive before it starts', () => {
-    const { queue, answers, read, apply } = startQueue();
+    const { queue, answers: outcomes, read, apply } = startQueue();
     read('a');
     read('b');
     queue.confirm(queue.nextBatch()!, 5);
     apply(5);
-    expect(answers).toEqual({ a: ['ok'], b: ['ok'] });
+    expect(outcomes).toEqual({ a: ['ok'], b: ['ok'] });
   });
 
   it('share the next round if they arrive during one', () => {
-    const { queue, answers, read, apply } = startQueue();
+    const { queue, answers: outcomes, read, apply } = startQueue();
     read('a');
     const first = queue.nextBatch()!;
     read('b');
@@ -42,30 +42,30 @@ describe('reads', () => {
     expect(queue.nextBatch()).toBeUndefined();
     queue.confirm(first, 5);
     apply(9);
-    expect(answers).toEqual({ a: ['ok'], b: [], c: [] });
+    expect(outcomes).toEqual({ a: ['ok'], b: [], c: [] });
     const second = queue.nextBatch()!;
     expect(second).not.toBe(first);
     queue.confirm(second, 5);
     apply(9);
-    expect(answers).toEqual({ a: ['ok'], b: ['ok'], c: ['ok'] });
+    expect(outcomes).toEqual({ a: ['ok'], b: ['ok'], c: ['ok'] });
   });
 
   it('wait for their read index after confirmation', () => {
-    const { queue, answers, read, apply } = startQueue();
+    const { queue, answers: outcomes, read, apply } = startQueue();
     read('a');
     queue.confirm(queue.nextBatch()!, 5);
     read('b');
     queue.confirm(queue.nextBatch()!, 7);
     apply(4);
-    expect(answers).toEqual({ a: [], b: [] });
+    expect(outcomes).toEqual({ a: [], b: [] });
     apply(5);
-    expect(answers).toEqual({ a: ['ok'], b: [] });
+    expect(outcomes).toEqual({ a: ['ok'], b: [] });
     apply(8);
-    expect(answers).toEqual({ a: ['ok'], b: ['ok'] });
+    expect(outcomes).toEqual({ a: ['ok'], b: ['ok'] });
   });
 
   it('are not confirmed by an abandoned round', () => {
-    const { queue, answers, read, apply } = startQueue();
+    const { queue, answers: outcomes, read, apply } = startQueue();
     read('a');
     const first = queue.nextBatch()!;
     queue.rejectPending('deposed', 0);
@@ -73,45 +73,45 @@ describe('reads', () => {
     const second = queue.nextBatch()!;
     queue.confirm(first, 5);
     apply(9);
-    expect(answers).toEqual({ a: ['deposed'], b: [] });
+    expect(outcomes).toEqual({ a: ['deposed'], b: [] });
     queue.confirm(second, 5);
     queue.confirm(second, 5);
     apply(9);
-    expect(answers).toEqual({ a: ['deposed'], b: ['ok'] });
+    expect(outcomes).toEqual({ a: ['deposed'], b: ['ok'] });
   });
 
   it('fail on losing leadership if unconfirmed', () => {
-    const { queue, answers, read } = startQueue();
+    const { queue, answers: outcomes, read } = startQueue();
     read('a');
     queue.nextBatch();
     read('b');
     queue.rejectPending('deposed', 0);
-    expect(answers).toEqual({ a: ['deposed'], b: ['deposed'] });
+    expect(outcomes).toEqual({ a: ['deposed'], b: ['deposed'] });
   });
 
   it('survive losing leadership if confirmed at a committed index', () => {
-    const { queue, answers, read, apply } = startQueue();
+    const { queue, answers: outcomes, read, apply } = startQueue();
     read('a');
     queue.confirm(queue.nextBatch()!, 5);
     queue.rejectPending('deposed', 5);
     apply(5);
-    expect(answers).toEqual({ a: ['ok'] });
+    expect(outcomes).toEqual({ a: ['ok'] });
   });
 
   it('fail on losing leadership if their read index is uncommitted', () => {
-    const { queue, answers, read, apply } = startQueue();
+    const { queue, answers: outcomes, read, apply } = startQueue();
     read('a');
     queue.confirm(queue.nextBatch()!, 100); // the no-op of a leader about to be deposed
     queue.rejectPending('deposed', 50);
-    expect(answers).toEqual({ a: ['deposed'] });
+    expect(outcomes).toEqual({ a: ['deposed'] });
     read('b');
     queue.confirm(queue.nextBatch()!, 60);
     apply(60);
-    expect(answers).toEqual({ a: ['deposed'], b: ['ok'] });
+    expect(outcomes).toEqual({ a: ['deposed'], b: ['ok'] });
   });
 
   it('all fail when the server stops', () => {
-    const { queue, answers, read, apply } = startQueue();
+    const { queue, answers: outcomes, read, apply } = startQueue();
     read('a');
     queue.confirm(queue.nextBatch()!, 5);
     read('b');
@@ -119,52 +119,50 @@ describe('reads', () => {
     read('c');
     queue.rejectPending('stopped');
     apply(9);
-    expect(answers).toEqual({ a: ['stopped'], b: ['stopped'], c: ['stopped'] });
+    expect(outcomes).toEqual({ a: ['stopped'], b: ['stopped'], c: ['stopped'] });
   });
 
   it('may be added from a callback', () => {
-    const { queue, answers, read } = startQueue();
+    const { queue, answers: outcomes, read } = startQueue();
     queue.add(() => read('next'));
     queue.rejectPending('deposed', 0);
-    expect(answers).toEqual({ next: [] });
+    expect(outcomes).toEqual({ next: [] });
     expect(queue.nextBatch()).toBeDefined();
   });
 
   it('complete once each, and never before their read index is applied', () => {
-    const happening = fc.oneof(
+    const action = fc.oneof(
       fc.constant({ type: 'read' } as const),
       fc.constant({ type: 'ask' } as const),
       fc.record({ type: fc.constant('confirm' as const), back: fc.nat(1) }),
       fc.record({ type: fc.constant('apply' as const), more: fc.nat(2) }),
       fc.constant({ type: 'refuse' } as const),
     );
-    const property = fc.property(
-      fc.array(happening, { maxLength: 60, size: 'max' }),
-      (happenings) => {
-        const { queue, answers, read, apply } = startQueue();
-        let commitIndex = 0;
-        let lastApplied = 0;
-        const batches: number[] = [];
-        const readIndexes: number[] = [];
-        for (const { type, ...how } of happenings) {
-          if (type === 'read') {
-            readIndexes.push(commitIndex);
-            read(`${readIndexes.length - 1}`);
-          } else if (type === 'ask') {
-            const batch = queue.nextBatch();
-            if (batch !== undefined) batches.push(batch);
-          } else if ('back' in how) queue.confirm(batches.at(-1 - how.back) ?? 0, ++commitIndex);
-          else if ('more' in how) {
-            lastApplied = Math.min(commitIndex, lastApplied + how.more);
-            apply(lastApplied);
-            const answered = readIndexes.filter((_, n) => answers[n]![0] === 'ok');
-            expect(Math.max(0, ...answered)).toBeLessThanOrEqual(lastApplied);
-          } else queue.rejectPending('deposed', commitIndex);
-        }
-        queue.rejectPending('stopped');
-        for (const answer of Object.values(answers)) expect(answer).toHaveLength(1);
-      },
-    );
+    const property = fc.property(fc.array(action, { maxLength: 60, size: 'max' }), (actions) => {
+      const { queue, answers: outcomes, read, apply } = startQueue();
+      let commitIndex = 0;
+      let lastApplied = 0;
+      const batches: number[] = [];
+      const readIndexes: number[] = [];
+      for (const { type, ...fields } of actions) {
+        if (type === 'read') {
+          readIndexes.push(commitIndex);
+          read(`${readIndexes.length - 1}`);
+        } else if (type === 'ask') {
+          const batch = queue.nextBatch();
+          if (batch !== undefined) batches.push(batch);
+        } else if ('back' in fields)
+          queue.confirm(batches.at(-1 - fields.back) ?? 0, ++commitIndex);
+        else if ('more' in fields) {
+          lastApplied = Math.min(commitIndex, lastApplied + fields.more);
+          apply(lastApplied);
+          const answered = readIndexes.filter((_, n) => outcomes[n]![0] === 'ok');
+          expect(Math.max(0, ...answered)).toBeLessThanOrEqual(lastApplied);
+        } else queue.rejectPending('deposed', commitIndex);
+      }
+      queue.rejectPending('stopped');
+      for (const answer of Object.values(outcomes)) expect(answer).toHaveLength(1);
+    });
     fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });

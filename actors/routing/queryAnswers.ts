@@ -28,7 +28,7 @@ type Respond = (response: ForwardAnswer) => void;
 
 /** A query for which the leader has confirmed a read index. */
 export interface ConfirmedQuery {
-  readonly what: { readonly bytes: Uint8Array };
+  readonly payload: { readonly bytes: Uint8Array };
   readonly done: Respond;
   readonly whenRoom: WhenRoom;
   /** Deadline for applying the read index locally, in monotonic ms. */
@@ -52,7 +52,7 @@ export class QueryEvaluator {
   }
 
   /** Evaluates a query once `index` has been applied locally. */
-  evaluateAt(index: number, { what, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
+  evaluateAt(index: number, { payload: what, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
     const { actor, clock } = this.#options;
     whenAppliedLocally(index, { actor, clock, deadlineMs }, (rejection) => {
       if (rejection === undefined) this.#evaluate(what.bytes, whenRoom, done);

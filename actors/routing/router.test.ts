@@ -26,7 +26,7 @@ describe('a request', () => {
       ['b', 'command', '3'],
     ]);
     expect(streams).toEqual([{ to: 'b', term: 2, isOpen: true }]);
-    for (const one of sent) one.answer(done());
+    for (const call of sent) call.answer(done());
     follow('b');
     ask(4);
     expect(streams).toEqual([
@@ -109,7 +109,7 @@ describe('a request', () => {
     follow('b');
     for (const name of [1, 2, 3, 4]) ask(name);
     ask(5);
-    for (const one of [3, 1, 2, 0, 4]) sent[one]!.answer(refused);
+    for (const call of [3, 1, 2, 0, 4]) sent[call]!.answer(refused);
     ask(6);
     follow('c');
     clock.advance(20);
@@ -209,7 +209,7 @@ describe('a request', () => {
     const { ask, follow, sent, streams, clock } = startRouter();
     follow('b');
     ask(1);
-    for (let time = 0; time < 10; time++) {
+    for (let attempt = 0; attempt < 10; attempt++) {
       sent.at(-1)!.answer(refused);
       clock.advance(20);
     }
@@ -220,7 +220,7 @@ describe('a request', () => {
 
 describe('the commands of one caller', () => {
   it('take effect in order and at most once, across leader changes', () => {
-    const happening = fc.oneof(
+    const action = fc.oneof(
       { weight: 3, arbitrary: fc.constant('ask' as const) },
       { weight: 3, arbitrary: fc.constant('take' as const) },
       { weight: 1, arbitrary: fc.constant('refuse' as const) },
@@ -228,48 +228,46 @@ describe('the commands of one caller', () => {
       { weight: 1, arbitrary: fc.constantFrom('follow a', 'follow b', 'follow nobody') },
       { weight: 1, arbitrary: fc.integer({ min: 1, max: 30 }) },
     );
-    const property = fc.property(
-      fc.array(happening, { maxLength: 80, size: 'max' }),
-      (happenings) => {
-        const { ask, follow, sent, ended, clock, router, atOnce } = startRouter();
-        const taken: number[] = [];
-        let asked = 0;
-        let answered = 0;
-        /** Responds to the oldest unanswered request. */
-        const next = (answer: ForwardAnswer) => {
-          const one = sent[answered];
-          if (one === undefined) return;
-          answered++;
-          if (answer.type === 'done') taken.push(Number(one.name));
-          one.answer(answer);
-        };
-        const refuseAll = () => {
-          for (let left = sent.length - answered; left > 0; left--) next(refused);
-        };
-        for (const what of happenings) {
-          if (what === 'ask') ask(++asked);
-          else if (what === 'take') next(done());
-          else if (what === 'refuse') refuseAll();
-          else if (what === 'refuse at once') {
-            refuseAll();
-            atOnce.answer = refused;
-            for (const name of [++asked, ++asked, ++asked]) ask(name);
-            clock.advance(20);
-            atOnce.answer = undefined;
-            answered = sent.length;
-          } else if (typeof what === 'number') clock.advance(what);
-          else {
-            follow(what === 'follow nobody' ? undefined : what.slice(7));
-            refuseAll();
-          }
+    const property = fc.property(fc.array(action, { maxLength: 80, size: 'max' }), (actions) => {
+      const { ask, follow, sent, ended, clock, router, atOnce } = startRouter();
+      const accepted: number[] = [];
+      let submitted = 0;
+      let answered = 0;
+      /** Responds to the oldest unanswered request. */
+      const respondToNext = (response: ForwardAnswer) => {
+        const call = sent[answered];
+        if (call === undefined) return;
+        answered++;
+        if (response.type === 'done') accepted.push(Number(call.name));
+        call.answer(response);
+      };
+      const rejectAll = () => {
+        for (let remaining = sent.length - answered; remaining > 0; remaining--)
+          respondToNext(refused);
+      };
+      for (const step of actions) {
+        if (step === 'ask') ask(++submitted);
+        else if (step === 'take') respondToNext(done());
+        else if (step === 'refuse') rejectAll();
+        else if (step === 'refuse at once') {
+          rejectAll();
+          atOnce.answer = refused;
+          for (const name of [++submitted, ++submitted, ++submitted]) ask(name);
+          clock.advance(20);
+          atOnce.answer = undefined;
+          answered = sent.length;
+        } else if (typeof step === 'number') clock.advance(step);
+        else {
+          follow(step === 'follow nobody' ? undefined : step.slice(7));
+          rejectAll();
         }
-        expect(taken).toEqual(taken.toSorted((a, b) => a - b));
-        expect(new Set(taken).size).toBe(taken.length);
-        router.stop();
-        refuseAll();
-        for (const endings of Object.values(ended)) expect(endings).toHaveLength(1);
-      },
-    );
+      }
+      expect(accepted).toEqual(accepted.toSorted((a, b) => a - b));
+      expect(new Set(accepted).size).toBe(accepted.length);
+      router.stop();
+      rejectAll();
+      for (const outcomes of Object.values(ended)) expect(outcomes).toHaveLength(1);
+    });
     fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });

@@ -26,8 +26,8 @@ export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {
 }
 
 interface RoutedRequest {
-  readonly number: number;
-  readonly what: ForwardRequest;
+  readonly id: number;
+  readonly payload: ForwardRequest;
   readonly done: (response: ForwardAnswer) => void;
   readonly whenRoom: WhenRoom;
   readonly deadlineMs: number;
@@ -106,7 +106,7 @@ export class Router {
     if (needsNoLeader(payload)) return this.#localHandler.handle(payload, done);
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
-    this.#queue.push({ number: ++this.#lastRequestId, what: payload, done, whenRoom, deadlineMs });
+    this.#queue.push({ id: ++this.#lastRequestId, payload, done, whenRoom, deadlineMs });
     this.#cancelSweep ??= this.#options.clock.schedule(this.#timeoutMs, () => this.#sweep());
     this.#pump();
   }
@@ -164,7 +164,7 @@ export class Router {
     let sent = 0;
     for (; sent < requests.length && !route.isDraining; sent++) {
       const request = requests[sent]!;
-      route.inFlight.set(request.number, request);
+      route.inFlight.set(request.id, request);
       this.#send(route, request);
     }
     if (sent < requests.length) this.#queue = [...requests.slice(sent), ...this.#queue];
@@ -180,7 +180,7 @@ export class Router {
   /** Returns a route's rejected requests to the queue, in their original order. */
   #requeueRejected({ rejected: refused }: Route): void {
     if (refused.length === 0) return;
-    this.#queue = [...refused.splice(0), ...this.#queue].sort((a, b) => a.number - b.number);
+    this.#queue = [...refused.splice(0), ...this.#queue].sort((a, b) => a.id - b.id);
   }
 
   #rejectQueued(): void {
@@ -207,21 +207,22 @@ export class Router {
 
   #send(route: Route, request: RoutedRequest): void {
     const respond = (response: ForwardAnswer) => this.#onResponse(route, request, response);
-    if (route.stream === undefined) return this.#localHandler.handle(request.what, respond);
-    const { what } = request;
+    if (route.stream === undefined) return this.#localHandler.handle(request.payload, respond);
+    const { payload } = request;
     const { featureLevels } = this.#options.transport;
-    const rejection = tooNewAmong(featureLevels, what.kind, (id) => id === route.leaderId);
+    const rejection = tooNewAmong(featureLevels, payload.kind, (id) => id === route.leaderId);
     if (rejection !== undefined) respond(rejection);
-    else if (what.kind === 'query') route.stream.request(withResultLimit(what), respond);
-    else route.stream.request(this.#results.tag(request.number, what), respond);
+    else if (payload.kind === 'query') route.stream.request(withResultLimit(payload), respond);
+    else route.stream.request(this.#results.tag(request.id, payload), respond);
   }
 
   #onResponse(route: Route, request: RoutedRequest, response: ForwardAnswer): void {
-    if (route.inFlight.take(request.number) === undefined) return;
+    if (route.inFlight.take(request.id) === undefined) return;
     const isRetryable =
-      response.type === 'notDone' || (response.type === 'unknown' && request.what.kind === 'query');
+      response.type === 'notDone' ||
+      (response.type === 'unknown' && request.payload.kind === 'query');
     const isLeftOut = response.type === 'done' && response.isLeftOut === true;
-    if (!isLeftOut) this.#results.forget(request.number);
+    if (!isLeftOut) this.#results.forget(request.id);
     if (isLeftOut) this.#completeLocally(response.index, request);
     else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(response);
     else this.#onRejected(route, request, response.reason);
@@ -231,8 +232,8 @@ export class Router {
   /** Produces a result locally, after the leader returned only its index. */
   #completeLocally(index: number, request: RoutedRequest): void {
     const { actor, clock } = this.#options;
-    const { number, what, done, deadlineMs } = request;
-    if (what.kind === 'query') this.#queries.evaluateAt(index, request);
+    const { id: number, payload, done, deadlineMs } = request;
+    if (payload.kind === 'query') this.#queries.evaluateAt(index, request);
     else this.#results.respondWhenApplied(index, number, { actor, clock, deadlineMs }, done);
   }
 
@@ -259,7 +260,7 @@ export class Router {
     const unsent = this.#expiredPrefix(this.#queue);
     const unanswered = this.#expiredPrefix(route?.inFlight.all() ?? []);
     this.#queue.splice(0, unsent.length);
-    for (const { number } of unanswered) {
+    for (const { id: number } of unanswered) {
       route!.inFlight.take(number);
       this.#results.forget(number);
     }
@@ -268,8 +269,8 @@ export class Router {
       done({ type: 'notDone', reason: rejection });
     }
     const reason = `no answer within ${this.#timeoutMs} ms`;
-    for (const { what, done } of unanswered) {
-      done({ type: what.kind === 'query' ? 'notDone' : 'unknown', reason });
+    for (const { payload, done } of unanswered) {
+      done({ type: payload.kind === 'query' ? 'notDone' : 'unknown', reason });
     }
     this.#pump();
   }

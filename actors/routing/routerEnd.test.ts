@@ -33,7 +33,7 @@ describe('a deadline', () => {
     ask(2, 'query');
     clock.advance(timeoutMs);
     expect(ended).toEqual({ 1: ['unknown'], 2: ['notDone'] });
-    for (const one of sent) one.answer(done());
+    for (const item of sent) item.answer(done());
     expect(ended).toEqual({ 1: ['unknown'], 2: ['notDone'] });
     expect(clock.timers).toBe(0);
   });
@@ -153,10 +153,10 @@ describe('at the leader', () => {
     name: number,
     term?: number,
   ): ForwardAnswer[] {
-    const answers: ForwardAnswer[] = [];
-    const answer = (one: ForwardAnswer) => void answers.push(one);
+    const responses: ForwardAnswer[] = [];
+    const answer = (item: ForwardAnswer) => void responses.push(item);
     forwarded$.next({ ...requested(kind, name), term, answer, whenGone: () => {} });
-    return answers;
+    return responses;
   }
 
   it('forwarded requests get an index and a result', () => {
@@ -187,15 +187,15 @@ describe('at the leader', () => {
     const kinds = ['command', 'query', 'openSession', 'closeSession'] as const;
     for (const term of [6, 8]) {
       for (const kind of kinds) {
-        const answers = forward(forwarded$, kind, 1, term);
-        expect(answers).toMatchObject([{ type: 'notDone' }]);
-        expect(answers).toMatchObject([{ reason: expect.stringContaining(`${term}`) }]);
+        const responses = forward(forwarded$, kind, 1, term);
+        expect(responses).toMatchObject([{ type: 'notDone' }]);
+        expect(responses).toMatchObject([{ reason: expect.stringContaining(`${term}`) }]);
       }
     }
     expect(sent).toEqual([]);
-    const taken = forward(forwarded$, 'command', 2, now.term);
+    const accepted = forward(forwarded$, 'command', 2, now.term);
     sent[0]!.answer(done(5));
-    expect(taken).toMatchObject([{ type: 'done', index: 5 }]);
+    expect(accepted).toMatchObject([{ type: 'done', index: 5 }]);
   });
 
   it('openSession returns its entry’s index as the session id', () => {
@@ -210,15 +210,15 @@ describe('at the leader', () => {
   it('a cached session result is returned unchanged', () => {
     const { forwarded$, sent, follow } = startRouter();
     follow('a');
-    const answered = (threw: boolean, text: string) => {
+    const respondFromCache = (threw: boolean, text: string) => {
       const bytes = new TextEncoder().encode(text);
-      const answers = forward(forwarded$, 'command', 1);
+      const responses = forward(forwarded$, 'command', 1);
       sent.at(-1)!.answer({ type: 'answered', answer: { index: 3, threw, bytes } } as never);
-      return answers;
+      return responses;
     };
     const bytes = new TextEncoder().encode('ok');
-    expect(answered(false, 'ok')).toEqual([{ type: 'done', index: 3, bytes }]);
-    expect(answered(true, 'no such account')).toEqual([
+    expect(respondFromCache(false, 'ok')).toEqual([{ type: 'done', index: 3, bytes }]);
+    expect(respondFromCache(true, 'no such account')).toEqual([
       { type: 'threw', message: 'no such account' },
     ]);
   });
@@ -248,7 +248,7 @@ describe('at the leader', () => {
     follow('a');
     ask(1);
     ask(2, 'query');
-    for (const one of sent) one.answer(done());
+    for (const item of sent) item.answer(done());
     // `notDone` would wrongly claim that it had no effect.
     expect(ended).toEqual({ 1: ['unknown'], 2: ['threw'] });
   });
@@ -257,13 +257,13 @@ describe('at the leader', () => {
 describe('a client of this server', () => {
   it('has its request queued until a leader is known, then forwarded', () => {
     const { clients$, follow, sent, names } = startRouter();
-    const answers: ForwardAnswer[] = [];
-    const answer = (one: ForwardAnswer) => void answers.push(one);
+    const responses: ForwardAnswer[] = [];
+    const answer = (item: ForwardAnswer) => void responses.push(item);
     clients$.next({ ...requested('command', 1), term: undefined, answer, whenGone: () => {} });
     expect(names()).toEqual([]);
     follow('b');
     expect(names('b')).toEqual(['1']);
     sent[0]!.answer(done(8));
-    expect(answers).toMatchObject([{ type: 'done', index: 8 }]);
+    expect(responses).toMatchObject([{ type: 'done', index: 8 }]);
   });
 });

@@ -6,61 +6,61 @@ import type { ForwardAnswer, Forwarded } from '../transport/transport.js';
 
 describe('a watch', () => {
   it('from a client is served locally, with or without a leader', () => {
-    const { clients$, follow, sent, watched } = startWatching();
-    const answers = watch(clients$);
+    const { clients$, follow, sent, watched: watchers } = startWatching();
+    const first = watch(clients$);
     follow('b');
     const later = watch(clients$);
-    for (const tell of watched) tell(Uint8Array.of(8));
+    for (const notify of watchers) notify(Uint8Array.of(8));
     const done = { type: 'done', index: 1, bytes: Uint8Array.of(8) };
-    expect([answers.taken, later.taken, sent]).toEqual([[done], [done], []]);
+    expect([first.taken, later.taken, sent]).toEqual([[done], [done], []]);
   });
 
   it('from another server is served locally, whatever its term', () => {
-    const { forwarded$, watched } = startWatching();
-    const answers = watch(forwarded$, 99);
-    for (const tell of watched) tell(Uint8Array.of(8));
-    expect(answers.taken).toMatchObject([{ type: 'done' }]);
+    const { forwarded$, watched: watchers } = startWatching();
+    const first = watch(forwarded$, 99);
+    for (const notify of watchers) notify(Uint8Array.of(8));
+    expect(first.taken).toMatchObject([{ type: 'done' }]);
   });
 
   it('is cancelled when its connection closes', () => {
-    const { clients$, watched } = startWatching();
+    const { clients$, watched: watchers } = startWatching();
     const { end } = watch(clients$);
-    expect(watched.size).toBe(1);
+    expect(watchers.size).toBe(1);
     end();
-    expect(watched.size).toBe(0);
+    expect(watchers.size).toBe(0);
   });
 
   it('ends as notDone when the server stops, and leaves no timer', () => {
-    const { clients$, router, watched, clock } = startWatching();
-    const answers = watch(clients$);
+    const { clients$, router, watched: watchers, clock } = startWatching();
+    const first = watch(clients$);
     expect(clock.timers).toBe(1);
     router.stop();
     const stopped = { type: 'notDone', reason: 'the server stopped' };
     const late = watch(clients$);
-    expect([answers.taken, late.taken]).toEqual([[stopped], [stopped]]);
-    expect([watched.size, clock.timers]).toEqual([0, 0]);
+    expect([first.taken, late.taken]).toEqual([[stopped], [stopped]]);
+    expect([watchers.size, clock.timers]).toEqual([0, 0]);
   });
 
   it('has no request timeout, and does not block other requests', () => {
     const { clients$, ask, follow, sent, clock, ended } = startWatching();
-    const answers = watch(clients$);
+    const first = watch(clients$);
     clock.advance(2 * timeoutMs);
     follow('a');
     ask(1);
     sent[0]!.answer(done());
-    expect([answers.taken, ended]).toEqual([[], { 1: ['done'] }]);
+    expect([first.taken, ended]).toEqual([[], { 1: ['done'] }]);
   });
 
   /** Returns a router over a state machine whose changes the test triggers. */
   function startWatching() {
-    const watched = new Set<(value: unknown) => void>();
+    const watchers = new Set<(value: unknown) => void>();
     const stage = startRouter({
       watch: (_query, answer) => {
-        watched.add(answer);
-        return () => void watched.delete(answer);
+        watchers.add(answer);
+        return () => void watchers.delete(answer);
       },
     });
-    return { ...stage, watched };
+    return { ...stage, watched: watchers };
   }
 
   function watch(requests$: Subject<Forwarded>, term?: number) {

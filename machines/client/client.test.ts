@@ -89,13 +89,13 @@ describe('an expired session', () => {
 
   it('is replaced, and queued or rejected commands move to the new session', () => {
     const { stepper, command, answer, sent, outcomes } = openedStage({ requestsInFlightMax: 2 });
-    const [, refusedOne, waiting] = [command(), command(), command()];
+    const [, rejected, waiting] = [command(), command(), command()];
     answer(1, refused('notDone'));
     answer(0, refused('expired'));
     expect(stepper.state).toBe('opening');
     answer(-1, done(20));
     expect(sent().slice(2)).toEqual(['openSession', 'command 20/1 from 1', 'command 20/2 from 1']);
-    expect(stepper.context.inFlight.map(({ number }) => number)).toEqual([refusedOne, waiting]);
+    expect(stepper.context.inFlight.map(({ number }) => number)).toEqual([rejected, waiting]);
     expect(outcomes).toEqual(['2 unknown sessionExpired']);
   });
 

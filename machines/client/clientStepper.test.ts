@@ -14,15 +14,18 @@ import { clientMachine } from './client.js';
 import type { ClientState } from './clientStepper.js';
 
 /** Lists every transition of the chart as text. */
-function linesOf(node: AnyStateNode): string[] {
-  const own = [...(node.always ?? []), ...[...node.transitions.values()].flat()];
-  return [...own.map(lineOf), ...Object.values(node.states).flatMap(linesOf)];
+function listTransitions(node: AnyStateNode): string[] {
+  const direct = [...(node.always ?? []), ...[...node.transitions.values()].flat()];
+  return [
+    ...direct.map(describeTransition),
+    ...Object.values(node.states).flatMap(listTransitions),
+  ];
 }
 
-function lineOf({ source, eventType, guard, target }: AnyTransitionDefinition): string {
+function describeTransition({ source, eventType, guard, target }: AnyTransitionDefinition): string {
   const event = eventType === '' ? 'always' : eventType;
-  const leads = (target ?? []).map(({ key }) => key).join(' ');
-  return `${source.key}: ${event} ${JSON.stringify(guard)} ${leads}`;
+  const targets = (target ?? []).map(({ key }) => key).join(' ');
+  return `${source.key}: ${event} ${JSON.stringify(guard)} ${targets}`;
 }
 
 const settings = {
@@ -36,16 +39,16 @@ const settings = {
 type Stage = ReturnType<typeof clientStage>;
 
 /** A random action on the client. Those that submit a request return true. */
-type Happening = (stage: Stage) => unknown;
+type Action = (stage: Stage) => unknown;
 
-const asking = fc
+const submitActions = fc
   .tuple(
     fc.constantFrom('command', 'command', 'query'),
     fc.integer({ min: 1, max: 300 }),
     fc.nat(40),
   )
   .map(
-    ([kind, timeoutMs, size]): Happening =>
+    ([kind, timeoutMs, size]): Action =>
       (stage) => {
         stage[kind as 'command' | 'query'](timeoutMs, new Uint8Array(size));
         return true;
@@ -53,44 +56,44 @@ const asking = fc
   );
 
 /** Responds to one of the latest calls. Session ids are never reused. */
-const answering = fc
+const respondActions = fc
   .tuple(
     fc.integer({ min: 1, max: 6 }),
     fc.constantFrom(...Array<'done'>(5).fill('done'), 'threw', 'notDone', 'unknown', 'expired'),
   )
   .map(
-    ([back, type]): Happening =>
+    ([age, type]): Action =>
       (stage) => {
-        if (stage.sends.length < back) return;
-        if (type === 'done') stage.answer(-back, done(100 + stage.sends.length));
-        else stage.answer(-back, type === 'threw' ? threw : refused(type));
+        if (stage.sends.length < age) return;
+        if (type === 'done') stage.answer(-age, done(100 + stage.sends.length));
+        else stage.answer(-age, type === 'threw' ? threw : refused(type));
       },
   );
 
-const aborting = fc.integer({ min: 1, max: 20 }).map(
-  (number): Happening =>
+const abortActions = fc.integer({ min: 1, max: 20 }).map(
+  (number): Action =>
     (stage) =>
       stage.tell({ type: 'abort', number }),
 );
 
-const waiting = fc.nat(120).map(
-  (ms): Happening =>
+const waitActions = fc.nat(120).map(
+  (ms): Action =>
     (stage) =>
       stage.advance(ms),
 );
 
-const stopping = fc.constant<Happening>((stage) => {
+const stopActions = fc.constant<Action>((stage) => {
   const { state } = stage.stepper;
   if (state !== 'closing' && state !== 'stopped') stage.tell({ type: 'stop' });
 });
 
-const happenings = fc.array(
+const actionSequences = fc.array(
   fc.oneof(
-    { weight: 6, arbitrary: asking },
-    { weight: 9, arbitrary: answering },
-    { weight: 1, arbitrary: aborting },
-    { weight: 4, arbitrary: waiting },
-    { weight: 1, arbitrary: stopping },
+    { weight: 6, arbitrary: submitActions },
+    { weight: 9, arbitrary: respondActions },
+    { weight: 1, arbitrary: abortActions },
+    { weight: 4, arbitrary: waitActions },
+    { weight: 1, arbitrary: stopActions },
   ),
   { maxLength: 60, size: 'max' },
 );
@@ -99,59 +102,64 @@ describe('the client chart under random events', () => {
   it('settles each request once, keeps its invariants, and takes every transition', () => {
     const taken = new Set<string>();
     const states = new Set<ClientState>();
-    const check = (happened: readonly Happening[]) => {
-      const stage = clientStage(settings, noteLines(taken));
-      let asked = 0;
-      for (const happens of happened) {
-        if (happens(stage) === true) asked++;
+    const check = (actions: readonly Action[]) => {
+      const stage = clientStage(settings, recordTransitions(taken));
+      let submitted = 0;
+      for (const action of actions) {
+        if (action(stage) === true) submitted++;
         states.add(stage.stepper.state);
-        expect(brokenIn(stage)).toEqual([]);
+        expect(violatedInvariants(stage)).toEqual([]);
       }
       stage.advance(1_000);
       const settled = stage.outcomes.map((outcome) => Number.parseInt(outcome, 10));
-      const all = Array.from({ length: asked }, (_, at) => at + 1);
+      const all = Array.from({ length: submitted }, (_, index) => index + 1);
       expect(settled.toSorted((a, b) => a - b)).toEqual(all);
       checkSends(stage.sends);
     };
-    fc.assert(fc.property(happenings, check), { seed: 1, numRuns: 200 });
+    fc.assert(fc.property(actionSequences, check), { seed: 1, numRuns: 200 });
     expect([...states].sort()).toEqual(['closing', 'idle', 'open', 'opening', 'stopped']);
-    const notTaken = linesOf(clientMachine.root).filter((line) => !taken.has(line));
+    const notTaken = listTransitions(clientMachine.root).filter(
+      (transition) => !taken.has(transition),
+    );
     expect(notTaken).toEqual([]);
   });
 });
 
 /** Returns the names of the invariants that the client violates. */
-function brokenIn({ stepper, wakeMs }: Stage): string[] {
+function violatedInvariants({ stepper, wakeMs }: Stage): string[] {
   const { waiting, inFlight, unansweredBytes } = stepper.context;
   const all = [...waiting, ...inFlight];
   const sequences = inFlight.flatMap(({ sequence }) => (sequence > 0 ? sequence : []));
-  const laws = {
+  const invariants = {
     'bytes are counted': unansweredBytes === all.reduce((sum, { bytes }) => sum + bytes.length, 0),
     'bytes are bounded': unansweredBytes <= settings.unansweredBytesMax,
     'commands are in sequence order': sequences.every(
-      (it, at) => at === 0 || it > sequences[at - 1]!,
+      (sequence, index) => index === 0 || sequence > sequences[index - 1]!,
     ),
     'the timer covers every deadline': all.every(
       ({ state, deadlineMs, dueMs }) =>
         wakeMs() <= deadlineMs && (state === 'waiting' || wakeMs() <= dueMs),
     ),
   };
-  return Object.entries(laws).flatMap(([law, holds]) => (holds ? [] : law));
+  return Object.entries(invariants).flatMap(([name, holds]) => (holds ? [] : name));
 }
 
-interface Inspected {
+interface MachineInternals {
   getTransitionData(snapshot: unknown, event: unknown): readonly AnyTransitionDefinition[];
 }
 
 /** Returns an observer that records the transitions taken. */
-function noteLines(taken: Set<string>): Heard {
-  const machine = clientMachine as unknown as Inspected;
+function recordTransitions(taken: Set<string>): Heard {
+  const machine = clientMachine as unknown as MachineInternals;
   return (value, context, event, after) => {
-    const lines = machine.getTransitionData(clientMachine.resolveState({ value, context }), event);
-    for (const line of lines) taken.add(lineOf(line));
-    const reached: AnyStateNode = lines[0]?.target?.[0] ?? clientMachine.states[value]!;
+    const transitions = machine.getTransitionData(
+      clientMachine.resolveState({ value, context }),
+      event,
+    );
+    for (const transition of transitions) taken.add(describeTransition(transition));
+    const reached: AnyStateNode = transitions[0]?.target?.[0] ?? clientMachine.states[value]!;
     if (reached.key === after) return;
-    for (const line of reached.always ?? []) taken.add(lineOf(line));
+    for (const transition of reached.always ?? []) taken.add(describeTransition(transition));
   };
 }
 

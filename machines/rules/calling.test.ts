@@ -44,10 +44,10 @@ describe('a command', () => {
   it('backs off exponentially, up to a limit', () => {
     const { command, answer, advance, sends } = openedStage();
     command(100_000);
-    for (const restMs of [20, 40, 80, 80, 80]) {
+    for (const backoffMs of [20, 40, 80, 80, 80]) {
       answer(-1, refused('notDone'));
       const before = sends.length;
-      advance(restMs - 1);
+      advance(backoffMs - 1);
       expect(sends.length).toBe(before);
       advance(1);
       expect(sends.length).toBe(before + 1);
@@ -136,10 +136,10 @@ describe('a command', () => {
   it.each([
     ['no attempt got a response', []],
     ['an earlier attempt was unknown', ['unknown', 'notDone']],
-  ] as const)('times out as unknown if %s', (_, answers) => {
+  ] as const)('times out as unknown if %s', (_, responses) => {
     const { command, answer, advance, outcomes } = openedStage();
     command(50);
-    for (const type of answers) {
+    for (const type of responses) {
       answer(-1, refused(type));
       advance(20);
     }
@@ -149,8 +149,14 @@ describe('a command', () => {
 
   it('reports the last rejection when it times out', () => {
     const { stepper } = clientStage();
-    const ask = { type: 'ask', number: 1, kind: 'query', bytes: noBytes, timeoutMs: 50 } as const;
-    stepper.step({ ...ask, atMs: 0 });
+    const askEvent = {
+      type: 'ask',
+      number: 1,
+      kind: 'query',
+      bytes: noBytes,
+      timeoutMs: 50,
+    } as const;
+    stepper.step({ ...askEvent, atMs: 0 });
     const answer = refused('notDone', 'no leader');
     stepper.step({ type: 'answered', number: 1, attempt: 1, answer, atMs: 1 });
     const reason = 'no answer within 50 ms; the last answer was: no leader';
@@ -164,8 +170,14 @@ describe('a command', () => {
 
   it('reports why the session failed to open when it times out unsent', () => {
     const { stepper } = clientStage();
-    const ask = { type: 'ask', number: 1, kind: 'command', bytes: noBytes, timeoutMs: 50 } as const;
-    stepper.step({ ...ask, atMs: 0 });
+    const askEvent = {
+      type: 'ask',
+      number: 1,
+      kind: 'command',
+      bytes: noBytes,
+      timeoutMs: 50,
+    } as const;
+    stepper.step({ ...askEvent, atMs: 0 });
     const answer = refused('notDone', 'it belongs to cluster "a"');
     stepper.step({ type: 'answered', number: openRequestId, attempt: 1, answer, atMs: 1 });
     const effects = stepper.step({ type: 'wake', atMs: 50 });

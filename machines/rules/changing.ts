@@ -16,22 +16,22 @@ export function objectionToChange(
   context: ServerContext,
   event: ChangeMembers,
 ): string | undefined {
-  const { configuration: c } = context;
+  const { configuration: config } = context;
   const { wanted, ifIndex } = event;
-  if (ifIndex !== undefined && ifIndex !== c.index) {
+  if (ifIndex !== undefined && ifIndex !== config.index) {
     return (
-      `the members have changed meanwhile: the configuration is at index ${c.index}, not ` +
+      `the members have changed meanwhile: the configuration is at index ${config.index}, not ` +
       `${ifIndex}`
     );
   }
   if (wanted.length === 0) return 'a cluster needs a voter: the last one cannot be removed';
-  const retired = wanted.find((id) => c.retired.includes(id));
+  const retired = wanted.find((id) => config.retired.includes(id));
   if (retired !== undefined) {
     return `${retired} was removed from this cluster, and ids cannot be reused; choose a new one`;
   }
   if (!isSettledAndCommitted(context) && !isCancellation(context, wanted)) {
-    const targetText = c.wanted.length > 0 ? ` to ${c.wanted.join(', ')}` : '';
-    const learners = c.wanted.filter((id) => !votersOf(c).includes(id)).join(', ');
+    const targetText = config.wanted.length > 0 ? ` to ${config.wanted.join(', ')}` : '';
+    const learners = config.wanted.filter((id) => !votersOf(config).includes(id)).join(', ');
     const remedy = learners === '' ? '' : `, or remove ${learners} to cancel it`;
     return `a change${targetText} is under way; wait until it is done${remedy}`;
   }
@@ -58,14 +58,14 @@ export function changeMembers(context: ServerContext, event: ChangeMembers): Out
  * phase, the learners must also have caught up and a majority of the new voters be reachable.
  */
 export function isChangeDue(context: ServerContext, event: { readonly atMs: number }): boolean {
-  const { configuration: c, commitIndex } = context;
-  const state = changeState(c);
-  if (state === 'settled' || c.index > commitIndex) return false;
+  const { configuration: config, commitIndex } = context;
+  const state = changeState(config);
+  if (state === 'settled' || config.index > commitIndex) return false;
   if (state === 'joint') return true;
-  const learners = c.wanted.filter((id) => !votersOf(c).includes(id));
+  const learners = config.wanted.filter((id) => !votersOf(config).includes(id));
   return (
     learners.every((id) => hasCaughtUp(context, id)) &&
-    isMajorityReachable(context, c.wanted, event.atMs)
+    isMajorityReachable(context, config.wanted, event.atMs)
   );
 }
 
@@ -73,24 +73,28 @@ export function continueChange(
   context: ServerContext,
   { atMs }: { readonly atMs: number },
 ): Outcome {
-  const { configuration: c } = context;
-  return appendConfiguration(context, changeState(c) === 'joint' ? settled(c) : joint(c), atMs);
+  const { configuration: config } = context;
+  return appendConfiguration(
+    context,
+    changeState(config) === 'joint' ? settled(config) : joint(config),
+    atMs,
+  );
 }
 
 /** Whether no change is in progress or uncommitted. Overlapping changes could split the quorum. */
-function isSettledAndCommitted({ configuration: c, commitIndex }: ServerContext): boolean {
-  return changeState(c) === 'settled' && c.index <= commitIndex;
+function isSettledAndCommitted({ configuration: config, commitIndex }: ServerContext): boolean {
+  return changeState(config) === 'settled' && config.index <= commitIndex;
 }
 
 /** Whether the request cancels a change in its learning phase by restoring the current voters. */
 function isCancellation(
-  { configuration: c, commitIndex }: ServerContext,
+  { configuration: config, commitIndex }: ServerContext,
   wanted: readonly ServerId[],
 ) {
-  const voters = votersOf(c);
+  const voters = votersOf(config);
   const isCurrentVoters =
     wanted.length === voters.length && wanted.every((id) => voters.includes(id));
-  return changeState(c) === 'learning' && c.index <= commitIndex && isCurrentVoters;
+  return changeState(config) === 'learning' && config.index <= commitIndex && isCurrentVoters;
 }
 
 /** Whether the committed entries that a learner lacks fit in one message. */

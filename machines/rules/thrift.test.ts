@@ -3,9 +3,9 @@ import { fiveServers } from '../../properties/support/script.js';
 import { type Given, Stage } from '../../properties/support/stage.js';
 
 /** Returns a leader whose entry 3 was committed by `fastFollowers`; the others responded later. */
-function committedBy(quick: readonly string[], given: Given = {}): Stage {
-  const s1 = new Stage({ settings: { thrifty: true }, ...given }).asServing().beats();
-  return s1.isAsked(1).isReplicated(quick).isReplicated();
+function committedBy(fastFollowers: readonly string[], options: Given = {}): Stage {
+  const s1 = new Stage({ settings: { thrifty: true }, ...options }).asServing().beats();
+  return s1.isAsked(1).isReplicated(fastFollowers).isReplicated();
 }
 
 /** Returns the number of entries sent to each follower. */
@@ -20,8 +20,8 @@ const entriesSent = (s1: Stage) =>
 describe('a thrifty leader', () => {
   it('sends immediately only to the followers that formed the last quorum', () => {
     expect(entriesSent(committedBy(['S3']).isAsked(1))).toEqual({ S3: 1 });
-    const ofFive = committedBy(['S2', 'S5'], { voters: fiveServers });
-    expect(entriesSent(ofFive.isAsked(1))).toEqual({ S2: 1, S5: 1 });
+    const fiveServerLeader = committedBy(['S2', 'S5'], { voters: fiveServers });
+    expect(entriesSent(fiveServerLeader.isAsked(1))).toEqual({ S2: 1, S5: 1 });
   });
 
   it('is off by default', () => {
@@ -39,8 +39,8 @@ describe('a thrifty leader', () => {
     ['heartbeats', (s1: Stage) => s1.beats()],
     ['a read', (s1: Stage) => s1.isRead(1)],
     ['a transfer', (s1: Stage) => s1.isToHandOver('S2')],
-  ])('flushes deferred followers on %s', (_, happen) => {
-    expect(entriesSent(happen(committedBy(['S3']).isAsked(1).isAsked(1)))).toEqual({ S2: 2 });
+  ])('flushes deferred followers on %s', (_, trigger) => {
+    expect(entriesSent(trigger(committedBy(['S3']).isAsked(1).isAsked(1)))).toEqual({ S2: 2 });
   });
 
   it('switches to another follower after 10 ms of silence, even under load', () => {
