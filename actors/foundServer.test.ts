@@ -45,7 +45,7 @@ describe('a joining server’s store', () => {
     store.close(() => {});
     await expect(settled(joinServer({ ...main, id: 'e', store }))).rejects.toMatchObject(
       wrongCluster(
-        'the store holds server d of cluster main, a joining server; choose another one for e of main',
+        'the store holds server d of cluster main, a joining server; ' + 'choose another one for e of main',
       ),
     );
     await expect(settled(joinServer({ ...main, cluster: 'c', store }))).rejects.toMatchObject(

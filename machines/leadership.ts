@@ -1,5 +1,5 @@
 /** The leader's volatile state for one term, including the progress of each follower. */
-import { createPatcher } from './changing.js';
+import { createPatcher } from './patch.js';
 import type { ServerId } from './entry.js';
 import type { Progress } from './progress.js';
 

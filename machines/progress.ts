@@ -10,7 +10,7 @@
  * `progressMachine` presents the same functions as a statechart.
  */
 import { assign, setup } from 'xstate';
-import { createPatcher } from './changing.js';
+import { createPatcher } from './patch.js';
 import type { LogBase } from './log.js';
 import type { Settings } from './settings.js';
 

@@ -145,7 +145,7 @@ class PendingChange {
     if (this.#checkProgress(log.members())) return this.#sendRequest();
     if (this.#isFinished) return;
     if (this.#unknownReason !== undefined && this.#isPastDeadline) {
-      const message = `${this.#unknownReason}; check status() to see whether the change has started`;
+      const message = `${this.#unknownReason}; status() shows whether the change has started`;
       return this.#finish(new RaftError('RAFT_TIMEOUT', 'unknown', message));
     }
     this.#cancelPoll = clock.schedule(pollIntervalMs, () => this.#poll());

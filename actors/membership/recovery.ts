@@ -16,8 +16,8 @@ export function objectionToRecovery({ identity, configuration }: Survey): string
   const members = serversOf(configuration);
   if (members.includes(serverId)) return undefined;
   if (members.length === 0) return `server ${serverId} was never added to cluster ${clusterId}`;
-  const memberList = `its members are ${members.join(', ')}`;
-  return `server ${serverId} is no member of cluster ${clusterId}, as far as it knows: ${memberList}`;
+  const detail = `its members are ${members.join(', ')}`;
+  return `server ${serverId} is no member of cluster ${clusterId}, as far as it knows: ${detail}`;
 }
 
 /** Whether the server is the only member of its configuration. */

@@ -49,7 +49,7 @@ describe('a proposal', () => {
     const answer = { index: 3, threw: false, bytes: Uint8Array.of(1) };
     const outcomes: readonly EntryOutcome[] = [
       { type: 'answered', answer },
-      { type: 'expired', reason: 'there is no session 4 any more' },
+      { type: 'expired', reason: 'session 4 has expired' },
       { type: 'notDone', reason: 'its session has too many requests in flight' },
     ];
     for (const outcome of outcomes) {

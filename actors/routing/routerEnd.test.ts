@@ -227,8 +227,8 @@ describe('at the leader', () => {
     const { forwarded$, sent, follow } = startRouter();
     follow('a');
     const command = forward(forwarded$, 'command', 1);
-    sent[0]!.answer({ type: 'expired', reason: 'there is no session 4 any more' });
-    expect(command).toEqual([{ type: 'expired', reason: 'there is no session 4 any more' }]);
+    sent[0]!.answer({ type: 'expired', reason: 'session 4 has expired' });
+    expect(command).toEqual([{ type: 'expired', reason: 'session 4 has expired' }]);
   });
 
   it('a state machine error is reported as threw', () => {

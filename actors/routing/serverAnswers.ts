@@ -154,7 +154,8 @@ export class RequestHandler {
     try {
       return { type: 'done', index, bytes: this.#options.encodeValue(value) };
     } catch (error) {
-      const reason = `applied at ${index}, but its result cannot be encoded: ${errorMessageOf(error)}`;
+      const cause = errorMessageOf(error);
+      const reason = `applied at ${index}, but its result cannot be encoded: ${cause}`;
       return { type: 'unknown', reason };
     }
   }

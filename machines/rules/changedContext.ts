@@ -1,5 +1,5 @@
 /** Fast copy-with-patch for the server context, which every step performs. */
-import { createPatcher } from '../changing.js';
+import { createPatcher } from '../patch.js';
 import type { ServerContext } from '../context.js';
 
 export const patchContext = createPatcher<ServerContext>((context) => ({
