@@ -1,4 +1,4 @@
-/** Tests that bootstrap happens once, and gives every server the same first entry. */
+/** Tests the initialization of a store, for an initial member and for a joining server. */
 import { describe, expect, it } from 'vitest';
 import { configuration, decodeConfiguration } from '../machines/configuration.js';
 import { noSnapshot } from '../machines/context.js';
@@ -7,6 +7,8 @@ import {
   bootstrapFingerprint,
   firstEntry,
   found,
+  foundServer,
+  joinServer,
   randomName,
   recoveredConfiguration,
   recoveredFingerprint,
@@ -140,5 +142,76 @@ describe('a random store id', () => {
       },
     });
     expect(draws).toEqual([1, 2, 3, 4].map(() => [2 ** 24, 'storeId']));
+  });
+});
+
+const main = { id: 'd', cluster: 'main' };
+const wrongCluster = (message: string) => ({
+  code: 'RAFT_WRONG_CLUSTER',
+  outcome: 'notDone',
+  message,
+});
+
+/** Returns an empty store, with helpers to await its initialization and read it back. */
+function emptyStore() {
+  const clock = new ManualClock();
+  const store = memoryStore({ defer: (run) => clock.defer(run) });
+  const settled = async (initialization: Promise<void>) => {
+    clock.settle();
+    await initialization;
+  };
+  const recovered = () => new Promise<Recovered>((resolve) => store.open((_, r) => resolve(r)));
+  return { store, settled, recovered };
+}
+
+describe('a joining server’s store', () => {
+  it('has an identity, but no log, term or bootstrap fingerprint', async () => {
+    const { store, settled, recovered } = emptyStore();
+    await settled(joinServer({ ...main, store }));
+    const { identity, currentTerm, entries } = await recovered();
+    expect(identity).toEqual({
+      clusterId: 'main',
+      serverId: 'd',
+      storeId: expect.stringMatching(/^[0-9a-f]{24}$/u),
+    });
+    expect({ currentTerm, entries }).toEqual({ currentTerm: 0, entries: [] });
+  });
+
+  it('can be initialized again only for the same server', async () => {
+    const { store, settled, recovered } = emptyStore();
+    await settled(joinServer({ ...main, store }));
+    await settled(joinServer({ ...main, store }));
+    const { identity } = await recovered();
+    store.close(() => {});
+    await expect(settled(joinServer({ ...main, id: 'e', store }))).rejects.toMatchObject(
+      wrongCluster(
+        'the store holds server d of cluster main, a joining server; ' +
+          'choose another one for e of main',
+      ),
+    );
+    await expect(settled(joinServer({ ...main, cluster: 'c', store }))).rejects.toMatchObject(
+      wrongCluster(
+        'the store holds server d of cluster main, a joining server; choose another one for d of c',
+      ),
+    );
+    expect((await recovered()).identity).toEqual(identity);
+  });
+
+  it('cannot be bootstrapped, nor can a bootstrapped store join', async () => {
+    const servers = { d: 'd', e: 'e' };
+    const bootstrapped = emptyStore();
+    await bootstrapped.settled(foundServer({ ...main, servers, store: bootstrapped.store }));
+    await expect(
+      bootstrapped.settled(joinServer({ ...main, store: bootstrapped.store })),
+    ).rejects.toMatchObject(
+      wrongCluster(
+        'the store holds server d of cluster main, with d,e; choose another one for d of main',
+      ),
+    );
+    const joining = emptyStore();
+    await joining.settled(joinServer({ ...main, store: joining.store }));
+    await expect(
+      joining.settled(foundServer({ ...main, servers, store: joining.store })),
+    ).rejects.toMatchObject({ code: 'RAFT_WRONG_CLUSTER' });
   });
 });

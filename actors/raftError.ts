@@ -44,3 +44,8 @@ export class RaftError extends Error {
     this.leaderId = options.leaderId;
   }
 }
+
+/** Converts a thrown value to an `Error`. */
+export function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}

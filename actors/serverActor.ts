@@ -26,19 +26,19 @@
  * requests to the leader (see `routing/router.ts`), and cannot be restarted once stopped. The state
  * machine runs on the same thread, so long backlogs are applied in slices.
  */
+
 import type { Subscription } from 'rxjs';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
-import type { ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
+import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
 import type { Entry, Proposal, ServerId } from '../machines/entry.js';
+import type { Leadership } from '../machines/leadership.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
-import { AdmissionControl, type ProposalRejection } from './admission.js';
 import { Applier } from './applying/applier.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderOffice.js';
-import { asError } from './asError.js';
 import { DiskWrites } from './durability/diskWrites.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
 import type { MembersChange, MembersReport } from './membersFormat.js';
@@ -56,6 +56,7 @@ import { LeaderReads } from './pending/leaderReads.js';
 import { PendingProposals } from './pending/pendingProposals.js';
 import type { ReadDone } from './pending/readQueue.js';
 import { StateWaits } from './pending/stateWaits.js';
+import { asError, type RaftErrorCode } from './raftError.js';
 import { subscribeToTransport } from './reception.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
 import { createServerTime, type ServerTime } from './serverTime.js';
@@ -77,6 +78,11 @@ export interface Step {
 export interface Applied {
   readonly entry: Entry;
   readonly outcome: EntryOutcome;
+}
+
+export interface ProposalRejection {
+  readonly refusal: RaftErrorCode;
+  readonly reason: string;
 }
 
 /** The log position of an accepted proposal, or why it was rejected. */
@@ -645,4 +651,51 @@ function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   return effects.some(
     (later) => later.type === 'persist' && later.isVote && later.number > effect.number,
   );
+}
+
+/**
+ * Admission control for proposals. A leader rejects them during a leadership transfer, while its
+ * disk is full, and while too many bytes are uncommitted (backpressure).
+ */
+class AdmissionControl {
+  readonly #id: ServerId;
+  readonly #uncommittedBytesMax: number;
+  /** Total payload size of the unapplied log entries. Meaningful only on a leader. */
+  #uncommittedBytes = 0;
+
+  constructor(id: ServerId, uncommittedBytesMax: number) {
+    this.#id = id;
+    this.#uncommittedBytesMax = uncommittedBytesMax;
+  }
+
+  /** Returns why a proposal must be rejected, if it must. A follower has no `leadership`. */
+  check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
+    if (leadership === undefined) {
+      return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };
+    }
+    if (leadership.transfer !== undefined) {
+      const reason = `server ${this.#id} is handing leadership over to ${leadership.transfer.to}`;
+      return { refusal: 'RAFT_NOT_LEADER', reason };
+    }
+    if (disk === 'full') {
+      return { refusal: 'RAFT_OVERLOADED', reason: `the disk of server ${this.#id} is full` };
+    }
+    if (this.#uncommittedBytes < this.#uncommittedBytesMax) return undefined;
+    const backlog = `${this.#uncommittedBytes} bytes wait to be committed`;
+    const reason = `${backlog}, and no more than ${this.#uncommittedBytesMax} may`;
+    return { refusal: 'RAFT_OVERLOADED', reason };
+  }
+
+  /** Resets the count on becoming leader to the size of the unapplied entries. */
+  reset(uncommittedBytes: number): void {
+    this.#uncommittedBytes = uncommittedBytes;
+  }
+
+  onProposed(bytes: number): void {
+    this.#uncommittedBytes += bytes;
+  }
+
+  onApplied(bytes: number): void {
+    this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);
+  }
 }

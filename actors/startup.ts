@@ -2,14 +2,14 @@
  * Server startup: recovers the log, checks the store's identity, restores the newest snapshot and
  * opens the transport, in that order. If a step fails, everything is closed again.
  */
+
 import { noSnapshot, type Snapshot } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
-import { asError } from './asError.js';
 import { recoveredConfiguration, recoveredFingerprint } from './founding.js';
 import type { MembershipManager } from './membership/members.js';
+import { asError, RaftError } from './raftError.js';
 import type { Snapshots } from './snapshots/snapshots.js';
 import type { LogStore, Recovered } from './store/logStore.js';
-import { validateIdentity } from './storeOwner.js';
 import type { Clock } from './time/clock.js';
 import type { Transport, TransportOptions } from './transport/transport.js';
 
@@ -106,4 +106,25 @@ export class Startup {
     const wallMs = () => clock.wallMs();
     return { clusterId, serverId, storeId, founding, servers, knownStores, isNewcomer, wallMs };
   }
+}
+
+/** Returns an error unless the store was initialized for server `id` of `clusterId`. */
+export function validateIdentity(
+  { identity }: Recovered,
+  clusterId: string,
+  id: ServerId,
+): RaftError | undefined {
+  if (identity === undefined) {
+    const message = `server ${id} was never bootstrapped: call bootstrapServer or joinServer first`;
+    return new RaftError('RAFT_NOT_FOUNDED', 'notDone', message);
+  }
+  const wrongClusterError = (message: string) =>
+    new RaftError('RAFT_WRONG_CLUSTER', 'notDone', message);
+  if (identity.clusterId !== clusterId) {
+    return wrongClusterError(
+      `the store of server ${id} belongs to cluster ${identity.clusterId}, not to ${clusterId}`,
+    );
+  }
+  if (identity.serverId === id) return undefined;
+  return wrongClusterError(`the store belongs to server ${identity.serverId}, not to ${id}`);
 }

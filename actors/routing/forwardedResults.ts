@@ -14,7 +14,7 @@ import { Numbered } from '../pending/numbered.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import { leftOutAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { type ApplyWaitOptions, whenAppliedLocally } from './appliedHere.js';
+import { type ApplyWaitOptions, whenAppliedLocally } from './queryAnswers.js';
 
 /** The encoded results of the entries that carry one tag, by log index. */
 type ResultsByIndex = Map<number, Uint8Array>;

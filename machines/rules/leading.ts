@@ -1,9 +1,16 @@
 /**
  * Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). For reads see `reads.ts`.
  */
+
 import { serversOf } from '../configuration.js';
-import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
-import type { Effect } from '../effects.js';
+import {
+  type EventOf,
+  latestConfiguration,
+  type Outcome,
+  patchContext,
+  type ServerContext,
+} from '../context.js';
+import type { Effect, SetTimer } from '../effects.js';
 import { type Entry, type Proposal, proposal, type ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
 import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
@@ -17,9 +24,7 @@ import {
   unknownProgress,
 } from '../progress.js';
 import { quorumValue } from '../quorum.js';
-import { patchContext } from './changedContext.js';
 import { hasLostAcknowledgedEntries } from './forgetting.js';
-import { cancelCommitNotice, heartbeatTimer, scheduleCommitNotice } from './heartbeatTimer.js';
 import { persistEntries, savedIndexPatch } from './persistence.js';
 import { confirmPendingReads } from './reading.js';
 import { heartbeatEffect, resendChunk } from './sending.js';
@@ -301,4 +306,41 @@ function progressForMembers(
   return Object.fromEntries(
     others.map((other) => [other, existing[other] ?? unknownProgress(nextIndex, nowMs)]),
   );
+}
+
+function heartbeatTimer({ settings }: ServerContext, ms = settings.heartbeatMs): SetTimer {
+  return { type: 'setTimer', timer: 'heartbeat', minMs: ms, maxMs: ms };
+}
+
+/** Schedules an early heartbeat to announce a new commit index, unless one is scheduled. */
+function scheduleCommitNotice(
+  context: ServerContext,
+  leadership: Leadership,
+  effects: Effect[],
+): Leadership {
+  if (leadership.isNoticeDue) return leadership;
+  effects.push(heartbeatTimer(context, context.settings.commitNoticeMs));
+  return patchLeadership(leadership, { isNoticeDue: true });
+}
+
+/**
+ * Cancels the early heartbeat if new entries have just carried the commit index to every follower.
+ * The heartbeat never moves past its regular time, which is also the quorum check. In thrifty mode
+ * the timer restarts at `commitNoticeMs`, which bounds the delay for the deferred followers.
+ */
+function cancelCommitNotice(
+  context: ServerContext,
+  leadership: Leadership,
+  nowMs: number,
+  effects: Effect[],
+): Leadership {
+  const { log, settings } = context;
+  const { isNoticeDue, beatMs, progress, spared } = leadership;
+  const remainingMs = Math.floor(beatMs + settings.heartbeatMs - nowMs);
+  if (!isNoticeDue || remainingMs <= settings.commitNoticeMs) return leadership;
+  for (const id in progress) {
+    if (progress[id]!.nextIndex <= log.lastIndex && !spared.includes(id)) return leadership;
+  }
+  effects.push(heartbeatTimer(context, spared.length > 0 ? settings.commitNoticeMs : remainingMs));
+  return patchLeadership(leadership, { isNoticeDue: false });
 }

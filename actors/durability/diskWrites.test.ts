@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Persist } from '../../machines/effects.js';
 import { entry } from '../../testing/contracts/logStoreSteps.js';
-import { assertKeepsCommitted } from './committedLog.js';
+import { assertKeepsCommitted } from './diskWrites.js';
 
 const write = { type: 'persist', number: 1, currentTerm: 9, votedFor: undefined } as const;
 const check = (changes: Pick<Persist, 'entries' | 'base'>) => () =>

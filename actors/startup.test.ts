@@ -1,8 +1,8 @@
 /** Tests the check that a store belongs to the server that opens it. */
 import { describe, expect, it } from 'vitest';
 import { logStart } from '../machines/log.js';
+import { validateIdentity } from './startup.js';
 import type { Identity, Recovered } from './store/logStore.js';
-import { validateIdentity } from './storeOwner.js';
 
 function recovered(identity: Identity | undefined): Recovered {
   const emptyState = { votedFor: undefined, snapshot: undefined, entries: [], knownStores: {} };
