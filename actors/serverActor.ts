@@ -38,7 +38,7 @@ import { defaultSettings, type Settings, settingsFlaw } from '../machines/settin
 import { createStepper } from '../machines/stepper.js';
 import { Applier } from './applying/applier.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
-import { LeaderHooks } from './applying/leaderOffice.js';
+import { LeaderHooks } from './applying/leaderHooks.js';
 import { DiskWrites } from './durability/diskWrites.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
 import type { MembersChange, MembersReport } from './membersFormat.js';
@@ -57,7 +57,6 @@ import { PendingProposals } from './pending/pendingProposals.js';
 import type { ReadDone } from './pending/readQueue.js';
 import { StateWaits } from './pending/stateWaits.js';
 import { asError, type RaftErrorCode } from './raftError.js';
-import { subscribeToTransport } from './reception.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
 import { createServerTime, type ServerTime } from './serverTime.js';
 import { Snapshots } from './snapshots/snapshots.js';
@@ -65,6 +64,7 @@ import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
 import { selfDescription } from './transport/handshake.js';
+import { subscribeToTransport } from './transportInput.js';
 
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
 export interface Step {

@@ -10,7 +10,7 @@ import { RaftError } from '../raftError.js';
 import type { ServerTime } from '../serverTime.js';
 import type { LogStore } from '../store/logStore.js';
 import { replacement } from '../store/remedy.js';
-import { DiskMonitor } from './diskWatch.js';
+import { DiskMonitor } from './diskMonitor.js';
 import { DurabilityGate } from './durabilityGate.js';
 
 export interface DiskWritesOptions {

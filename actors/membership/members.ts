@@ -37,7 +37,7 @@ import type { ReadDone } from '../pending/readQueue.js';
 import { StateWaits } from '../pending/stateWaits.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Transport, TransportOptions } from '../transport/transport.js';
-import { handshakeWithLearners } from './meetNewcomers.js';
+import { handshakeWithLearners } from './learnerHandshake.js';
 import { fieldById, peersOf } from './reach.js';
 
 /**

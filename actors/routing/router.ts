@@ -15,7 +15,7 @@ import { tooNewAmong } from '../transport/requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
 import { ForwardedResults } from './forwardedResults.js';
 import { backpressureOf, QueryEvaluator, type WhenRoom, withResultLimit } from './queryAnswers.js';
-import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './serverAnswers.js';
+import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './requestHandler.js';
 
 export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {
   /**

@@ -11,7 +11,7 @@
  */
 import { setup } from 'xstate';
 import { rule } from '../rule.js';
-import * as calling from '../rules/calling.js';
+import * as calling from '../rules/requests.js';
 import * as sessions from '../rules/sessions.js';
 import {
   type ClientContext,

@@ -3,7 +3,7 @@ import { type EventOf, latestConfiguration, type Outcome, type ServerContext } f
 import type { Effect, Persist, Send } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
-import { assertOneLeader, assertSameEntry } from './forgetting.js';
+import { assertOneLeader, assertSameEntry } from './lostState.js';
 import { persistEntries, sendAfterWrite } from './persistence.js';
 import { followerTimer, longestSilenceMs } from './timeouts.js';
 

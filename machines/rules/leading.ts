@@ -24,7 +24,7 @@ import {
   unknownProgress,
 } from '../progress.js';
 import { quorumValue } from '../quorum.js';
-import { hasLostAcknowledgedEntries } from './forgetting.js';
+import { hasLostAcknowledgedEntries } from './lostState.js';
 import { persistEntries, savedIndexPatch } from './persistence.js';
 import { confirmPendingReads } from './reading.js';
 import { heartbeatEffect, resendChunk } from './sending.js';

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
-import { handshakeWithLearners } from './meetNewcomers.js';
+import { handshakeWithLearners } from './learnerHandshake.js';
 
 type Handshake = NonNullable<Transport['meet']>;
 
