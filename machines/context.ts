@@ -12,7 +12,6 @@ import type { Installation } from './installation.js';
 import type { Leadership } from './leadership.js';
 import { Log, type LogBase, logStart } from './log.js';
 import type { Message } from './messages.js';
-import { createPatcher } from './patch.js';
 import type { Settings } from './settings.js';
 
 /** Metadata of a stored snapshot: the last entry it covers and the configuration at that entry. */
@@ -235,31 +234,3 @@ export function latestConfiguration(log: Log, snapshot: Snapshot): Configuration
   }
   return snapshot.configuration;
 }
-
-/** Returns a patched copy of the context. Every step calls it: see `patch.ts`. */
-export const patchContext = createPatcher<ServerContext>((context) => ({
-  id: context.id,
-  settings: context.settings,
-  currentTerm: context.currentTerm,
-  votedFor: context.votedFor,
-  log: context.log,
-  commitIndex: context.commitIndex,
-  configuration: context.configuration,
-  leaderId: context.leaderId,
-  leaderContactMs: context.leaderContactMs,
-  leaderContactTerm: context.leaderContactTerm,
-  writeNumber: context.writeNumber,
-  voteNumber: context.voteNumber,
-  savedIndex: context.savedIndex,
-  savedSince: context.savedSince,
-  votesGranted: context.votesGranted,
-  votesRefused: context.votesRefused,
-  campaigns: context.campaigns,
-  askingSinceMs: context.askingSinceMs,
-  hasYielded: context.hasYielded,
-  leadership: context.leadership,
-  snapshot: context.snapshot,
-  installation: context.installation,
-  disk: context.disk,
-  pace: context.pace,
-}));

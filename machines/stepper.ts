@@ -6,8 +6,8 @@
  * behave the same.
  */
 import type { ServerEvent, ServerInput } from './context.js';
-import { patchContext } from './context.js';
 import type { Effect } from './effects.js';
+import { patchContext } from './patchContext.js';
 import { type LineListener, type RuleTable, ruleTable } from './ruleTable.js';
 import { type ServerSnapshot, server } from './server.js';
 import { inertScope, innermostNode, withContext } from './xstateInternals.js';

@@ -3,18 +3,13 @@
  */
 
 import { serversOf } from '../configuration.js';
-import {
-  type EventOf,
-  latestConfiguration,
-  type Outcome,
-  patchContext,
-  type ServerContext,
-} from '../context.js';
+import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
 import type { Effect, SetTimer } from '../effects.js';
 import { type Entry, type Proposal, proposal, type ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
 import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
 import type { Log } from '../log.js';
+import { patchContext } from '../patchContext.js';
 import {
   accepted,
   isCurrentRefusal,

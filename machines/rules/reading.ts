@@ -1,8 +1,8 @@
 /** Linearizable reads without a log entry: ReadIndex and leader leases (§8, thesis §6.4). */
 import type { EventOf, Outcome, ServerContext } from '../context.js';
-import { patchContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { type Leadership, patchLeadership } from '../leadership.js';
+import { patchContext } from '../patchContext.js';
 import { quorumValue } from '../quorum.js';
 import { heartbeatEffect } from './sending.js';
 import { flushDeferredFollowers } from './thrift.js';
