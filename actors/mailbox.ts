@@ -4,7 +4,7 @@
  */
 import type { ServerEvent } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
-import type { Proposal } from '../machines/entry.js';
+import type { ProposedEntry } from '../machines/entry.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import type { Stepper } from '../machines/stepper.js';
 import type { ReadQueue } from './pending/readQueue.js';
@@ -26,7 +26,7 @@ export interface MailboxOptions {
 export class Mailbox {
   readonly #options: MailboxOptions;
   readonly #events: ServerEvent[] = [];
-  #pendingProposals: Proposal[] = [];
+  #pendingProposals: ProposedEntry[] = [];
   #stepper: Stepper | undefined;
   #isDraining = false;
   #isFlushDeferred = false;
@@ -59,7 +59,7 @@ export class Mailbox {
   }
 
   /** Queues a proposal, and returns the log index that it will get at the next flush. */
-  propose(proposal: Proposal): number {
+  propose(proposal: ProposedEntry): number {
     return this.#stepper!.snapshot.context.log.lastIndex + this.#pendingProposals.push(proposal);
   }
 

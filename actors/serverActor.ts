@@ -31,7 +31,7 @@ import type { Subscription } from 'rxjs';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
-import type { Entry, Proposal, ServerId } from '../machines/entry.js';
+import type { Entry, ProposedEntry, ServerId } from '../machines/entry.js';
 import type { Leadership } from '../machines/leadership.js';
 import type { ServerSnapshot } from '../machines/server.js';
 import { defaultSettings, type Settings, settingsFlaw } from '../machines/settings.js';
@@ -278,7 +278,7 @@ export class ServerActor {
    * position. The proposals of one event-loop tick share one write and one message. They are
    * appended before the server handles any other event.
    */
-  propose(proposal: Proposal, settle: Settle): Place {
+  propose(proposal: ProposedEntry, settle: Settle): Place {
     const rejection = this.#checkAdmission();
     if (rejection !== undefined) return rejection;
     const term = this.term;

@@ -7,7 +7,7 @@ import {
   noConfiguration,
 } from './configuration.js';
 import type { Effect } from './effects.js';
-import type { Entry, Proposal, ServerId } from './entry.js';
+import type { Entry, ProposedEntry, ServerId } from './entry.js';
 import type { Installation } from './installation.js';
 import type { Leadership } from './leadership.js';
 import { Log, type LogBase, logStart } from './log.js';
@@ -131,7 +131,7 @@ export type ServerEvent =
   /** Proposals to append (raft.tla ClientRequest). `wallMs` becomes their timestamp. */
   | {
       readonly type: 'ClientRequest';
-      readonly proposals: readonly Proposal[];
+      readonly proposals: readonly ProposedEntry[];
       readonly wallMs: number;
       readonly atMs: number;
     }
@@ -186,7 +186,7 @@ export type ServerEvent =
 export type EventOf<T extends ServerEvent['type']> = Extract<ServerEvent, { type: T }>;
 
 /** The result of a server rule: a context patch and the effects to perform. */
-export interface Outcome {
+export interface RuleResult {
   readonly patch: Partial<ServerContext>;
   readonly effects: readonly Effect[];
 }
@@ -234,3 +234,5 @@ export function latestConfiguration(log: Log, snapshot: Snapshot): Configuration
   }
   return snapshot.configuration;
 }
+
+export type { RuleResult as Outcome };

@@ -22,7 +22,7 @@ export const entryKinds = [
 export type EntryKind = (typeof entryKinds)[number];
 
 /** An entry before it is appended. The leader adds index, term and timestamp. */
-export interface Proposal {
+export interface ProposedEntry {
   readonly kind: EntryKind;
   /** Index of the session's openSession entry; 0 for none. */
   readonly sessionId: number;
@@ -37,7 +37,7 @@ export interface Proposal {
 }
 
 /** An immutable entry of the replicated log (Figure 2, `log[]`). */
-export interface Entry extends Proposal {
+export interface Entry extends ProposedEntry {
   /** Position in the log, from 1. */
   readonly index: number;
   /** The term of the leader that appended the entry. */
@@ -51,6 +51,8 @@ export interface Entry extends Proposal {
 const noBytes = new Uint8Array(0);
 
 /** Creates a proposal that belongs to no session. */
-export function proposal(kind: EntryKind, bytes: Uint8Array = noBytes): Proposal {
+export function proposal(kind: EntryKind, bytes: Uint8Array = noBytes): ProposedEntry {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }
+
+export type { ProposedEntry as Proposal };

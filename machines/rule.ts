@@ -7,7 +7,7 @@
  * XState's built-in actions (a function with `resolve`), because `enqueueActions` allocates nine
  * closures and two snapshots per message. `stepper.test.ts` compares it with a plain actor.
  */
-import type { Outcome, ServerContext, ServerEvent } from './context.js';
+import type { RuleResult, ServerContext, ServerEvent } from './context.js';
 
 /** The result of a rule in any chart: a context patch and the effects to perform. */
 export interface Answer<C, F> {
@@ -22,7 +22,7 @@ interface ResolveArguments<C> {
 
 /** A server action created by `rule`, which exposes the underlying function. */
 export interface RuleAction {
-  readonly rule: (context: ServerContext, event: ServerEvent) => Outcome;
+  readonly rule: (context: ServerContext, event: ServerEvent) => RuleResult;
 }
 
 /** The part of a machine snapshot that a rule needs. */

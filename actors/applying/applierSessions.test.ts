@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../../machines/configuration.js';
-import { type Entry, type Proposal, proposal } from '../../machines/entry.js';
+import { type Entry, type ProposedEntry, proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
 import { members, threeServers } from '../../properties/support/script.js';
 import type { EntryOutcome } from '../outcome.js';
@@ -55,7 +55,10 @@ function startApplier(log = Log.empty()) {
   });
   let currentLog = log;
   /** Appends an entry, applies it and returns its outcome. */
-  const apply = (fields: Partial<Proposal>, stampMs = currentLog.lastStampMs): EntryOutcome => {
+  const apply = (
+    fields: Partial<ProposedEntry>,
+    stampMs = currentLog.lastStampMs,
+  ): EntryOutcome => {
     const index = currentLog.lastIndex + 1;
     const entry = { ...proposal('command'), ...fields, index, term: 1, stampMs };
     currentLog = currentLog.append([entry]);

@@ -1,6 +1,6 @@
 /** Tests reads at the leader, and the ticks that advance log time. */
 import { describe, expect, it } from 'vitest';
-import type { Proposal } from '../../machines/entry.js';
+import type { ProposedEntry } from '../../machines/entry.js';
 import { stateMachineOf } from '../../properties/support/actorStage.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { Settle } from '../outcome.js';
@@ -11,7 +11,7 @@ function startReads(dueMs?: number) {
   const clock = new ManualClock();
   const due: { ms: number | undefined } = { ms: dueMs };
   const flags = { isLeader: true, mayPropose: true };
-  const proposed: { what: Proposal; settle: Settle }[] = [];
+  const proposed: { what: ProposedEntry; settle: Settle }[] = [];
   const errors: unknown[] = [];
   const reads = new LeaderReads({
     stateMachine: stateMachineOf({ dueMs: () => due.ms }),

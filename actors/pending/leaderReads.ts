@@ -2,7 +2,7 @@
  * Serves linearizable reads at the leader, and advances log time. When a state machine timer is due
  * by the leader's clock, a `tick` entry is proposed: before a read is served, and on an idle log.
  */
-import { type Proposal, proposal } from '../../machines/entry.js';
+import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import { notDone, type Settle } from '../outcome.js';
 import type { Cancel, Clock } from '../time/clock.js';
@@ -13,7 +13,7 @@ export interface LeaderReadsOptions {
   readonly clock: Clock;
   readonly isLeader: () => boolean;
   /** Returns whether the proposal was appended. */
-  readonly propose: (entry: Proposal, settle: Settle) => boolean;
+  readonly propose: (entry: ProposedEntry, settle: Settle) => boolean;
   /** Runs a timer's callback, and stops the server if it throws. */
   readonly runGuarded: (run: () => void) => void;
 }

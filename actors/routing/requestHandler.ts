@@ -2,7 +2,7 @@
  * Handles requests on this server. Commands, queries and membership changes succeed only on the
  * leader. Any server serves watches and membership reports from its local state.
  */
-import type { EntryKind, Proposal } from '../../machines/entry.js';
+import type { EntryKind, ProposedEntry } from '../../machines/entry.js';
 import { errorMessageOf } from '../applying/applier.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
 import { decodeChange, encodeReport } from '../membersFormat.js';
@@ -116,7 +116,7 @@ export class RequestHandler {
     });
   }
 
-  #propose(requestedKind: EntryKind, request: Omit<Proposal, 'kind'>, respond: Respond): void {
+  #propose(requestedKind: EntryKind, request: Omit<ProposedEntry, 'kind'>, respond: Respond): void {
     const { sessionId, sequence, firstUnacknowledged, bytes } = request;
     // The server picks the entry kind, since only the state machine knows if a command is newer.
     const isNewer =

@@ -4,7 +4,7 @@
  */
 import { changeState, changeTo, joint, settled, votersOf } from '../change.js';
 import { type Configuration, encodeConfiguration } from '../configuration.js';
-import type { EventOf, Outcome, ServerContext } from '../context.js';
+import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import { proposal, type ServerId } from '../entry.js';
 import { isQuorum } from '../quorum.js';
 import { appendAndReplicate, toEntries } from './leading.js';
@@ -44,7 +44,7 @@ export function mayChange(context: ServerContext, event: ChangeMembers): boolean
 }
 
 /** Starts a change by appending its first configuration. */
-export function changeMembers(context: ServerContext, event: ChangeMembers): Outcome {
+export function changeMembers(context: ServerContext, event: ChangeMembers): RuleResult {
   const { wanted, known, founding, atMs } = event;
   return appendConfiguration(
     context,
@@ -72,7 +72,7 @@ export function isChangeDue(context: ServerContext, event: { readonly atMs: numb
 export function continueChange(
   context: ServerContext,
   { atMs }: { readonly atMs: number },
-): Outcome {
+): RuleResult {
   const { configuration: config } = context;
   return appendConfiguration(
     context,
@@ -122,7 +122,11 @@ function isMajorityReachable(
   return isQuorum([wanted], isReachable);
 }
 
-function appendConfiguration(context: ServerContext, next: Configuration, atMs: number): Outcome {
+function appendConfiguration(
+  context: ServerContext,
+  next: Configuration,
+  atMs: number,
+): RuleResult {
   const entry = proposal('configuration', encodeConfiguration(next));
   return appendAndReplicate(context, toEntries(context, [entry], 0), atMs);
 }

@@ -3,7 +3,7 @@
  * stickiness (thesis §4.2.3).
  */
 import { serversOf } from '../configuration.js';
-import type { EventOf, Outcome, ServerContext } from '../context.js';
+import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Send } from '../effects.js';
 import type { ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
@@ -15,7 +15,10 @@ import { electionResultTimer, estimatedElectionMs, followerTimer, retryTimer } f
 // ---- candidate side
 
 /** Sends PreVote requests to all peers without changing the term (thesis §9.6). */
-export function startPreVote(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
+export function startPreVote(
+  context: ServerContext,
+  { atMs }: { readonly atMs: number },
+): RuleResult {
   const { id, currentTerm, log, askingSinceMs = atMs } = context;
   const request: Message = {
     type: 'PreVoteRequest',
@@ -38,7 +41,7 @@ export function startPreVote(context: ServerContext, { atMs }: { readonly atMs: 
 export function startElection(
   context: ServerContext,
   event: { readonly type: string; readonly atMs: number },
-): Outcome {
+): RuleResult {
   const { id, log } = context;
   const currentTerm = context.currentTerm + 1;
   const campaigns = context.campaigns + 1;
@@ -82,17 +85,17 @@ function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: nu
 }
 
 /** Counts the candidate's own vote, once it is durable. */
-export function countOwnVote(context: ServerContext, event: EventOf<'persisted'>): Outcome {
+export function countOwnVote(context: ServerContext, event: EventOf<'persisted'>): RuleResult {
   const votesGranted = withId(context.votesGranted, context.id);
   return { patch: { ...savedIndexPatch(context, event), votesGranted }, effects: [] };
 }
 
 /** Counts a granted vote. Duplicates have no effect (raft.tla HandleRequestVoteResponse). */
-export function countVote(context: ServerContext, event: Message): Outcome {
+export function countVote(context: ServerContext, event: Message): RuleResult {
   return { patch: { votesGranted: withId(context.votesGranted, event.from) }, effects: [] };
 }
 
-export function countRefusal(context: ServerContext, event: Message): Outcome {
+export function countRefusal(context: ServerContext, event: Message): RuleResult {
   return { patch: { votesRefused: withId(context.votesRefused, event.from) }, effects: [] };
 }
 
@@ -105,7 +108,7 @@ export function cannotWin({ configuration, votesRefused }: ServerContext): boole
 }
 
 /** Schedules the next attempt after a lost election, with a short random delay (§5.2). */
-export function retrySoon(context: ServerContext): Outcome {
+export function retrySoon(context: ServerContext): RuleResult {
   return { patch: {}, effects: [retryTimer(context)] };
 }
 
@@ -129,7 +132,10 @@ export function isVoteFree(context: ServerContext, event: EventOf<'RequestVoteRe
 }
 
 /** Grants the vote. The response waits until it is durable (raft.tla HandleRequestVoteRequest). */
-export function grantVote(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
+export function grantVote(
+  context: ServerContext,
+  event: EventOf<'RequestVoteRequest'>,
+): RuleResult {
   if (context.votedFor === event.from) {
     return {
       patch: {},
@@ -156,7 +162,10 @@ export function grantVote(context: ServerContext, event: EventOf<'RequestVoteReq
   };
 }
 
-export function refuseVote(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
+export function refuseVote(
+  context: ServerContext,
+  event: EventOf<'RequestVoteRequest'>,
+): RuleResult {
   return { patch: {}, effects: [voteResponse(context, event.from, false, context.writeNumber)] };
 }
 
@@ -164,7 +173,7 @@ export function refuseVote(context: ServerContext, event: EventOf<'RequestVoteRe
  * Grants a pre-vote, which persists nothing (thesis §9.6). On a slow cluster, it also delays this
  * server's own campaign: see `shouldYield`.
  */
-export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): Outcome {
+export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): RuleResult {
   const response = preVoteResponse(context, event, true);
   if (!shouldYield(context)) return { patch: {}, effects: [response] };
   return { patch: { hasYielded: true }, effects: [response, electionResultTimer(context)] };
@@ -181,7 +190,10 @@ function shouldYield(context: ServerContext): boolean {
   return estimatedElectionMs(context) > settings.retryMinMs;
 }
 
-export function refusePreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): Outcome {
+export function refusePreVote(
+  context: ServerContext,
+  event: EventOf<'PreVoteRequest'>,
+): RuleResult {
   return { patch: {}, effects: [preVoteResponse(context, event, false)] };
 }
 

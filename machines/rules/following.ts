@@ -1,5 +1,10 @@
 /** Follower rules for AppendEntries (Figure 2; raft.tla HandleAppendEntriesRequest). */
-import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
+import {
+  type EventOf,
+  latestConfiguration,
+  type RuleResult,
+  type ServerContext,
+} from '../context.js';
 import type { Effect, Persist, Send } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
@@ -17,13 +22,13 @@ export function logOk({ log }: ServerContext, event: Request): boolean {
 }
 
 /** AppendEntries 1: rejects a stale leader's request and reports the current term. */
-export function rejectAppend(context: ServerContext, event: Request): Outcome {
+export function rejectAppend(context: ServerContext, event: Request): RuleResult {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
   return { patch: {}, effects: [rejectionResponse(context, event)] };
 }
 
 /** AppendEntries 2: rejects the request, with the conflicting term as a hint (§5.3). */
-export function askForEarlierEntries(context: ServerContext, event: Request): Outcome {
+export function askForEarlierEntries(context: ServerContext, event: Request): RuleResult {
   return {
     patch: recordLeaderContact(context, event),
     effects: [rejectionResponse(context, event), followerTimer(context)],
@@ -35,7 +40,7 @@ export function askForEarlierEntries(context: ServerContext, event: Request): Ou
  * The response waits until the entries are durable. A heartbeat's response acknowledges only what
  * is already durable, so that slow writes do not delay it.
  */
-export function acceptEntries(context: ServerContext, event: Request): Outcome {
+export function acceptEntries(context: ServerContext, event: Request): RuleResult {
   const matchIndex = event.prevLogIndex + event.entries.length;
   const effects: Effect[] = [];
   const patch = recordLeaderContact(context, event);
@@ -107,12 +112,12 @@ function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]):
 }
 
 /** With a full disk: records the contact with the leader, but drops the entries and the reply. */
-export function hearLeaderOnly(context: ServerContext, event: Request): Outcome {
+export function hearLeaderOnly(context: ServerContext, event: Request): RuleResult {
   return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
 
 /** Treats a fragment of a large message from the leader as a heartbeat. */
-export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): Outcome {
+export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): RuleResult {
   const patch = recordLeaderContact(context, event);
   const { pace = context.pace } = patch;
   return { patch, effects: [followerTimer({ settings: context.settings, pace })] };
@@ -122,7 +127,10 @@ export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): 
  * The leader's connection closed, so the leader is down rather than slow. Removes the allowance for
  * a busy leader from the election timeout, which still counts from the last contact.
  */
-export function waitNoLonger(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
+export function waitNoLonger(
+  context: ServerContext,
+  { atMs }: { readonly atMs: number },
+): RuleResult {
   const { settings, leaderContactMs } = context;
   const pace = { ...context.pace, crowdMs: 0, silenceMs: 0 };
   const timer = followerTimer({ settings, pace });

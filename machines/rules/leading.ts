@@ -3,9 +3,14 @@
  */
 
 import { serversOf } from '../configuration.js';
-import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
+import {
+  type EventOf,
+  latestConfiguration,
+  type RuleResult,
+  type ServerContext,
+} from '../context.js';
 import type { Effect, SetTimer } from '../effects.js';
-import { type Entry, type Proposal, proposal, type ServerId } from '../entry.js';
+import { type Entry, type ProposedEntry, proposal, type ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
 import { type Leadership, patchLeadership, progressWith } from '../leadership.js';
 import type { Log } from '../log.js';
@@ -30,7 +35,7 @@ import { sendTimeoutNowIfCaughtUp, tellTimeoutNow } from './transfer.js';
  * Initializes the leader state and appends a no-op, which commits all earlier entries with it
  * (§5.4.2, §8).
  */
-export function becomeLeader(context: ServerContext, event: { readonly atMs: number }): Outcome {
+export function becomeLeader(context: ServerContext, event: { readonly atMs: number }): RuleResult {
   const { id, log } = context;
   const { atMs } = event;
   const initialLeadership: Leadership = {
@@ -59,7 +64,7 @@ export function becomeLeader(context: ServerContext, event: { readonly atMs: num
 }
 
 /** Discards the leader state and stops the heartbeat timer. */
-export function leaveOffice(): Outcome {
+export function leaveOffice(): RuleResult {
   return {
     patch: { leadership: undefined },
     effects: [{ type: 'clearTimer', timer: 'heartbeat' }],
@@ -70,7 +75,7 @@ export function leaveOffice(): Outcome {
  * Appends client proposals and replicates them in parallel with the local write (raft.tla
  * ClientRequest).
  */
-export function clientRequest(context: ServerContext, event: EventOf<'ClientRequest'>): Outcome {
+export function clientRequest(context: ServerContext, event: EventOf<'ClientRequest'>): RuleResult {
   if (event.proposals.length === 0) return { patch: {}, effects: [] };
   return appendAndReplicate(context, toEntries(context, event.proposals, event.wallMs), event.atMs);
 }
@@ -79,7 +84,7 @@ export function clientRequest(context: ServerContext, event: EventOf<'ClientRequ
 export function sendHeartbeats(
   context: ServerContext,
   { atMs }: { readonly atMs: number },
-): Outcome {
+): RuleResult {
   let leadership = context.leadership!;
   const effects: Effect[] = [];
   for (const to of Object.keys(leadership.progress)) {
@@ -97,13 +102,13 @@ export function sendHeartbeats(
  * Sends heartbeats right after a process pause. The quorum check is left to the timer, which fires
  * once the queued responses have been read.
  */
-export function showLife(context: ServerContext, { atMs }: { readonly atMs: number }): Outcome {
+export function showLife(context: ServerContext, { atMs }: { readonly atMs: number }): RuleResult {
   const followers = Object.keys(context.leadership!.progress);
   return { patch: {}, effects: followers.map((to) => heartbeatEffect(context, to, atMs)) };
 }
 
 /** Forgets the leader's id after losing contact with a quorum (thesis §6.2). */
-export function stepDown(): Outcome {
+export function stepDown(): RuleResult {
   return { patch: { leaderId: undefined }, effects: [] };
 }
 
@@ -111,7 +116,7 @@ export function stepDown(): Outcome {
 export function recordMatch(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
-): Outcome {
+): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return { patch: {}, effects: [] };
   invariant(event.matchIndex <= context.log.lastIndex, 'Log Matching', `${event.from} is ahead`);
@@ -130,7 +135,7 @@ export function recordMatch(
 export function backTrack(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
-): Outcome {
+): RuleResult {
   const recorded = context.leadership!.progress[event.from];
   if (recorded === undefined) return { patch: {}, effects: [] };
   const progress = hasLostAcknowledgedEntries(recorded, event)
@@ -146,7 +151,7 @@ export function backTrack(
  * the quorum (raft.tla AdvanceCommitIndex). Also confirms pending reads, because a leader that
  * became the only voter gets no responses that would.
  */
-export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted'>): Outcome {
+export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted'>): RuleResult {
   const before = context.leadership!;
   const durableIndex = Math.max(before.durableIndex, event.lastIndex);
   let leadership = patchLeadership(before, { durableIndex });
@@ -164,7 +169,7 @@ function advanceCommitIndex(
   context: ServerContext,
   leadership: Leadership,
   effects: Effect[],
-): Outcome {
+): RuleResult {
   const { id, log, currentTerm } = context;
   const { durableIndex, progress } = leadership;
   const quorumIndex = quorumValue(context.configuration.voters, (server) =>
@@ -211,7 +216,7 @@ export function handleResponse(
   round: number,
   progress: Progress,
   effects: Effect[] = [],
-): Outcome {
+): RuleResult {
   const { from, atMs, sentMs } = response;
   const previous = context.leadership!;
   const updated = patchProgress(progress, {
@@ -242,7 +247,7 @@ function nextProbeIndex(log: Log, event: EventOf<'AppendEntriesResponse'>): numb
 /** Turns proposals into entries by assigning index, term and a non-decreasing log time. */
 export function toEntries(
   context: ServerContext,
-  proposals: readonly Proposal[],
+  proposals: readonly ProposedEntry[],
   wallMs: number,
 ): Entry[] {
   const { log, currentTerm: term } = context;
@@ -265,7 +270,7 @@ export function appendAndReplicate(
   context: ServerContext,
   entries: readonly Entry[],
   atMs: number,
-): Outcome {
+): RuleResult {
   const log = context.log.append(entries);
   const previous = context.leadership!;
   const changesMembers = entries.some((entry) => entry.kind === 'configuration');

@@ -2,7 +2,7 @@
  * Builds write and send effects. Each write has a number, and each message names the write that it
  * waits for (Figure 2: "updated on stable storage before responding to RPCs").
  */
-import type { EventOf, Outcome, ServerContext } from '../context.js';
+import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Persist, Send } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
 import type { LogBase } from '../log.js';
@@ -56,13 +56,13 @@ export function persistBase(context: ServerContext, base: LogBase): Persist {
 export function savedIndexPatch(
   context: ServerContext,
   event: EventOf<'persisted'>,
-): Outcome['patch'] {
+): RuleResult['patch'] {
   const { savedIndex, savedSince } = context;
   const advances = event.number >= savedSince && event.lastIndex > savedIndex;
   return advances ? { savedIndex: event.lastIndex } : {};
 }
 
-export function noteSaved(context: ServerContext, event: EventOf<'persisted'>): Outcome {
+export function noteSaved(context: ServerContext, event: EventOf<'persisted'>): RuleResult {
   return { patch: savedIndexPatch(context, event), effects: [] };
 }
 

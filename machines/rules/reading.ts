@@ -1,5 +1,5 @@
 /** Linearizable reads without a log entry: ReadIndex and leader leases (§8, thesis §6.4). */
-import type { EventOf, Outcome, ServerContext } from '../context.js';
+import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { type Leadership, patchLeadership } from '../leadership.js';
 import { patchContext } from '../patchContext.js';
@@ -11,7 +11,7 @@ import { flushDeferredFollowers } from './thrift.js';
  * Records the read index and starts a heartbeat round to confirm leadership. Until this term's
  * no-op commits, the commit index may be stale, so the read index is at least the no-op's.
  */
-export function startReadRound(context: ServerContext, event: EventOf<'ReadRequest'>): Outcome {
+export function startReadRound(context: ServerContext, event: EventOf<'ReadRequest'>): RuleResult {
   const before = context.leadership!;
   const readIndex = Math.max(context.commitIndex, before.noOpIndex);
   const round = before.round + 1;
@@ -48,7 +48,7 @@ export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>
 export function confirmByLease(
   { commitIndex }: ServerContext,
   { batch }: EventOf<'ReadRequest'>,
-): Outcome {
+): RuleResult {
   return { patch: {}, effects: [{ type: 'confirmReads', batch, readIndex: commitIndex }] };
 }
 

@@ -1,5 +1,10 @@
 /** Snapshot rules (§7): log compaction, and both sides of InstallSnapshot. */
-import { type EventOf, latestConfiguration, type Outcome, type ServerContext } from '../context.js';
+import {
+  type EventOf,
+  latestConfiguration,
+  type RuleResult,
+  type ServerContext,
+} from '../context.js';
 import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
 import * as installation from '../installation.js';
@@ -23,7 +28,7 @@ type Response = EventOf<'InstallSnapshotResponse'>;
  * Compacts the log after a local snapshot, keeping some trailing entries for slow followers. A
  * leader sends the snapshot to followers that are further behind.
  */
-export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken'>): Outcome {
+export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken'>): RuleResult {
   const { snapshot } = event;
   if (snapshot.base.index <= context.snapshot.base.index) return noChange;
   const log = context.log.compact(compactionIndex(context, snapshot.base.index));
@@ -73,7 +78,7 @@ function startSnapshotTransfers(
 // ---- leader side
 
 /** Resumes replication to a follower that has everything the snapshot covers. */
-export function recordInstall(context: ServerContext, event: Response): Outcome {
+export function recordInstall(context: ServerContext, event: Response): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return noChange;
   // A response that waited for a disk write carries no send time.
@@ -86,7 +91,7 @@ export function recordInstall(context: ServerContext, event: Response): Outcome 
  * Sends the chunk that the follower requests. A duplicate response requests the chunk that is
  * already in flight, which is not sent again.
  */
-export function sendNextChunk(context: ServerContext, event: Response): Outcome {
+export function sendNextChunk(context: ServerContext, event: Response): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return noChange;
   const { installing } = progress;
@@ -104,7 +109,7 @@ export function sendNextChunk(context: ServerContext, event: Response): Outcome 
 // ---- follower side
 
 /** Figure 13, step 1: rejects a stale leader's request and reports the current term. */
-export function rejectSnapshot(context: ServerContext, event: Request): Outcome {
+export function rejectSnapshot(context: ServerContext, event: Request): RuleResult {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
   return { patch: {}, effects: [immediateResponse(context, event, 0, false)] };
 }
@@ -114,7 +119,7 @@ export function isCovered({ commitIndex }: ServerContext, event: Request): boole
   return event.base.index <= commitIndex;
 }
 
-export function acknowledgeSnapshot(context: ServerContext, event: Request): Outcome {
+export function acknowledgeSnapshot(context: ServerContext, event: Request): RuleResult {
   return withLeaderContact(context, event, [immediateResponse(context, event, 0, true)]);
 }
 
@@ -123,7 +128,7 @@ export function isWantedChunk(context: ServerContext, event: Request): boolean {
 }
 
 /** Figure 13, steps 2 and 3: writes the chunk. The response follows on `chunkStored`. */
-export function takeChunk(context: ServerContext, event: Request): Outcome {
+export function takeChunk(context: ServerContext, event: Request): RuleResult {
   const { base, offset, bytes, isLast } = event;
   const { patch, effects } = withLeaderContact(context, event, [
     { type: 'storeChunk', base, offset, bytes, isLast },
@@ -132,7 +137,7 @@ export function takeChunk(context: ServerContext, event: Request): Outcome {
 }
 
 /** Responds to an unexpected chunk with the expected offset, unless a write is in progress. */
-export function askForChunk(context: ServerContext, event: Request): Outcome {
+export function askForChunk(context: ServerContext, event: Request): RuleResult {
   const offset = installation.expectedOffset(context.installation, event);
   if (offset === undefined) return withLeaderContact(context, event, []);
   return withLeaderContact(context, event, [immediateResponse(context, event, offset, false)]);
@@ -144,7 +149,7 @@ export function isStoringChunk(context: ServerContext, event: EventOf<'chunkStor
 }
 
 /** Figure 13, steps 3 and 4: acknowledges the written chunk and requests the next one. */
-export function acknowledgeChunk(context: ServerContext): Outcome {
+export function acknowledgeChunk(context: ServerContext): RuleResult {
   const next = installation.chunkStored(context.installation!);
   const { leaderId, base, offset } = next;
   const effects = [deferredResponse(context, leaderId, base, offset, false, context.voteNumber)];
@@ -156,7 +161,10 @@ export function acknowledgeChunk(context: ServerContext): Outcome {
  * entry, the suffix is kept; otherwise the log is discarded. The response waits until the result is
  * durable.
  */
-export function installSnapshot(context: ServerContext, event: EventOf<'snapshotStored'>): Outcome {
+export function installSnapshot(
+  context: ServerContext,
+  event: EventOf<'snapshotStored'>,
+): RuleResult {
   const { snapshot } = event;
   const { base } = snapshot;
   const { writeNumber } = context;
@@ -195,13 +203,13 @@ export function installSnapshot(context: ServerContext, event: EventOf<'snapshot
 export function abandonInstallation(
   context: ServerContext,
   event: EventOf<'snapshotFailed'>,
-): Outcome {
+): RuleResult {
   const isCurrentSnapshot = installation.isAtDisk(context.installation, event.base);
   return isCurrentSnapshot ? { patch: { installation: undefined }, effects: [] } : noChange;
 }
 
 /** Records the contact with the leader and restarts the election timer. */
-function withLeaderContact(context: ServerContext, event: Request, effects: Effect[]): Outcome {
+function withLeaderContact(context: ServerContext, event: Request, effects: Effect[]): RuleResult {
   return {
     patch: recordLeaderContact(context, event),
     effects: [...effects, followerTimer(context)],

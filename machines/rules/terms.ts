@@ -1,5 +1,5 @@
 /** Rules shared by all roles: term changes (§5.1), the election timer, and health updates. */
-import type { EventOf, Outcome, ServerContext } from '../context.js';
+import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import { invariant } from '../invariant.js';
 import type { Message } from '../messages.js';
 import { isQuorum } from '../quorum.js';
@@ -9,7 +9,7 @@ import { electionResultTimer, followerTimer } from './timeouts.js';
 /**
  * Adopts a message's newer term, and clears the vote and the known leader (raft.tla UpdateTerm).
  */
-export function updateTerm(context: ServerContext, event: Message): Outcome {
+export function updateTerm(context: ServerContext, event: Message): RuleResult {
   invariant(event.term > context.currentTerm, 'Monotonic Term');
   const write = persistVote(context, event.term, undefined);
   return {
@@ -28,7 +28,7 @@ export function updateTerm(context: ServerContext, event: Message): Outcome {
  * Restarts a follower's election timer (§5.2). After voting, it allows time for the election to
  * finish. A healthy server that is a quorum by itself campaigns immediately.
  */
-export function restartElectionTimer(context: ServerContext): Outcome {
+export function restartElectionTimer(context: ServerContext): RuleResult {
   const { id, configuration, disk, leaderId, votedFor } = context;
   const isSoleVoter = disk === 'ok' && isQuorum(configuration.voters, (voter) => voter === id);
   const hasVoted = leaderId === undefined && votedFor !== undefined;
@@ -38,19 +38,19 @@ export function restartElectionTimer(context: ServerContext): Outcome {
 }
 
 /** Drops a stale or disruptive message (raft.tla DropStaleResponse). */
-export function ignore(_context: ServerContext, _event: EventOf<Message['type']>): Outcome {
+export function ignore(_context: ServerContext, _event: EventOf<Message['type']>): RuleResult {
   return noChange;
 }
 
 /** Records the disk's health. */
-export function noteDisk(_context: ServerContext, { disk }: EventOf<'diskChanged'>): Outcome {
+export function noteDisk(_context: ServerContext, { disk }: EventOf<'diskChanged'>): RuleResult {
   return { patch: { disk }, effects: [] };
 }
 
 /** Records the latest latency measurements. */
-export function notePace({ pace }: ServerContext, event: EventOf<'paceMeasured'>): Outcome {
+export function notePace({ pace }: ServerContext, event: EventOf<'paceMeasured'>): RuleResult {
   const { syncMs, pauseMs, crowdMs } = event;
   return { patch: { pace: { ...pace, syncMs, pauseMs, crowdMs } }, effects: [] };
 }
 
-export const noChange: Outcome = { patch: {}, effects: [] };
+export const noChange: RuleResult = { patch: {}, effects: [] };

@@ -1,6 +1,6 @@
 /** Leadership transfer (thesis §3.10). */
 import { serversOf } from '../configuration.js';
-import type { EventOf, Outcome, ServerContext } from '../context.js';
+import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
 import type { Leadership } from '../leadership.js';
@@ -25,7 +25,7 @@ export function shouldHandOver(context: ServerContext, event: EventOf<'timer.hea
 export function startTransfer(
   context: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,
-): Outcome {
+): RuleResult {
   const to = transferTarget(context, event)!;
   const transfer = { to, sinceMs: event.atMs, isTold: false };
   const effects: Effect[] = [];
@@ -48,7 +48,7 @@ function isRemoved({ id, configuration, commitIndex }: ServerContext): boolean {
   return configuration.index <= commitIndex && !isVoter;
 }
 
-export function endTransfer({ leadership }: ServerContext): Outcome {
+export function endTransfer({ leadership }: ServerContext): RuleResult {
   return { patch: { leadership: { ...leadership!, transfer: undefined } }, effects: [] };
 }
 
