@@ -13,10 +13,10 @@ import { type Stream, toStream } from './observing/stream.js';
 import { Subject } from './observing/subject.js';
 import { RaftError } from './raftError.js';
 import {
+  bootstrapServer,
   type ChangeOptions,
   type Connection,
   createServer,
-  foundServer,
   insideOf,
   joinServer,
   type RaftEvent,
@@ -98,7 +98,7 @@ function memoryServerFactory<C, R, Q, A>(
     );
     await (initialMembers === undefined
       ? joinServer(identity)
-      : foundServer({ ...identity, servers }));
+      : bootstrapServer({ ...identity, servers }));
     const transport = network.transport(id);
     const dependencies = {
       stateMachine: makeStateMachine,

@@ -5,6 +5,7 @@ import { noSnapshot } from '../machines/context.js';
 import { ManualClock } from '../properties/support/manualClock.js';
 import {
   bootstrapFingerprint,
+  bootstrapServer,
   firstEntry,
   found,
   foundServer,
@@ -76,6 +77,10 @@ describe('bootstrap', () => {
       ['a', 'b', 'a'].map((id) => openStore(bootstrappedStore(id).store).identity!.storeId),
     );
     expect(names.size).toBe(3);
+  });
+
+  it('is also available as foundServer', () => {
+    expect(foundServer).toBe(bootstrapServer);
   });
 
   it('fails if the store is already bootstrapped', () => {
@@ -200,7 +205,7 @@ describe('a joining server’s store', () => {
   it('cannot be bootstrapped, nor can a bootstrapped store join', async () => {
     const servers = { d: 'd', e: 'e' };
     const bootstrapped = emptyStore();
-    await bootstrapped.settled(foundServer({ ...main, servers, store: bootstrapped.store }));
+    await bootstrapped.settled(bootstrapServer({ ...main, servers, store: bootstrapped.store }));
     await expect(
       bootstrapped.settled(joinServer({ ...main, store: bootstrapped.store })),
     ).rejects.toMatchObject(
@@ -211,7 +216,7 @@ describe('a joining server’s store', () => {
     const joining = emptyStore();
     await joining.settled(joinServer({ ...main, store: joining.store }));
     await expect(
-      joining.settled(foundServer({ ...main, servers, store: joining.store })),
+      joining.settled(bootstrapServer({ ...main, servers, store: joining.store })),
     ).rejects.toMatchObject({ code: 'RAFT_WRONG_CLUSTER' });
   });
 });

@@ -25,6 +25,7 @@ export interface JoinOptions {
   readonly random?: Random;
 }
 
+/** Bootstrap options, for {@link bootstrapServer}. */
 export interface FoundOptions extends JoinOptions {
   /** The addresses of all initial members by id, including this server. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -36,7 +37,7 @@ export interface FoundOptions extends JoinOptions {
  * with the same ids changes nothing; any other initialized store is rejected with
  * RAFT_WRONG_CLUSTER.
  */
-export function foundServer(options: FoundOptions): Promise<void> {
+export function bootstrapServer(options: FoundOptions): Promise<void> {
   const { id, cluster, servers, store, random = systemRandom() } = options;
   const fingerprint = bootstrapFingerprint(Object.keys(servers));
   return initializeStore(options, {
@@ -45,6 +46,9 @@ export function foundServer(options: FoundOptions): Promise<void> {
     write: (done) => found(store, { clusterId: cluster, serverId: id, servers }, random, done),
   });
 }
+
+/** Bootstrap: an alias of {@link bootstrapServer}. */
+export const foundServer = bootstrapServer;
 
 /**
  * Initializes the empty store of a server that will join a cluster through `server.changeMembers`.

@@ -5,8 +5,8 @@ import { WatchedStore } from '../properties/support/watchedStore.js';
 import { fromReducer } from './applying/fromReducer.js';
 import { type Codec, jsonCodec } from './applying/stateMachine.js';
 import {
+  bootstrapServer,
   createServer,
-  foundServer,
   type RaftEvent,
   type Server,
   type ServerOptions,
@@ -51,8 +51,8 @@ async function leading(options: Partial<Options> = {}) {
   return setup;
 }
 
-function runBootstrap(clock: ManualClock, bootstrapOptions: Parameters<typeof foundServer>[0]) {
-  return waitFor(clock, foundServer(bootstrapOptions));
+function runBootstrap(clock: ManualClock, bootstrapOptions: Parameters<typeof bootstrapServer>[0]) {
+  return waitFor(clock, bootstrapServer(bootstrapOptions));
 }
 
 /** Advances the clock until the promise settles. */

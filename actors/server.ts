@@ -31,7 +31,13 @@ import type { LogStore } from './store/logStore.js';
 import { type Clock, systemClock } from './time/clock.js';
 import type { Transport } from './transport/transport.js';
 
-export { type FoundOptions, foundServer, type JoinOptions, joinServer } from './founding.js';
+export {
+  bootstrapServer,
+  type FoundOptions,
+  foundServer,
+  type JoinOptions,
+  joinServer,
+} from './founding.js';
 export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { WatchedStore } from '../properties/support/watchedStore.js';
 import { fromReducer } from './applying/fromReducer.js';
-import { createServer, foundServer, type Server } from './server.js';
+import { bootstrapServer, createServer, type Server } from './server.js';
 import { memoryStore } from './store/memoryStore.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
@@ -37,7 +37,7 @@ async function startCluster(ids: readonly string[]) {
     const store = new WatchedStore(memoryStore({ defer }));
     stores.set(id, store);
     const bootstrapOptions = { id, cluster: 'proof', servers, store };
-    await wait(foundServer(bootstrapOptions));
+    await wait(bootstrapServer(bootstrapOptions));
     const transport = network.transport(id);
     const server = createServer({ ...bootstrapOptions, stateMachine: counter, transport, clock });
     await wait(server.start());

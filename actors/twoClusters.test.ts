@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { fromReducer } from './applying/fromReducer.js';
-import { createServer, foundServer, type Server } from './server.js';
+import { bootstrapServer, createServer, type Server } from './server.js';
 import type { LogStore } from './store/logStore.js';
 import { memoryStore } from './store/memoryStore.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
@@ -37,7 +37,7 @@ it('both keep their data if a server of one is started as a member of the other'
 
   async function bootstrap(id: string, servers: Record<string, string>): Promise<LogStore> {
     const store = memoryStore({ defer });
-    await settled(foundServer({ id, cluster: 'main', servers, store }));
+    await settled(bootstrapServer({ id, cluster: 'main', servers, store }));
     return store;
   }
 

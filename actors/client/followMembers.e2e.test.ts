@@ -1,7 +1,7 @@
 /** A TCP client follows its cluster while every server is replaced. */
 import { expect, it, onTestFinished } from 'vitest';
 import { fromReducer } from '../applying/fromReducer.js';
-import { createServer, foundServer, joinServer, type Server } from '../server.js';
+import { bootstrapServer, createServer, joinServer, type Server } from '../server.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { systemClock } from '../time/clock.js';
 import { freePorts } from '../transport/nodeFreePorts.fixture.js';
@@ -34,7 +34,7 @@ async function startCluster() {
     const identity = { id, cluster: 'main', store };
     const isInitialMember = Object.hasOwn(initialMembers, id);
     await (isInitialMember
-      ? foundServer({ ...identity, servers: initialMembers })
+      ? bootstrapServer({ ...identity, servers: initialMembers })
       : joinServer(identity));
     const servers = isInitialMember ? initialMembers : { [id]: address };
     const dependencies = { servers, stateMachine: counter, transport: tcpTransport() };

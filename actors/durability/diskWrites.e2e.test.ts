@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { fromReducer } from '../applying/fromReducer.js';
-import { createServer, foundServer, type Server } from '../server.js';
+import { bootstrapServer, createServer, type Server } from '../server.js';
 import { directoryStore } from '../store/nodeDirectoryStore.js';
 import { systemClock } from '../time/clock.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';
@@ -35,7 +35,7 @@ const longTimeout = { timeoutMs: 60_000 };
 
 it('stops a server that would lose committed entries, and keeps its log', async () => {
   for (const id of Object.keys(servers))
-    await foundServer({ id, cluster: 'main', servers, store: directoryStore(folder(id)) });
+    await bootstrapServer({ id, cluster: 'main', servers, store: directoryStore(folder(id)) });
   cpSync(folder('s2'), folder('copy'), { recursive: true });
   const [s1, s2] = await Promise.all(['s1', 's2'].map(start));
   for (let count = 1; count <= 50; count++) expect(await s1!.execute(1, longTimeout)).toBe(count);

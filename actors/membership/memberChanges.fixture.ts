@@ -6,7 +6,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import type { MembersChange } from '../membersFormat.js';
 import type { Random } from '../random.js';
-import { createServer, foundServer, insideOf, joinServer, type Server } from '../server.js';
+import { bootstrapServer, createServer, insideOf, joinServer, type Server } from '../server.js';
 import type { ServerActor } from '../serverActor.js';
 import type { LogStore } from '../store/logStore.js';
 import { memoryStore } from '../store/memoryStore.js';
@@ -53,7 +53,7 @@ export class ChangingCluster {
     const servers = this.#addressesOf(ids);
     for (const id of ids) {
       const store = this.#storeOf(id);
-      await this.#env.settled(foundServer({ id, cluster: 'main', servers, store }));
+      await this.#env.settled(bootstrapServer({ id, cluster: 'main', servers, store }));
       await this.start(id, ids);
     }
   }

@@ -3,7 +3,7 @@ import { beforeAll, expect, it } from 'vitest';
 import { changeState, membersLevel } from '../../machines/change.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { fromReducer } from '../applying/fromReducer.js';
-import { createServer, foundServer, type Server } from '../server.js';
+import { bootstrapServer, createServer, type Server } from '../server.js';
 import { walStore } from '../store/wal/walStore.js';
 import { systemClock } from '../time/clock.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';
@@ -32,7 +32,7 @@ beforeAll(async () => {
   const running: Server<number, number, void, number>[] = [];
   for (const [i, id] of ids.entries()) {
     const options = { id, cluster: 'c', servers, store: storeOn(disks[i]!) };
-    await foundServer(options);
+    await bootstrapServer(options);
     const settings = { snapshotAfterEntries: 5 };
     const transport = network.transport(id);
     running.push(createServer({ ...options, transport, stateMachine: sum, settings, timeoutMs }));
