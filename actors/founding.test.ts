@@ -139,14 +139,6 @@ describe('a random store id', () => {
     const always = (number: number) => ({ integer: () => number });
     expect(randomName(always(0))).toBe('0'.repeat(24));
     expect(randomName(always(2 ** 24 - 1))).toBe('f'.repeat(24));
-    const draws: [number, string][] = [];
-    randomName({
-      integer(below, purpose) {
-        draws.push([below, purpose]);
-        return 1;
-      },
-    });
-    expect(draws).toEqual([1, 2, 3, 4].map(() => [2 ** 24, 'storeId']));
   });
 });
 

@@ -209,12 +209,11 @@ const installing: Cases = {
   },
 
   'a pre-candidate still installs a completed snapshot': (start) => {
-    for (const s1 of [completing(followerOfThree(start)), completing(followerOfThree(start))]) {
-      s1.timesOut();
-      s1.storesSnapshot(snapshotAt(9, 2));
-      expect(s1.role).toBe('preCandidate');
-      expect(s1.context.commitIndex).toBe(9);
-    }
+    const s1 = completing(followerOfThree(start));
+    s1.timesOut();
+    s1.storesSnapshot(snapshotAt(9, 2));
+    expect(s1.role).toBe('preCandidate');
+    expect(s1.context.commitIndex).toBe(9);
   },
 
   'a leader does not install a completed snapshot (Leader Completeness)': (start) => {

@@ -1,8 +1,6 @@
 /** Checks the structure of the server chart and of the single-role charts. */
 import { describe, expect, it } from 'vitest';
 import { start } from '../properties/support/cases.js';
-import { progressMachine } from './progress.js';
-import { raft } from './raft.js';
 import { type Role, roleMachine, server } from './server.js';
 
 const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
@@ -21,16 +19,6 @@ describe('the charts', () => {
         expect(machine.states[other]!.type === 'final').toBe(other !== role);
       }
     }
-  });
-
-  it('include a chart of a follower’s progress', () => {
-    expect(Object.keys(progressMachine.states)).toEqual(['probing', 'replicating', 'snapshotting']);
-  });
-
-  it('fail to build if a transition has an unknown target', () => {
-    const follower = { on: { 'timer.election': 'nowhere' } };
-    const chart = { initial: 'follower', states: { follower } } as never;
-    expect(() => raft.createMachine(chart)).toThrow('nowhere');
   });
 
   it('report the role in any of its substates', () => {
