@@ -259,7 +259,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     const begin = () => this.#actor.transferLeadership(to);
     return this.#awaitOperation('RAFT_NOT_LEADER', begin, (event) => {
       if (event.type === 'leadershipLost') {
-        return event.reason === 'newerTerm' || 'too few servers answer for anybody to take over';
+        return event.reason === 'newerTerm' || 'too few servers respond to elect a new leader';
       }
       const isAborted = event.type === 'transferAborted';
       return isAborted ? 'the other server did not take over in time' : undefined;

@@ -82,7 +82,7 @@ class Cluster {
       const { lastApplied, term } = leader.actor.status();
       if (leader.actor.snapshot!.context.log.termAt(lastApplied) === term) return leader;
     }
-    throw new Error('nobody was elected within 5,000 ms');
+    throw new Error('no leader was elected within 5,000 ms');
   }
 
   propose(byte: number): EntryOutcome[] {

@@ -49,7 +49,7 @@ async function startCluster(ids: readonly string[]) {
       const current = started.find((server) => server.status().role === 'leader');
       if (current !== undefined) return current;
     }
-    throw new Error('nobody leads after 5 s');
+    throw new Error('no leader after 5 s');
   };
   const first = await leader();
   await wait(first.execute(1));

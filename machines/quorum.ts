@@ -17,7 +17,7 @@ export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boo
   return halves.length > 0;
 }
 
-/** Whether so many voters have rejected that a quorum is impossible. */
+/** Whether the rejections make a quorum impossible. */
 export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): boolean {
   return !isQuorum(halves, (id) => !refuses(id));
 }

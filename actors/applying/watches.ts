@@ -95,7 +95,7 @@ export class Watches {
     if (this.#isStopped) return stoppedResponse.reason;
     const advice = 'ask another server, or try again later';
     if (this.#pending.size >= watchesMax) {
-      return `${watchesMax} watches wait at this server, the most (watchesMax); ${advice}`;
+      return `${watchesMax} watches are pending at this server, its limit (watchesMax); ${advice}`;
     }
     if (this.#queryBytes + query.length > bytesMax) {
       return `a watch of ${query.length} bytes is beyond bytesMax, ${bytesMax}; ${advice}`;

@@ -225,7 +225,7 @@ describe('the commands of one caller', () => {
       { weight: 3, arbitrary: fc.constant('take' as const) },
       { weight: 1, arbitrary: fc.constant('refuse' as const) },
       { weight: 1, arbitrary: fc.constant('refuse at once' as const) },
-      { weight: 1, arbitrary: fc.constantFrom('follow a', 'follow b', 'follow nobody') },
+      { weight: 1, arbitrary: fc.constantFrom('follow a', 'follow b', 'lose leader') },
       { weight: 1, arbitrary: fc.integer({ min: 1, max: 30 }) },
     );
     const property = fc.property(fc.array(action, { maxLength: 80, size: 'max' }), (actions) => {
@@ -258,7 +258,7 @@ describe('the commands of one caller', () => {
           answered = sent.length;
         } else if (typeof step === 'number') clock.advance(step);
         else {
-          follow(step === 'follow nobody' ? undefined : step.slice(7));
+          follow(step === 'lose leader' ? undefined : step.slice(7));
           rejectAll();
         }
       }

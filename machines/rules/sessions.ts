@@ -36,7 +36,7 @@ export function isExpired(client: ClientContext, event: ClientEventOf<'answered'
   return isCommand && event.answer.type === 'expired' && isForCurrentAttempt(client, event);
 }
 
-/** Whether the session has been idle for so long that it may have expired. */
+/** Whether the session has been idle for longer than `sessionUnusedMs`. */
 export function isUnused(client: ClientContext, { kind, atMs }: ClientEventOf<'ask'>): boolean {
   const hasCommandInFlight = client.inFlight.some((request) => request.kind === 'command');
   const unusedMs = atMs - client.usedMs;
