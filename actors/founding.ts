@@ -92,9 +92,9 @@ function initializeStore(
 }
 
 function describeOwner({ identity, currentTerm }: Recovered): string {
-  const { clusterId, serverId, founding } = identity!;
+  const { clusterId, serverId, founding: fingerprint } = identity!;
   const server = `server ${serverId} of cluster ${clusterId}`;
-  if (founding !== undefined) return `${server}, with ${founding}`;
+  if (fingerprint !== undefined) return `${server}, with ${fingerprint}`;
   return currentTerm === 0 ? `${server}, a joining server` : server;
 }
 
@@ -118,8 +118,8 @@ export function found(
   done: (error: Error | undefined) => void,
 ): void {
   const { clusterId, serverId, servers } = spec;
-  const founding = bootstrapFingerprint(Object.keys(servers));
-  const identity = { clusterId, serverId, storeId: randomName(random), founding };
+  const fingerprint = bootstrapFingerprint(Object.keys(servers));
+  const identity = { clusterId, serverId, storeId: randomName(random), founding: fingerprint };
   store.found(identity, bootstrapTerm, [firstEntry(servers)], done);
 }
 
@@ -153,8 +153,8 @@ export function recoveredFingerprint(
   { identity }: Recovered,
   configuration: Configuration,
 ): string {
-  const { founding, members } = configuration;
-  return identity?.founding ?? (founding || bootstrapFingerprint(members.map(({ id }) => id)));
+  const { founding: fingerprint, members } = configuration;
+  return identity?.founding ?? (fingerprint || bootstrapFingerprint(members.map(({ id }) => id)));
 }
 
 /** Returns the latest configuration in a recovered store. Throws if it cannot be decoded. */
@@ -167,6 +167,6 @@ export function recoveredConfiguration({ entries }: Recovered, snapshot: Snapsho
 
 /** Returns 96 random bits as 24 hexadecimal digits. */
 export function randomName(random: Random): string {
-  const parts = Array.from({ length: 4 }, () => random.integer(2 ** 24, 'storeId'));
-  return parts.map((part) => part.toString(16).padStart(6, '0')).join('');
+  const words = Array.from({ length: 4 }, () => random.integer(2 ** 24, 'storeId'));
+  return words.map((part) => part.toString(16).padStart(6, '0')).join('');
 }

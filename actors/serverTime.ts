@@ -44,6 +44,6 @@ export function createServerTime(options: ServerTimeOptions): ServerTime {
     woke: (lateMs) => pace.woke(lateMs),
     late: (ms) => tell({ type: 'stalled', ms: Math.round(ms) }),
   });
-  const heard = new HeardTime(clock, lastStampMs, (ms) => tell({ type: 'clockApart', ms }));
-  return { clock, clusterTime: heard, pace, timers };
+  const clusterTime = new HeardTime(clock, lastStampMs, (ms) => tell({ type: 'clockApart', ms }));
+  return { clock, clusterTime, pace, timers };
 }

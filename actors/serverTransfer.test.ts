@@ -165,18 +165,18 @@ describe('takeSnapshot', () => {
 
   it('rejects while another snapshot is in progress', async () => {
     const { wait, first } = await startCluster(['a']);
-    const taking = first.takeSnapshot();
+    const snapshot = first.takeSnapshot();
     const rejection = { code: 'RAFT_OVERLOADED', outcome: 'notDone' };
     await expect(first.takeSnapshot()).rejects.toMatchObject(rejection);
-    await wait(taking);
+    await wait(snapshot);
   });
 
   it('rejects if the server stops or fails, or has already stopped', async () => {
     const { wait, first } = await startCluster(['a']);
-    const taking = first.takeSnapshot();
-    taking.catch(() => {});
+    const snapshot = first.takeSnapshot();
+    snapshot.catch(() => {});
     await wait(first.stop());
-    await expect(wait(taking)).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
+    await expect(wait(snapshot)).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
     await expect(wait(first.takeSnapshot())).rejects.toMatchObject({ code: 'RAFT_STOPPED' });
 
     const second = await startCluster(['a']);

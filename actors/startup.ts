@@ -100,11 +100,20 @@ export class Startup {
       members.recordStoreId(id, knownStoreId);
     }
     const configuration = recoveredConfiguration(recovered, snapshot);
-    const founding = recoveredFingerprint(recovered, configuration);
-    this.#fingerprint = founding;
+    const fingerprint = recoveredFingerprint(recovered, configuration);
+    this.#fingerprint = fingerprint;
     const { servers, isNewcomer } = members.initialPeers(configuration);
     const wallMs = () => clock.wallMs();
-    return { clusterId, serverId, storeId, founding, servers, knownStores, isNewcomer, wallMs };
+    return {
+      clusterId,
+      serverId,
+      storeId,
+      founding: fingerprint,
+      servers,
+      knownStores,
+      isNewcomer,
+      wallMs,
+    };
   }
 }
 

@@ -8,9 +8,9 @@ function startSlices() {
   const clock = { monotonicMs: () => nowMs, defer: (run: () => void) => void deferred.push(run) };
   const slices = new TurnSlices(clock);
   const completed: number[] = [];
-  const submit = (number: number, bytes: number, ms: number) =>
+  const submit = (taskId: number, bytes: number, ms: number) =>
     slices.run(() => {
-      completed.push(number);
+      completed.push(taskId);
       nowMs += ms;
       return bytes;
     });
@@ -23,13 +23,13 @@ function startSlices() {
 describe('tasks', () => {
   it('run immediately if they take no time, however large and many', () => {
     const { made: completed, ask: submit } = startSlices();
-    for (let number = 0; number < 1_000; number++) submit(number, 7_000_000, 0);
+    for (let taskId = 0; taskId < 1_000; taskId++) submit(taskId, 7_000_000, 0);
     expect(completed).toHaveLength(1_000);
   });
 
   it('are spread over ticks, in order, if they take time', () => {
     const { made: completed, ask: submit, turn: tick } = startSlices();
-    for (let number = 0; number < 6; number++) submit(number, 7_000_000, 5);
+    for (let taskId = 0; taskId < 6; taskId++) submit(taskId, 7_000_000, 5);
     expect(completed).toEqual([0, 1]);
     submit(6, 1, 0);
     tick();
@@ -41,7 +41,7 @@ describe('tasks', () => {
 
   it('all run on flush', () => {
     const { slices, made: completed, ask: submit } = startSlices();
-    for (let number = 0; number < 4; number++) submit(number, 7_000_000, 5);
+    for (let taskId = 0; taskId < 4; taskId++) submit(taskId, 7_000_000, 5);
     slices.flush();
     expect(completed).toEqual([0, 1, 2, 3]);
   });

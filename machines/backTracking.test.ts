@@ -11,19 +11,19 @@ import type { Message } from './messages.js';
 const leaderLog = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 
 /** Figure 7: the possible follower logs, and the number of rejections that each one takes. */
-const figure7Followers: Readonly<Record<string, { log: number[]; refusals: number }>> = {
-  'lacks an entry (a)': { log: [1, 1, 1, 4, 4, 5, 5, 6, 6], refusals: 1 },
-  'lacks many entries (b)': { log: [1, 1, 1, 4], refusals: 1 },
+const figure7Followers: Readonly<Record<string, { log: number[]; rejections: number }>> = {
+  'lacks an entry (a)': { log: [1, 1, 1, 4, 4, 5, 5, 6, 6], rejections: 1 },
+  'lacks many entries (b)': { log: [1, 1, 1, 4], rejections: 1 },
   'has an uncommitted extra entry (c)': {
     log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
-    refusals: 0,
+    rejections: 0,
   },
   'has entries of a later term (d)': {
     log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7],
-    refusals: 0,
+    rejections: 0,
   },
-  'has missing and conflicting entries (e)': { log: [1, 1, 1, 4, 4, 4, 4], refusals: 2 },
-  'has entries of other terms (f)': { log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], refusals: 2 },
+  'has missing and conflicting entries (e)': { log: [1, 1, 1, 4, 4, 4, 4], rejections: 2 },
+  'has entries of other terms (f)': { log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3], rejections: 2 },
 };
 
 /** Replicates a leader's log to a follower, and counts the rejections. */
@@ -35,21 +35,21 @@ function syncLogs(
 ) {
   const leader = start({ log: leaderTerms, term }).asLeader();
   const follower = start({ id: 'S2', log: followerTerms, term });
-  const refusals = converse(leader, follower).filter(isRejection).length;
-  return { leader, follower, refusals };
+  const rejections = converse(leader, follower).filter(isRejection).length;
+  return { leader, follower, refusals: rejections };
 }
 
 const isRejection = (message: Message) =>
   message.type === 'AppendEntriesResponse' && !message.success;
 
 const figure7: Cases = Object.fromEntries(
-  Object.entries(figure7Followers).map(([situation, { log, refusals }]) => [
-    `a follower that ${situation} catches up after ${refusals} rejections (Figure 7)`,
+  Object.entries(figure7Followers).map(([situation, { log, rejections }]) => [
+    `a follower that ${situation} catches up after ${rejections} rejections (Figure 7)`,
     (start: Start) => {
       const result = syncLogs(start, leaderLog, log);
       expect(result.follower.logTerms).toEqual([...leaderLog, 8]);
       expect(result.leader.context.commitIndex).toBe(11);
-      expect(result.refusals).toBe(refusals);
+      expect(result.refusals).toBe(rejections);
     },
   ]),
 );
@@ -96,23 +96,27 @@ const propertyCases: Cases = {
   'needs at most one rejection per conflicting term, plus one for a short log': (start) => {
     fc.assert(
       fc.property(twoLogs, ([leaderTerms, followerTerms]) => {
-        const { leader, follower, refusals } = syncLogs(start, leaderTerms, followerTerms, 20);
+        const {
+          leader,
+          follower,
+          refusals: rejections,
+        } = syncLogs(start, leaderTerms, followerTerms, 20);
         expect(follower.logTerms).toEqual(leader.logTerms);
         const differing = followerTerms.filter((term, i) => term !== leaderTerms[i]);
-        expect(refusals).toBeLessThanOrEqual(1 + new Set(differing).size);
+        expect(rejections).toBeLessThanOrEqual(1 + new Set(differing).size);
       }),
       { seed: 1, numRuns: 60 },
     );
   },
 
   'skips a long run of conflicting entries with one rejection': (start) => {
-    const { follower, refusals } = syncLogs(
+    const { follower, refusals: rejections } = syncLogs(
       start,
       [1, ...Array<number>(500).fill(3)],
       [1, ...Array<number>(700).fill(2)],
     );
     expect(follower.logTerms.length).toBe(502);
-    expect(refusals).toBe(1);
+    expect(rejections).toBe(1);
   },
 };
 

@@ -39,7 +39,7 @@ export function changeTo(
   config: Configuration,
   wanted: readonly ServerId[],
   knownMembers: readonly Member[],
-  founding = config.founding,
+  fingerprint = config.founding,
 ): Configuration {
   const oldVoterIds = votersOf(config);
   const withRole = (role: Member['role']) => (id: ServerId) => ({
@@ -51,12 +51,15 @@ export function changeTo(
   if (learnerIds.length > 0) {
     return nextConfiguration(config, [...voters, ...learnerIds.map(withRole('learner'))], [], {
       wanted,
-      founding,
+      founding: fingerprint,
     });
   }
   if (wanted.length === oldVoterIds.length)
-    return nextConfiguration(config, voters, [], { wanted: [], founding });
-  return nextConfiguration(config, wanted.map(withRole('voter')), voters, { wanted, founding });
+    return nextConfiguration(config, voters, [], { wanted: [], founding: fingerprint });
+  return nextConfiguration(config, wanted.map(withRole('voter')), voters, {
+    wanted,
+    founding: fingerprint,
+  });
 }
 
 /** Returns the joint configuration, which follows once the learners have caught up. */
@@ -81,11 +84,11 @@ export function settled(config: Configuration): Configuration {
 export function singleServerConfiguration(
   config: Configuration,
   id: ServerId,
-  founding: string,
+  fingerprint: string,
 ): Configuration {
   return nextConfiguration(config, [{ ...memberOf(id, config, []), role: 'voter' }], [], {
     wanted: [],
-    founding,
+    founding: fingerprint,
   });
 }
 
@@ -101,10 +104,10 @@ function nextConfiguration(
     .map(({ id }) => id)
     .filter((id) => !remainingIds.includes(id));
   const retired = [...new Set([...config.retired, ...removedIds])];
-  const { wanted, founding } = config;
+  const { wanted, founding: fingerprint } = config;
   const record = {
     wanted,
-    founding,
+    founding: fingerprint,
     level: Math.max(config.level, membersLevel),
     ...changes,
     retired,

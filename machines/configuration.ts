@@ -50,7 +50,9 @@ export function configuration(
   changes: Partial<ChangeRecord> = {},
 ): Configuration {
   const halves = outgoing.length === 0 ? [members] : [members, outgoing];
-  const voters = halves.map((half) => half.filter((m) => m.role === 'voter').map((m) => m.id));
+  const voters = halves.map((half) =>
+    half.filter((member) => member.role === 'voter').map((member) => member.id),
+  );
   return { index, members, outgoing, voters, ...noChanges, ...changes };
 }
 

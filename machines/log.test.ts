@@ -5,24 +5,29 @@ import { entriesAfter, entry, logBase } from '../properties/support/script.js';
 import type { Entry } from './entry.js';
 import { Log, type LogBase } from './log.js';
 
-/** An operation on the earlier version selected by `of`, which yields a new version. */
+/** An operation on the earlier version selected by `version`, which yields a new version. */
 type Change =
   | {
       readonly type: 'append';
-      readonly of: number;
+      readonly version: number;
       readonly count: number;
       readonly isNewTerm: boolean;
     }
-  | { readonly type: 'truncate'; readonly of: number; readonly at: number }
-  | { readonly type: 'compact'; readonly of: number; readonly at: number };
+  | { readonly type: 'truncate'; readonly version: number; readonly position: number }
+  | { readonly type: 'compact'; readonly version: number; readonly position: number };
 
 /** Includes counts around the chunk length (256), where structural sharing could go wrong. */
 const count = fc.oneof(fc.integer({ min: 0, max: 4 }), fc.constantFrom(255, 256, 257));
 
 const change: fc.Arbitrary<Change> = fc.oneof(
-  fc.record({ type: fc.constant('append' as const), of: fc.nat(), count, isNewTerm: fc.boolean() }),
-  fc.record({ type: fc.constant('truncate' as const), of: fc.nat(), at: fc.nat() }),
-  fc.record({ type: fc.constant('compact' as const), of: fc.nat(), at: fc.nat() }),
+  fc.record({
+    type: fc.constant('append' as const),
+    version: fc.nat(),
+    count,
+    isNewTerm: fc.boolean(),
+  }),
+  fc.record({ type: fc.constant('truncate' as const), version: fc.nat(), position: fc.nat() }),
+  fc.record({ type: fc.constant('compact' as const), version: fc.nat(), position: fc.nat() }),
 );
 
 const base = logBase(7, 3);
@@ -38,7 +43,7 @@ interface Version {
 function versionsOf(changes: readonly Change[]): Version[] {
   const versions: Version[] = [{ log: Log.empty(base), base, model: [] }];
   for (const operation of changes) {
-    versions.push(applyChange(versions[operation.of % versions.length]!, operation));
+    versions.push(applyChange(versions[operation.version % versions.length]!, operation));
   }
   return versions;
 }
@@ -52,7 +57,7 @@ function applyChange({ log, base: currentBase, model }: Version, operation: Chan
     );
     return { log: log.append(entries), base: currentBase, model: [...model, ...entries] };
   }
-  const kept = operation.at % (model.length + 1);
+  const kept = operation.position % (model.length + 1);
   const index = currentBase.index + kept;
   if (operation.type === 'truncate') {
     return { log: log.truncate(index + 1), base: currentBase, model: model.slice(0, kept) };
@@ -82,7 +87,7 @@ describe('Log', () => {
       expect(log.lastIndex).toBe(currentBase.index + model.length);
       const entries = log.slice(log.firstIndex, log.length);
       expect(entries.length).toBe(model.length);
-      expect(entries.every((e, i) => e === model[i])).toBe(true);
+      expect(entries.every((logEntry, i) => logEntry === model[i])).toBe(true);
     });
   });
 
@@ -119,7 +124,7 @@ describe('Log', () => {
         for (const term of [2, 3, 4, 5, 9]) {
           if (index < currentBase.index) continue;
           const before = model.slice(0, index - currentBase.index);
-          const last = before.findLastIndex((e) => e.term <= term);
+          const last = before.findLastIndex((logEntry) => logEntry.term <= term);
           expect(log.lastIndexUpToTerm(index, term)).toBe(currentBase.index + 1 + last);
         }
       }
@@ -133,10 +138,10 @@ describe('Log', () => {
       const model = sizes.map((length, i) => entry(8 + i, 3, new Uint8Array(length)));
       const expected: Entry[] = [];
       let bytesLeft = bytes;
-      for (const e of model.slice(skipped, skipped + countMax)) {
-        bytesLeft -= e.bytes.length;
+      for (const logEntry of model.slice(skipped, skipped + countMax)) {
+        bytesLeft -= logEntry.bytes.length;
         if (bytesLeft < 0 && expected.length > 0) break;
-        expected.push(e);
+        expected.push(logEntry);
       }
       const log = Log.empty(base).append(model);
       expect(log.slice(8 + skipped, countMax, bytes)).toEqual(expected);
@@ -147,13 +152,13 @@ describe('Log', () => {
 
   it('isolates appends between versions that share chunks', () => {
     const shared = Log.empty().append(entriesAfter(0, [1, 1, 1]));
-    const cut = shared.truncate(3);
+    const truncated = shared.truncate(3);
     const long = shared.append(entriesAfter(3, [1]));
     const other = shared.append(entriesAfter(3, [2]));
-    const reappended = cut.append(entriesAfter(2, [3]));
+    const reappended = truncated.append(entriesAfter(2, [3]));
     const terms = (log: Log) => log.slice(1, 9).map(({ term }) => term);
     expect(terms(shared)).toEqual([1, 1, 1]);
-    expect(terms(cut)).toEqual([1, 1]);
+    expect(terms(truncated)).toEqual([1, 1]);
     expect(terms(long)).toEqual([1, 1, 1, 1]);
     expect(terms(other)).toEqual([1, 1, 1, 2]);
     expect(terms(reappended)).toEqual([1, 1, 3]);
@@ -184,10 +189,10 @@ describe('Log', () => {
 
   it('isolates appends between a log and its compacted versions', () => {
     for (const length of [250, 255, 256, 257]) {
-      const whole = Log.empty().append(entriesAfter(0, Array(length).fill(1)));
-      const compacted = whole.compact(length - 1);
-      const empty = whole.compact(length);
-      const terms = [whole, compacted, empty].map((log, i) =>
+      const full = Log.empty().append(entriesAfter(0, Array(length).fill(1)));
+      const compacted = full.compact(length - 1);
+      const empty = full.compact(length);
+      const terms = [full, compacted, empty].map((log, i) =>
         log.append(entriesAfter(length, [2 + i, 2 + i])),
       );
       expect(terms.map((log) => log.slice(length + 1, 9).map(({ term }) => term))).toEqual([
@@ -195,7 +200,7 @@ describe('Log', () => {
         [3, 3],
         [4, 4],
       ]);
-      expect([whole, compacted, empty].map((log) => log.lastIndex)).toEqual([
+      expect([full, compacted, empty].map((log) => log.lastIndex)).toEqual([
         length,
         length,
         length,
@@ -213,6 +218,13 @@ describe('Log', () => {
 function boundaryIndexes(log: Log): readonly number[] {
   const chunkEnds = [255, 256, 257, 511, 512, 513].map((length) => base.index + length);
   const currentBase = log.base.index;
-  const ends = [0, currentBase - 1, currentBase, log.firstIndex, log.lastIndex - 1, log.lastIndex];
-  return [...ends, log.lastIndex + 1, log.lastIndex + 300, ...chunkEnds];
+  const bounds = [
+    0,
+    currentBase - 1,
+    currentBase,
+    log.firstIndex,
+    log.lastIndex - 1,
+    log.lastIndex,
+  ];
+  return [...bounds, log.lastIndex + 1, log.lastIndex + 300, ...chunkEnds];
 }

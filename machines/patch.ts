@@ -8,7 +8,7 @@
  */
 export function createPatcher<T extends object>(
   copy: (source: T) => T,
-): (of: T, patch: Partial<T>) => T {
+): (original: T, patch: Partial<T>) => T {
   return (source, patch) => {
     const next = copy(source);
     for (const name in patch) next[name] = patch[name] as T[typeof name];

@@ -10,8 +10,8 @@
  * `progressMachine` presents the same functions as a statechart.
  */
 import { assign, setup } from 'xstate';
-import { createPatcher } from './patch.js';
 import type { LogBase } from './log.js';
+import { createPatcher } from './patch.js';
 import type { Settings } from './settings.js';
 
 /** An unacknowledged AppendEntries request. */
@@ -131,7 +131,7 @@ export function accepted(progress: Progress, matchIndex: number, nowMs: number):
   }
   const isReplicating = state === 'replicating';
   const inFlight = isReplicating
-    ? progress.inFlight.filter((m) => m.lastIndex > match)
+    ? progress.inFlight.filter((request) => request.lastIndex > match)
     : noneInFlight;
   return patchProgress(progress, {
     state: 'replicating',
@@ -139,7 +139,7 @@ export function accepted(progress: Progress, matchIndex: number, nowMs: number):
     nextIndex: Math.max(isReplicating ? progress.nextIndex : 0, match + 1),
     isProbed: false,
     inFlight,
-    bytesInFlight: inFlight.reduce((bytes, m) => bytes + m.bytes, 0),
+    bytesInFlight: inFlight.reduce((bytes, request) => bytes + request.bytes, 0),
     movedMs: match > progress.matchIndex ? nowMs : progress.movedMs,
     installing: undefined,
   });
@@ -213,7 +213,7 @@ interface ChartArgs {
 
 /** Adapts one of the functions above to an `assign` action for events of type `T`. */
 function updateOn<T extends ProgressEvent['type']>(
-  update: (p: Progress, event: ProgressEventOf<T>) => Progress,
+  update: (progress: Progress, event: ProgressEventOf<T>) => Progress,
 ) {
   return ({ context, event }: ChartArgs) => ({
     progress: update(context.progress, event as ProgressEventOf<T>),
@@ -234,14 +234,20 @@ const progressSetup = setup({
   },
   actions: {
     sent: assign(
-      updateOn<'sent'>((p, event) => sent(p, event.lastIndex, event.bytes, event.nowMs)),
+      updateOn<'sent'>((progress, event) =>
+        sent(progress, event.lastIndex, event.bytes, event.nowMs),
+      ),
     ),
     accepted: assign(
-      updateOn<'accepted'>((p, event) => accepted(p, event.matchIndex, event.nowMs)),
+      updateOn<'accepted'>((progress, event) => accepted(progress, event.matchIndex, event.nowMs)),
     ),
-    refused: assign(updateOn<'refused'>((p, event) => refused(p, event.nextIndex))),
-    compacted: assign(updateOn<'compacted'>((p, event) => compacted(p, event.base, event.nowMs))),
-    chunkSent: assign(updateOn<'chunkSent'>((p, event) => chunkSent(p, event.offset, event.nowMs))),
+    refused: assign(updateOn<'refused'>((progress, event) => refused(progress, event.nextIndex))),
+    compacted: assign(
+      updateOn<'compacted'>((progress, event) => compacted(progress, event.base, event.nowMs)),
+    ),
+    chunkSent: assign(
+      updateOn<'chunkSent'>((progress, event) => chunkSent(progress, event.offset, event.nowMs)),
+    ),
   },
 });
 

@@ -213,11 +213,11 @@ const builtInEventPattern = /^xstate\.(?:(after|snapshot)|(done|error)\.(actor|s
 
 /** Parses the type of a built-in event. Returns undefined for user events. */
 export function ownEvent(type: string): BuiltInEvent | undefined {
-  const [, plainKind, completionKind, subjectType, about = ''] =
+  const [, plainKind, completionKind, subjectType, subjectId = ''] =
     builtInEventPattern.exec(type) ?? [];
   const kind = (plainKind ?? completionKind) as BuiltInEvent['kind'] | undefined;
   if (kind === undefined) return undefined;
-  return { kind, about, isOfActor: kind === 'snapshot' || subjectType === 'actor' };
+  return { kind, about: subjectId, isOfActor: kind === 'snapshot' || subjectType === 'actor' };
 }
 
 /** Whether invoked logic is defined inline, in which case XState generates its name. */

@@ -151,21 +151,21 @@ export class Sessions {
     const { sequence } = entry;
     if (sequence < session.firstUnacknowledged) return forgotten;
     if (sequence >= session.firstUnacknowledged + this.#limits.requestsInFlightMax) return tooFar;
-    const answer = session.answers.get(sequence);
-    return answer === undefined ? fresh : { type: 'answered', answer };
+    const result = session.answers.get(sequence);
+    return result === undefined ? fresh : { type: 'answered', answer: result };
   }
 
   /** Caches the result of a `fresh` command that has just been applied. */
   remember(
     entry: Pick<Entry, 'index' | 'sessionId' | 'sequence'>,
-    answer: Pick<CachedResult, 'threw' | 'bytes'>,
+    result: Pick<CachedResult, 'threw' | 'bytes'>,
   ): void {
     const { index, sessionId, sequence } = entry;
     const session = this.#sessions.get(sessionId);
     const isFresh = session !== undefined && !session.answers.has(sequence);
     invariant(isFresh, 'Exactly Once', `session ${sessionId}, sequence ${sequence}`);
     // Copy with the constructor, because `slice` on a Node Buffer returns a view.
-    const cached = { index, threw: answer.threw, bytes: new Uint8Array(answer.bytes) };
+    const cached = { index, threw: result.threw, bytes: new Uint8Array(result.bytes) };
     session.answers.set(sequence, cached);
     session.bytes += sizeOfResult(cached);
     this.#resultBytes += sizeOfResult(cached);
@@ -211,11 +211,11 @@ export class Sessions {
     session.firstUnacknowledged = firstUnacknowledged;
     const end = Math.min(firstUnacknowledged, before + this.#limits.requestsInFlightMax);
     for (let sequence = before; sequence < end; sequence++) {
-      const answer = session.answers.get(sequence);
-      if (answer === undefined) continue;
+      const result = session.answers.get(sequence);
+      if (result === undefined) continue;
       session.answers.delete(sequence);
-      session.bytes -= sizeOfResult(answer);
-      this.#resultBytes -= sizeOfResult(answer);
+      session.bytes -= sizeOfResult(result);
+      this.#resultBytes -= sizeOfResult(result);
     }
   }
 
@@ -229,8 +229,8 @@ export class Sessions {
   }
 }
 
-function sizeOfResult(answer: CachedResult): number {
-  return answer.bytes.length + resultOverheadBytes;
+function sizeOfResult(result: CachedResult): number {
+  return result.bytes.length + resultOverheadBytes;
 }
 
 function sum(numbers: readonly number[]): number {

@@ -7,8 +7,8 @@ import { decodeSessions, encodeSessions } from './sessionsFormat.js';
 
 const large = new Uint8Array(66_000).fill(7);
 
-function session(id: number, answers: Session['answers'] = new Map()): Session {
-  return { id, touchedMs: 1_700_000_000_000, firstUnacknowledged: 5, answers };
+function session(id: number, results: Session['answers'] = new Map()): Session {
+  return { id, touchedMs: 1_700_000_000_000, firstUnacknowledged: 5, answers: results };
 }
 
 const frozen: readonly Session[] = [
@@ -30,9 +30,9 @@ function toBytes(write: (writer: ByteWriter) => void): Uint8Array {
   return writer.finish();
 }
 
-function writeSession(writer: ByteWriter, id: number, answers: number): void {
+function writeSession(writer: ByteWriter, id: number, results: number): void {
   for (const value of [id, 0, 1]) writer.u53(value);
-  writer.u32(answers);
+  writer.u32(results);
 }
 
 function writeResult(writer: ByteWriter, sequence: number, threw: number, length: number): void {
@@ -72,9 +72,9 @@ describe('encoded sessions', () => {
   });
 
   it('come in slices of about 64 KiB, with a larger result as its own slice', () => {
-    const answer = { index: 1, threw: false, bytes: new Uint8Array(1_000) };
-    const answers = new Map(Array.from({ length: 256 }, (_, offset) => [5 + offset, answer]));
-    const slices = [...encodeSessions([session(1, answers), session(2, answers)])];
+    const result = { index: 1, threw: false, bytes: new Uint8Array(1_000) };
+    const results = new Map(Array.from({ length: 256 }, (_, offset) => [5 + offset, result]));
+    const slices = [...encodeSessions([session(1, results), session(2, results)])];
     expect(slices.length).toBeGreaterThan(5);
     for (const { length } of slices) expect(length).toBeLessThan(64 * 1024 + 2_000);
     expect([...encodeSessions(frozen)].some((slice) => slice === large)).toBe(true);

@@ -82,16 +82,16 @@ export function* decodeSessions(limits: SessionLimits = sessionLimits): WantingB
     const firstUnacknowledged = head.u53();
     const resultCount = head.u32();
     checkLimit('results in a session', resultCount, limits.requestsInFlightMax);
-    const answers = new Map<number, CachedResult>();
+    const results = new Map<number, CachedResult>();
     for (let remaining = resultCount; remaining > 0; remaining--) {
-      const [sequence, answer] = yield* decodeResult(bytesLeft);
+      const [sequence, result] = yield* decodeResult(bytesLeft);
       const offset = sequence - firstUnacknowledged;
-      if (!(offset >= 0 && offset < limits.requestsInFlightMax) || answers.has(sequence))
+      if (!(offset >= 0 && offset < limits.requestsInFlightMax) || results.has(sequence))
         throw new RangeError(`session ${id} has a duplicate or out-of-range sequence ${sequence}`);
-      bytesLeft -= answer.bytes.length + resultOverheadBytes;
-      answers.set(sequence, answer);
+      bytesLeft -= result.bytes.length + resultOverheadBytes;
+      results.set(sequence, result);
     }
-    sessions.push({ id, touchedMs, firstUnacknowledged, answers });
+    sessions.push({ id, touchedMs, firstUnacknowledged, answers: results });
   }
   return sessions;
 }

@@ -13,9 +13,9 @@ function startWatches(limits: Partial<WatchLimits> = {}) {
   const current: { value: unknown; error?: Error } = { value: Uint8Array.of(0) };
   let registered = 0;
   const watch = (_query: Uint8Array, answer: (value: unknown) => void) => {
-    const number = ++registered;
-    waiting.set(number, answer);
-    return () => void waiting.delete(number);
+    const watchId = ++registered;
+    waiting.set(watchId, answer);
+    return () => void waiting.delete(watchId);
   };
   const query = () => {
     if (current.error !== undefined) throw current.error;

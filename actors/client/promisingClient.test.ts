@@ -11,10 +11,10 @@ const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value))
 /** Returns a client whose session opens immediately. The test responds to all other calls. */
 function createTestClient(options: Partial<AsyncClientOptions> = {}) {
   const clock = new ManualClock();
-  const calls: { what: ForwardRequest; done: (answer: ForwardAnswer) => void }[] = [];
+  const calls: { request: ForwardRequest; done: (response: ForwardAnswer) => void }[] = [];
   const port = {
-    request(what: ForwardRequest, done: (answer: ForwardAnswer) => void) {
-      if (['command', 'query', 'watch'].includes(what.kind)) calls.push({ what, done });
+    request(sent: ForwardRequest, done: (response: ForwardAnswer) => void) {
+      if (['command', 'query', 'watch'].includes(sent.kind)) calls.push({ request: sent, done });
       else done({ type: 'done', index: 7, bytes: new Uint8Array(0) });
     },
   };
@@ -42,9 +42,9 @@ describe('AsyncClient', () => {
     const queried = client.query('total');
     calls[0]!.done(done({ total: 1 }));
     calls[1]!.done(done(1));
-    expect(calls[0]!.what).toMatchObject({ kind: 'command', sessionId: 7, sequence: 1 });
-    expect(calls[0]!.what.bytes).toEqual(json({ add: 1 }));
-    expect(calls[1]!.what).toMatchObject({ kind: 'query', sessionId: 0, sequence: 0 });
+    expect(calls[0]!.request).toMatchObject({ kind: 'command', sessionId: 7, sequence: 1 });
+    expect(calls[0]!.request.bytes).toEqual(json({ add: 1 }));
+    expect(calls[1]!.request).toMatchObject({ kind: 'query', sessionId: 0, sequence: 0 });
     expect(await executed).toEqual({ total: 1 });
     expect(await queried).toBe(1);
   });
@@ -52,7 +52,11 @@ describe('AsyncClient', () => {
   it('sends synchronously, in call order', () => {
     const { calls, client } = createTestClient();
     for (const value of [1, 2, 3]) void client.execute(value);
-    expect(calls.map(({ what }) => new TextDecoder().decode(what.bytes))).toEqual(['1', '2', '3']);
+    expect(calls.map(({ request: sent }) => new TextDecoder().decode(sent.bytes))).toEqual([
+      '1',
+      '2',
+      '3',
+    ]);
   });
 
   it('rejects with the state machine’s error and the outcome done', async () => {
@@ -180,7 +184,7 @@ describe('a watch', () => {
     const watched = client.watch({ after: 3 });
     calls[0]!.done({ type: 'unknown', reason: 'the connection ended' });
     clock.advance(60_000);
-    expect(calls.map(({ what }) => [what.kind, what.bytes])).toEqual(
+    expect(calls.map(({ request: sent }) => [sent.kind, sent.bytes])).toEqual(
       [1, 2].map(() => ['watch', json({ after: 3 })]),
     );
     calls[1]!.done(done({ version: 4 }));

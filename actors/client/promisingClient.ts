@@ -31,7 +31,7 @@ export interface AsyncClientOptions extends SessionClientOptions {
 /** The promise and abort signal of a pending call. */
 interface PendingCall {
   readonly signal: AbortSignal | undefined;
-  readonly resolve: (answer: never) => void;
+  readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
 }
 

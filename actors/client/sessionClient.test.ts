@@ -16,10 +16,10 @@ const text = (value: Uint8Array) => new TextDecoder().decode(value);
 /** Returns a client whose port records calls for the test to respond to. */
 function scriptedClient(settings = {}) {
   const clock = new ManualClock();
-  const calls: { what: ForwardRequest; done: (answer: ForwardAnswer) => void }[] = [];
+  const calls: { request: ForwardRequest; done: (answer: ForwardAnswer) => void }[] = [];
   const port = {
-    request: (what: ForwardRequest, done: (answer: ForwardAnswer) => void) =>
-      void calls.push({ what, done }),
+    request: (sent: ForwardRequest, done: (answer: ForwardAnswer) => void) =>
+      void calls.push({ request: sent, done }),
   };
   const client = new SessionClient({ port, clock, settings });
   const outcomes: string[] = [];
@@ -48,11 +48,13 @@ describe('SessionClient', () => {
     submit('command', 'a');
     submit('query', 'b');
     calls[0]!.done(done(7));
-    expect(calls.map(({ what }) => [what.kind, what.sessionId, text(what.bytes)])).toEqual([
-      ['openSession', 0, ''],
-      ['query', 0, 'b'],
-      ['command', 7, 'a'],
-    ]);
+    expect(calls.map(({ request: sent }) => [sent.kind, sent.sessionId, text(sent.bytes)])).toEqual(
+      [
+        ['openSession', 0, ''],
+        ['query', 0, 'b'],
+        ['command', 7, 'a'],
+      ],
+    );
     calls[2]!.done(done(8, 'A'));
     calls[1]!.done({ type: 'threw', message: 'no' });
     expect(outcomes).toEqual(['a: done A', 'b: threw no']);
@@ -89,8 +91,8 @@ describe('SessionClient', () => {
     const clock = new ManualClock();
     const seen: string[] = [];
     const port = {
-      request: (what: ForwardRequest, answer: (answer: ForwardAnswer) => void) => {
-        seen.push(`${what.kind} ${what.sequence}`);
+      request: (sent: ForwardRequest, answer: (answer: ForwardAnswer) => void) => {
+        seen.push(`${sent.kind} ${sent.sequence}`);
         answer(done(7));
       },
     };
@@ -123,7 +125,7 @@ describe('SessionClient', () => {
     let stopped = 0;
     for (let count = 0; count < 2; count++) client.stop(() => stopped++);
     expect([outcomes, stopped]).toEqual([['a: unknown stopped'], 0]);
-    expect(calls.at(-1)!.what).toMatchObject({ kind: 'closeSession', sessionId: 7 });
+    expect(calls.at(-1)!.request).toMatchObject({ kind: 'closeSession', sessionId: 7 });
     calls.at(-1)!.done(done(9));
     expect(stopped).toBe(2);
     client.stop(() => stopped++);
@@ -186,7 +188,7 @@ class FaultyCluster {
     this.#behaviors = callBehaviors;
   }
 
-  request(what: ForwardRequest, answer: (answer: ForwardAnswer) => void): void {
+  request(sent: ForwardRequest, answer: (answer: ForwardAnswer) => void): void {
     const behavior = this.#behaviors[this.#calls++ % this.#behaviors.length]!;
     const {
       requestDelayMs: thereMs,
@@ -199,7 +201,7 @@ class FaultyCluster {
     if (lie === 'notDone')
       return this.#after(backMs, () => answer({ type: 'notDone', reason: 'no leader' }));
     const arrive = () => {
-      const response = this.#respondTo(what);
+      const response = this.#respondTo(sent);
       if (lie !== 'silence') this.#after(backMs, () => answer(response));
     };
     this.#after(thereMs, arrive);
@@ -256,11 +258,11 @@ describe('SessionClient with a session table and a faulty network', () => {
         clock.advance(afterMs);
         if (index % otherSessionEvery === otherSessionEvery - 1) cluster.openOtherSession();
         const content = `${kind} ${index}`;
-        const number = client.ask(kind, bytes(content), timeoutMs, (outcome) => {
+        const requestId = client.ask(kind, bytes(content), timeoutMs, (outcome) => {
           expect(outcomes.has(content)).toBe(false);
           outcomes.set(content, outcome);
         });
-        if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => client.abort(number));
+        if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => client.abort(requestId));
       }
       clock.advance(2_000);
       let hasStopped = false;

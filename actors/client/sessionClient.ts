@@ -21,7 +21,7 @@ import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
  * take effect. In any other failure it reports `unknown` or nothing.
  */
 export interface RequestPort {
-  request(request: ForwardRequest, done: (answer: ForwardAnswer) => void): void;
+  request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void;
 }
 
 export interface SessionClientOptions {
@@ -59,15 +59,15 @@ export class SessionClient {
    * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`.
    */
   ask(kind: 'command' | 'query', bytes: Uint8Array, timeoutMs: number, done: TakeOutcome): number {
-    const number = ++this.#lastRequestId;
-    this.#callbacks.set(number, done);
-    this.#dispatch({ type: 'ask', number, kind, bytes, timeoutMs, atMs: this.#nowMs() });
-    return number;
+    const requestId = ++this.#lastRequestId;
+    this.#callbacks.set(requestId, done);
+    this.#dispatch({ type: 'ask', number: requestId, kind, bytes, timeoutMs, atMs: this.#nowMs() });
+    return requestId;
   }
 
   /** Cancels a request: as `notDone` if it definitely has no effect, otherwise as `unknown`. */
-  abort(number: number): void {
-    this.#dispatch({ type: 'abort', number, atMs: this.#nowMs() });
+  abort(requestId: number): void {
+    this.#dispatch({ type: 'abort', number: requestId, atMs: this.#nowMs() });
   }
 
   /**
@@ -102,9 +102,15 @@ export class SessionClient {
   #perform(effect: ClientEffect): void {
     switch (effect.type) {
       case 'send': {
-        const { number, attempt, call } = effect;
-        return this.#port.request(call, (answer) =>
-          this.#dispatch({ type: 'answered', number, attempt, answer, atMs: this.#nowMs() }),
+        const { number: requestId, attempt, call } = effect;
+        return this.#port.request(call, (response) =>
+          this.#dispatch({
+            type: 'answered',
+            number: requestId,
+            attempt,
+            answer: response,
+            atMs: this.#nowMs(),
+          }),
         );
       }
       case 'settle': {

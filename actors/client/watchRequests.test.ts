@@ -12,9 +12,9 @@ const rejected: ForwardAnswer = { type: 'notDone', reason: 'overloaded' };
 
 function scriptedWatches() {
   const clock = new ManualClock();
-  const calls: { what: ForwardRequest; answer: (answer: ForwardAnswer) => void }[] = [];
-  const request = (what: ForwardRequest, answer: (answer: ForwardAnswer) => void) =>
-    void calls.push({ what, answer });
+  const calls: { request: ForwardRequest; answer: (answer: ForwardAnswer) => void }[] = [];
+  const request = (sent: ForwardRequest, answer: (answer: ForwardAnswer) => void) =>
+    void calls.push({ request: sent, answer });
   const watches = new WatchRequests({ port: { request }, clock });
   const outcomes: CallOutcome[] = [];
   const addWatch = () => watches.ask(bytes, (outcome) => outcomes.push(outcome));
@@ -26,7 +26,9 @@ describe('a client’s watch', () => {
     const { calls, outcomes, ask: addWatch } = scriptedWatches();
     addWatch();
     const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
-    expect(calls.map(({ what }) => what)).toEqual([{ kind: 'watch', ...noSession, bytes }]);
+    expect(calls.map(({ request: sent }) => sent)).toEqual([
+      { kind: 'watch', ...noSession, bytes },
+    ]);
     calls[0]!.answer(done);
     calls[0]!.answer(done);
     expect(outcomes).toEqual([done]);

@@ -14,8 +14,8 @@ function startHandshakes(meet: Handshake | undefined, servers = {}) {
   handshakeWithLearners(
     { transport, clock, servers },
     { d: 'there', e: 'here' },
-    (refusal, learners) =>
-      results.push([refusal, learners.map(({ id, storeId }) => `${id}: ${storeId}`)]),
+    (rejection, learners) =>
+      results.push([rejection, learners.map(({ id, storeId }) => `${id}: ${storeId}`)]),
   );
   return { clock, endings: results };
 }

@@ -9,16 +9,16 @@ import { LeaderReads } from './leaderReads.js';
 /** Returns a leader with a timer due at `due.ms`. The test settles its proposals. */
 function startReads(dueMs?: number) {
   const clock = new ManualClock();
-  const due: { ms: number | undefined } = { ms: dueMs };
+  const timer: { ms: number | undefined } = { ms: dueMs };
   const flags = { isLeader: true, mayPropose: true };
-  const proposed: { what: ProposedEntry; settle: Settle }[] = [];
+  const proposed: { entry: ProposedEntry; settle: Settle }[] = [];
   const errors: unknown[] = [];
   const reads = new LeaderReads({
-    stateMachine: stateMachineOf({ dueMs: () => due.ms }),
+    stateMachine: stateMachineOf({ dueMs: () => timer.ms }),
     clock,
     isLeader: () => flags.isLeader,
-    propose(what, settle) {
-      if (flags.mayPropose) proposed.push({ what, settle });
+    propose(entry, settle) {
+      if (flags.mayPropose) proposed.push({ entry, settle });
       return flags.mayPropose;
     },
     runGuarded(run) {
@@ -36,7 +36,7 @@ function startReads(dueMs?: number) {
     reads.queue.confirm(reads.queue.nextBatch()!, readIndex);
     return outcomes;
   };
-  return { clock, due, now: flags, proposed, errors, reads, confirmed: addConfirmedRead };
+  return { clock, due: timer, now: flags, proposed, errors, reads, confirmed: addConfirmedRead };
 }
 
 describe('a read', () => {
@@ -55,7 +55,7 @@ describe('a read', () => {
     clock.stall(100);
     const outcomes = [addConfirmedRead(5), addConfirmedRead(5), addConfirmedRead(6)];
     reads.serveReady(5);
-    expect(proposed.map(({ what }) => what.kind)).toEqual(['tick']);
+    expect(proposed.map(({ entry }) => entry.kind)).toEqual(['tick']);
     expect(outcomes).toEqual([[], [], []]);
     proposed[0]!.settle({ type: 'done', index: 6, value: undefined });
     expect(outcomes).toEqual([['ok'], ['ok'], []]);
@@ -68,9 +68,9 @@ describe('a read', () => {
     proposed[0]!.settle({ type: 'notDone', reason: 'another entry took its place' });
     expect(lost).toEqual(['the leader changed during the read']);
     flags.mayPropose = false;
-    const late = addConfirmedRead(5);
+    const unproposed = addConfirmedRead(5);
     reads.serveReady(5);
-    expect(late).toEqual(['the leader changed during the read']);
+    expect(unproposed).toEqual(['the leader changed during the read']);
   });
 
   it('survives losing leadership only if its read index is committed, and fails on stop', () => {
@@ -90,7 +90,7 @@ describe('a tick', () => {
     clock.advance(999);
     expect(proposed).toEqual([]);
     clock.advance(1);
-    expect(proposed.map(({ what }) => what.kind)).toEqual(['tick']);
+    expect(proposed.map(({ entry }) => entry.kind)).toEqual(['tick']);
     expect(clock.timers).toBe(0);
   });
 
@@ -114,14 +114,14 @@ describe('a tick', () => {
   });
 
   it('is scheduled once, for the earliest timer', () => {
-    const { clock, due, reads, proposed } = startReads(1_000);
+    const { clock, due: timer, reads, proposed } = startReads(1_000);
     reads.scheduleTick();
-    due.ms = 400;
+    timer.ms = 400;
     reads.scheduleTick();
     expect(clock.timers).toBe(1);
     clock.advance(400);
     expect(proposed).toHaveLength(1);
-    due.ms = undefined;
+    timer.ms = undefined;
     reads.scheduleTick();
     expect(clock.timers).toBe(0);
   });
@@ -140,9 +140,9 @@ describe('a tick', () => {
   });
 
   it('passes a state machine error to runGuarded', () => {
-    const { clock, due, reads, errors } = startReads(1_000);
+    const { clock, due: timer, reads, errors } = startReads(1_000);
     reads.scheduleTick();
-    Object.defineProperty(due, 'ms', {
+    Object.defineProperty(timer, 'ms', {
       get() {
         throw new Error('no idea');
       },

@@ -12,14 +12,14 @@ describe('a watch', () => {
     const later = watch(clients$);
     for (const notify of watchers) notify(Uint8Array.of(8));
     const done = { type: 'done', index: 1, bytes: Uint8Array.of(8) };
-    expect([first.taken, later.taken, sent]).toEqual([[done], [done], []]);
+    expect([first.responses, later.responses, sent]).toEqual([[done], [done], []]);
   });
 
   it('from another server is served locally, whatever its term', () => {
     const { forwarded$, watched: watchers } = startWatching();
     const first = watch(forwarded$, 99);
     for (const notify of watchers) notify(Uint8Array.of(8));
-    expect(first.taken).toMatchObject([{ type: 'done' }]);
+    expect(first.responses).toMatchObject([{ type: 'done' }]);
   });
 
   it('is cancelled when its connection closes', () => {
@@ -36,8 +36,8 @@ describe('a watch', () => {
     expect(clock.timers).toBe(1);
     router.stop();
     const stopped = { type: 'notDone', reason: 'the server stopped' };
-    const late = watch(clients$);
-    expect([first.taken, late.taken]).toEqual([[stopped], [stopped]]);
+    const afterStop = watch(clients$);
+    expect([first.responses, afterStop.responses]).toEqual([[stopped], [stopped]]);
     expect([watchers.size, clock.timers]).toEqual([0, 0]);
   });
 
@@ -48,7 +48,7 @@ describe('a watch', () => {
     follow('a');
     ask(1);
     sent[0]!.answer(done());
-    expect([first.taken, ended]).toEqual([[], { 1: ['done'] }]);
+    expect([first.responses, ended]).toEqual([[], { 1: ['done'] }]);
   });
 
   /** Returns a router over a state machine whose changes the test triggers. */
@@ -64,14 +64,14 @@ describe('a watch', () => {
   }
 
   function watch(requests$: Subject<Forwarded>, term?: number) {
-    const taken: ForwardAnswer[] = [];
+    const responses: ForwardAnswer[] = [];
     let end = () => {};
     requests$.next({
       ...requested('watch', 1),
       term,
-      answer: (answer) => taken.push(answer),
+      answer: (answer) => responses.push(answer),
       whenGone: (run) => (end = run),
     });
-    return { taken, end: () => end() };
+    return { responses, end: () => end() };
   }
 });

@@ -37,29 +37,29 @@ export function firstUnacknowledged({ inFlight, nextSequence }: ClientContext): 
 /** Whether this is the first response to the request's latest attempt. */
 export function isForCurrentAttempt(
   client: ClientContext,
-  { number, attempt }: ClientEventOf<'answered'>,
+  { number: requestId, attempt }: ClientEventOf<'answered'>,
 ): boolean {
-  const request = findInFlight(client, number);
+  const request = findInFlight(client, requestId);
   return request !== undefined && request.state === 'sent' && request.attempts === attempt;
 }
 
 /** Finds the in-flight request with the given id. */
 export function findInFlight(
   { inFlight }: ClientContext,
-  number: number,
+  requestId: number,
 ): ClientRequest | undefined {
-  return inFlight.find((request) => request.number === number);
+  return inFlight.find((request) => request.number === requestId);
 }
 
 /** Creates an unsent request from an `ask` event. */
 export function requestFromEvent({
-  number,
+  number: requestId,
   kind,
   bytes,
   timeoutMs,
   atMs,
 }: ClientEventOf<'ask'>): ClientRequest {
-  return { ...internalRequest(number, kind), bytes, timeoutMs, deadlineMs: atMs + timeoutMs };
+  return { ...internalRequest(requestId, kind), bytes, timeoutMs, deadlineMs: atMs + timeoutMs };
 }
 
 /** Returns the context with a new request's size added to `unansweredBytes`. */
@@ -80,9 +80,9 @@ export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>):
 }
 
 /** Creates a request with no payload and no deadline. */
-export function internalRequest(number: number, kind: CallKind): ClientRequest {
+export function internalRequest(requestId: number, kind: CallKind): ClientRequest {
   return {
-    number,
+    number: requestId,
     kind,
     bytes: noBytes,
     timeoutMs: infiniteMs,
@@ -108,7 +108,7 @@ export function sendWaiting(
   const { nextSequence, waiting } = client;
   const batch = waiting
     .slice(0, count)
-    .map((r, offset) => ({ ...r, sequence: nextSequence + offset }));
+    .map((request, offset) => ({ ...request, sequence: nextSequence + offset }));
   const dequeued = {
     waiting: waiting.slice(count),
     nextSequence: nextSequence + count,
@@ -152,7 +152,7 @@ export function withNewAttempt(
 /** Returns the effects that send an attempt and arm its retry timer. */
 export function sendEffects(
   { sessionId }: ClientContext,
-  { number, kind, sequence, attempts, bytes, dueMs, deadlineMs }: ClientRequest,
+  { number: requestId, kind, sequence, attempts, bytes, dueMs, deadlineMs }: ClientRequest,
   lowestUnacknowledged: number,
 ): readonly ClientEffect[] {
   const usesSession = kind === 'command' || kind === 'closeSession';
@@ -164,7 +164,7 @@ export function sendEffects(
     bytes,
   };
   return [
-    { type: 'send', number, attempt: attempts, call },
+    { type: 'send', number: requestId, attempt: attempts, call },
     { type: 'wakeBy', atMs: Math.min(dueMs, deadlineMs) },
   ];
 }
@@ -190,8 +190,8 @@ export function notDoneOutcome(cause: CallFailureCause, reason: string): CallOut
 }
 
 /** Returns the effect that reports an outcome to the caller. */
-export function settleEffect(number: number, outcome: CallOutcome): ClientEffect {
-  return { type: 'settle', number, outcome };
+export function settleEffect(requestId: number, outcome: CallOutcome): ClientEffect {
+  return { type: 'settle', number: requestId, outcome };
 }
 
 /** Returns the context with `requests` removed. */
@@ -205,7 +205,10 @@ export function withoutRequests(
     ...client,
     waiting: client.waiting.filter(isKept),
     inFlight: client.inFlight.filter(isKept),
-    unansweredBytes: requests.reduce((sum, r) => sum - r.bytes.length, client.unansweredBytes),
+    unansweredBytes: requests.reduce(
+      (sum, request) => sum - request.bytes.length,
+      client.unansweredBytes,
+    ),
   };
 }
 

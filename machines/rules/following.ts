@@ -92,7 +92,10 @@ function appendNewEntries(
     patch.savedIndex = Math.min(savedIndex, first - 1);
     patch.savedSince = write.number;
   }
-  if (first <= context.configuration.index || newEntries.some((e) => e.kind === 'configuration')) {
+  if (
+    first <= context.configuration.index ||
+    newEntries.some((entry) => entry.kind === 'configuration')
+  ) {
     patch.configuration = latestConfiguration(patch.log, context.snapshot);
   }
   return write;

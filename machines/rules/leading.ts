@@ -253,15 +253,15 @@ export function toEntries(
   const { log, currentTerm: term } = context;
   const stampMs = Math.max(wallMs, log.lastStampMs);
   let index = log.lastIndex;
-  return proposals.map((p) => ({
+  return proposals.map((proposed) => ({
     index: ++index,
     term,
-    kind: p.kind,
+    kind: proposed.kind,
     stampMs,
-    sessionId: p.sessionId,
-    sequence: p.sequence,
-    firstUnacknowledged: p.firstUnacknowledged,
-    bytes: p.bytes,
+    sessionId: proposed.sessionId,
+    sequence: proposed.sequence,
+    firstUnacknowledged: proposed.firstUnacknowledged,
+    bytes: proposed.bytes,
   }));
 }
 

@@ -106,7 +106,7 @@ export function restBeforeRetry(
     reason: 'reason' in answer ? answer.reason : request.reason,
   };
   return {
-    patch: { inFlight: client.inFlight.map((r) => (r === request ? backingOff : r)) },
+    patch: { inFlight: client.inFlight.map((other) => (other === request ? backingOff : other)) },
     effects: [{ type: 'wakeBy', atMs: Math.min(backingOff.dueMs, backingOff.deadlineMs) }],
   };
 }

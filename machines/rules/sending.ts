@@ -31,7 +31,7 @@ export function sendEntries(
     progress = sent(
       progress,
       next - 1,
-      entries.reduce((bytes, e) => bytes + e.bytes.length, 0),
+      entries.reduce((bytes, entry) => bytes + entry.bytes.length, 0),
       nowMs,
     );
   }

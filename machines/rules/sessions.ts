@@ -83,7 +83,11 @@ export function loseSession(
   const uncertain = commands.filter(mayHaveEffect);
   const notApplied = commands.filter((request) => !mayHaveEffect(request));
   const remaining = withoutRequests(client, uncertain);
-  const requeued = notApplied.map((r) => ({ ...r, state: 'waiting' as const, sequence: 0 }));
+  const requeued = notApplied.map((request) => ({
+    ...request,
+    state: 'waiting' as const,
+    sequence: 0,
+  }));
   const reason = 'reason' in answer ? answer.reason : '';
   const outcome = { type: 'unknown', cause: 'sessionExpired', reason } as const;
   return {
