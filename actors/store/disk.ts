@@ -1,116 +1,114 @@
 /**
- * The disk, as a port: a flat folder of files. Answers come through callbacks, so that a simulator
- * decides at which instant; `error` is a value (an `Error` of the platform, with its `code`), never
- * a throw.
+ * The disk port: a flat folder of files. Operations complete through callbacks, so that the
+ * simulator controls their timing. Errors are passed to the callback with their platform `code`,
+ * never thrown.
  */
 
 /**
- * Where an operation answers, once: inside the call that asks, or later. With an `error` it has not
- * done what it was asked for, and `result` means nothing.
+ * Completion callback. Called exactly once, synchronously or later. If `error` is set, the
+ * operation failed and `result` must be ignored.
  */
 export type Done<T = void> = (error: Error | undefined, result: T) => void;
 
-/** Gives up what was claimed. Idempotent. */
+/** Releases the folder lock. Idempotent. */
 export type Release = (done: () => void) => void;
 
-/** An open file of a {@link Disk} that is written to, at any place. One call at a time. */
+/** A {@link Disk} file that is open for random-access writes. Calls must not overlap. */
 export interface DiskFile {
-  /** The name under which it was created or opened. */
+  /** The name with which the file was created or opened. */
   readonly name: string;
   /**
-   * Writes all of `bytes` at `offset`, in bytes from the beginning; a file that is shorter grows.
-   * Whoever reads the file sees them as soon as this answers; they are durable once a sync that was
-   * called later has answered. The caller leaves `bytes` alone until then.
+   * Writes all of `bytes` at the byte `offset`, extending the file if necessary. The data is
+   * visible to readers once `done` is called, and durable once a later `sync` completes. The caller
+   * must not modify `bytes` until `done` is called.
    */
   write(offset: number, bytes: Uint8Array, done: Done): void;
-  /** Makes every write that was answered before this call durable. */
+  /** Makes all previously completed writes durable (fsync). */
   sync(done: Done): void;
-  /** Gives it up; syncs nothing. */
+  /** Closes the file without syncing it. */
   close(done: Done): void;
 }
 
 /**
- * A file that is written from its beginning to its end under a name that means nothing, and put in
- * place when it is whole. One call at a time.
+ * An append-only temporary file that is atomically renamed once it is complete. Calls must not
+ * overlap.
  */
 export interface GrowingFile {
-  /** Appends all of `bytes`, which the caller leaves alone until this answers. */
+  /** Appends all of `bytes`. The caller must not modify them until `done` is called. */
   write(bytes: Uint8Array, done: Done): void;
   /**
-   * Makes it durable and puts it in place as `name`, over what stood there: renamed, the folder
-   * synced. It is closed then, also where this fails, and what was written aside is gone.
+   * Syncs the file, renames it to `name` (replacing any existing file) and syncs the folder. Even
+   * on failure, the file is closed and its temporary name is removed.
    */
   commit(name: string, done: Done): void;
-  /** Closes and removes it, as far as that can be done: what stays is removed by the next store. */
+  /** Closes and removes the file, best effort. The next store to open removes any leftover. */
   abandon(done: () => void): void;
 }
 
-/** An open file of which parts are read. It stays readable when its name is removed or replaced. */
+/** A file that is open for random-access reads. Stays readable if it is removed or replaced. */
 export interface ReadableFile {
-  /** Its size in bytes when it was opened. */
+  /** File size in bytes at the time of opening. */
   readonly length: number;
   /**
-   * Reads up to `length` bytes at `offset`; fewer only at the end, none behind it. They belong to
-   * the caller.
+   * Reads `length` bytes at `offset`, or fewer at the end of the file. The caller owns the result.
    */
   read(offset: number, length: number, done: Done<Uint8Array>): void;
-  /** Gives it up. */
+  /** Closes the file. */
   close(done: () => void): void;
 }
 
-/** Whether a file of which so many bytes are allocated will be there before it is needed. */
+/** Returns whether preallocation of a file is far enough ahead of demand to be throttled. */
 export type HasTime = (allocatedBytes: number) => boolean;
 
 /**
- * A flat folder of files, on which `walStore` keeps a log. Their names are of letters, digits, `-`
- * and `.`, and at most 100 characters long.
+ * A flat folder of files, in which `walStore` keeps a log. File names consist of letters, digits,
+ * `-` and `.`, and are at most 100 characters long.
  *
- * An error is what the platform says, in one line for people, and has its `code`. Where something
- * is not there, that is `ENOENT`; where something of that name is there already, `EEXIST`; where
- * there is no room now and may be some later, `ENOSPC`, `EDQUOT`, `EFBIG`, `EMFILE` or `ENFILE`: a
- * store that meets one of those where nothing was promised yet waits for room, and with any other
- * it fails for good.
+ * An error has a one-line message and the platform's `code`: `ENOENT` for a missing file, `EEXIST`
+ * for an existing one, and `ENOSPC`, `EDQUOT`, `EFBIG`, `EMFILE` or `ENFILE` for exhausted
+ * resources. The store can wait and retry when resources are exhausted; any other error stops it
+ * permanently.
  *
- * Whether a disk is one is what `diskContract` of `raftchart/testing` shows.
+ * Test an implementation with `diskContract` from `raftchart/testing`.
  */
 export interface Disk {
-  /** Where the files are, for messages to people: a path, or a made-up name. */
+  /** Location of the folder, for error messages: a path or a descriptive name. */
   readonly place: string;
   /**
-   * Makes the folder if need be, and claims it; answers how to give it up again. Who has not
-   * claimed the folder may only look at it. While it is claimed, also by another process, this
-   * answers a {@link StoreLocked}. The end of the process gives it up, however that comes.
+   * Creates the folder if necessary, locks it, and calls back with the function that unlocks it.
+   * Only the lock holder may write to the folder. Fails with {@link StoreLocked} if any process
+   * holds the lock. The lock is released when the process exits, even by a crash.
    */
   prepare(done: Done<Release>): void;
-  /** Names of the files, sorted. */
+  /** Lists the file names, sorted. */
   list(done: Done<readonly string[]>): void;
-  /** The whole content of a file, which belongs to the caller. */
+  /** Reads a whole file. The caller owns the result. */
   read(name: string, done: Done<Uint8Array>): void;
-  /** Opens an existing file for reading parts of it. */
+  /** Opens an existing file for random-access reads. */
   openToRead(name: string, done: Done<ReadableFile>): void;
   /** Opens an existing file for writing. */
   open(name: string, done: Done<DiskFile>): void;
   /**
-   * Creates a file of `size` bytes under a name that is free, all zero and all allocated, syncs it
-   * and its folder, and opens it for writing. While it `hasTime`, it may pause for the sake of
-   * other writes.
+   * Creates a new file, preallocates `size` zero bytes, syncs the file and the folder, and opens
+   * the file for writing. While `hasTime` returns true, preallocation may pause to let other writes
+   * through.
    */
   create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void;
-  /** Creates an empty file that grows, under a name that is free. A crash may leave it there. */
+  /** Creates a new, empty temporary file for appending. A crash may leave the file behind. */
   grow(name: string, done: Done<GrowingFile>): void;
   /**
-   * Puts a small file in place whole or not at all, over what stood there: written aside, synced,
-   * renamed, the folder synced. The caller leaves `bytes` alone until this answers.
+   * Atomically creates or replaces a small file: writes a temporary file, syncs it, renames it and
+   * syncs the folder. The caller must not modify `bytes` until `done` is called.
    */
   replace(name: string, bytes: Uint8Array, done: Done): void;
-  /** Removes a file for good: the folder is synced. */
+  /** Removes a file durably, by also syncing the folder. */
   remove(name: string, done: Done): void;
 }
 
-/** Somebody has claimed the folder already, and writes to it: what `prepare` answers with then. */
+/** The error of `Disk.prepare` when another store holds the folder lock. */
 export class StoreLocked extends Error {
   readonly code = 'RAFT_STORE_LOCKED';
-  /** `place`: as the {@link Disk} is called. */
+  /** `place` is the location of the folder, as in {@link Disk.place}. */
   constructor(place: string) {
     super(
       `a server is running on ${place} already; ` +
@@ -120,12 +118,10 @@ export class StoreLocked extends Error {
   }
 }
 
-/** What a disk answers with when it has no room now, and may have some later. */
+/** Error codes for exhausted resources, which may become available again. */
 const lackOfRoom: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EMFILE', 'ENFILE'];
 
-/**
- * Whether an operation failed for want of something that may come back: space, or descriptors.
- */
+/** Whether an operation failed for lack of disk space or file descriptors. */
 export function isLackOfRoom(error: Error): boolean {
   return lackOfRoom.includes((error as { code?: unknown }).code);
 }

@@ -1,131 +1,153 @@
 /**
- * Figure 2's persistent state, as a port: the current term, the vote, and the log. What the store
- * has answered as durable survives a crash of the process and of the machine; `directoryStore` and
- * the simulator's disk keep it on files through `walStore`, and `memoryStore` does not keep it at
- * all.
+ * The log store: Raft's persistent state (Figure 2: current term, vote and log) and the snapshots.
+ *
+ * This file defines the port. `memoryStore.ts` implements it in memory. `wal/walStore.ts`
+ * implements it as a segmented write-ahead log (WAL) with group commit, on top of the `Disk` port
+ * (`disk.ts`). Production uses `nodeDisk.ts` as the disk; the simulator runs the same WAL on a disk
+ * that tears and loses writes.
+ *
+ * A data folder holds an `identity` file, numbered segments and snapshot files. A segment is a
+ * preallocated file of checksummed batches. A batch is the unit of one write and one fsync, and
+ * holds the records (votes, entries, log resets) queued while the previous batch was in flight.
+ *
+ * Parts, in `wal/`:
+ * - `walFormat.ts`, `walRecords.ts`: the layout of segments, batches and records.
+ * - `walBatches.ts`: the queue of batches to be written.
+ * - `walLog.ts`, `walSegments.ts`: appending batches, rotating segments, preallocating a spare.
+ * - `walSnapshots.ts`, `walCompaction.ts`: snapshot files, and deleting the segments they cover.
+ * - `walBootstrap.ts`, `walIdentity.ts`: initializing an empty folder.
+ * - `walFolder.ts`, `walRecovery.ts`, `walReplay.ts`: reading and checking a folder on startup.
+ *
+ * Invariants:
+ * - Writes become durable in order, and `persisted` is reported only after the fsync.
+ * - A batch is written only after its predecessor is durable, so a crash can tear only the last
+ *   batch. Recovery discards that batch and rejects any other damage with `StoreDamaged`.
+ * - Every segment but the first starts with a checkpoint of term, vote and last index. A segment is
+ *   deleted only when a later checkpoint is durable and a durable snapshot covers its entries.
+ * - An I/O error stops the store, and a failed fsync is never simply repeated. If the disk is
+ *   merely full, writes wait, and a failed batch is rewritten in full.
+ * - A folder is locked by one store at a time.
+ *
+ * Limits: the disk must write 512-byte sectors atomically and honor fsync. Recovery reads all
+ * segments into memory, and detects corruption but cannot repair it. See docs/durability.md.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { Done } from './disk.js';
 
-/** Who a data folder belongs to, written when it is founded. */
+/** Identifies the owner of a data folder. Written at bootstrap. */
 export interface Identity {
-  /** Name of the cluster, chosen by whoever founds it. */
+  /** Name of the cluster, chosen at bootstrap. */
   readonly clusterId: string;
   /** Name of the server, unique in its cluster. */
   readonly serverId: ServerId;
   /**
-   * Random name of this very folder, so that an emptied or foreign one under a known id is noticed.
+   * Random id of this folder. Lets peers detect a known server whose folder was wiped or swapped.
    */
   readonly storeId: string;
   /**
-   * The servers that were founded together, in one text: whoever has another one is of another
-   * cluster, whatever that is called. A store that was founded without one has none.
+   * Bootstrap fingerprint: the initial members, as one string. Servers with different values belong
+   * to different clusters, even if the cluster ids match. Absent if the bootstrap gave none.
    */
   readonly founding?: string | undefined;
-  /** Whether the members of the cluster have changed; see {@link LogStore.membersChanged}. */
+  /** Whether the cluster's membership has ever changed; see {@link LogStore.membersChanged}. */
   readonly membersChanged?: boolean | undefined;
 }
 
-/** What a store holds when it is opened. */
+/** The state that a store recovers when it is opened. */
 export interface Recovered {
-  /** Undefined: nothing was ever founded here. */
+  /** Undefined if the store has not been bootstrapped. */
   readonly identity: Identity | undefined;
-  /** The last one written, but never less than the term of `snapshot`; 0 at the beginning. */
+  /** The last term written, or the term of `snapshot` if that is higher. Initially 0. */
   readonly currentTerm: number;
-  /** For whom it voted in that term; undefined for nobody. */
+  /** The candidate that this server voted for in `currentTerm`, if any. */
   readonly votedFor: ServerId | undefined;
-  /** The newest snapshot that is in place; undefined before the first. */
+  /** Last included entry of the newest durable snapshot; undefined if there is no snapshot. */
   readonly snapshot: LogBase | undefined;
-  /**
-   * The last entry before `entries`: the snapshot's, or an earlier one; index 0 at the beginning.
-   */
+  /** The entry just before `entries`, at or before the end of the snapshot. Initially index 0. */
   readonly base: LogBase;
-  /** Consecutive, from behind `base` on. */
+  /** The consecutive entries after `base`. */
   readonly entries: readonly Entry[];
-  /** The store ids under which the other servers were met before. */
+  /** The store id that each peer presented in earlier handshakes. */
   readonly knownStores: Readonly<Record<ServerId, string>>;
-  /** Entries up to here were committed when it last wrote; none: not known. */
+  /** The last commit index that was persisted; undefined if unknown. */
   readonly commitIndex?: number | undefined;
 }
 
-/** One write. `entries` replace whatever the log held from the first one's index on. */
+/** One write to the store. `entries` overwrite the log from the index of the first entry on. */
 export interface Write {
   /** Writes are numbered consecutively from 1, and become durable in that order. */
   readonly number: number;
-  /** To be kept if `isVote`. */
+  /** Persisted only if `isVote`. */
   readonly currentTerm: number;
-  /** To be kept if `isVote`; undefined for a term without a vote, which forgets the one before. */
+  /** Persisted only if `isVote`. Undefined clears the previous vote. */
   readonly votedFor: ServerId | undefined;
-  /** Whether term or vote differ from what was written before; if not, both stay as they are. */
+  /** Whether the term or the vote changed. If false, the stored term and vote are kept. */
   readonly isVote: boolean;
   /**
-   * If given, the log begins anew behind this entry, which a snapshot covers that is in place
-   * (§7): whatever the log held is gone, and `entries` follow it.
+   * If set, discards the whole log and restarts it after this entry, which a durable snapshot must
+   * cover (§7). `entries` follow the new base.
    */
   readonly base?: LogBase | undefined;
-  /** Consecutive; may be none. */
+  /** Consecutive entries; may be empty. */
   readonly entries: readonly Entry[];
 }
 
 /**
- * A snapshot that is being written, beside the one in place. One call at a time. After an error it
- * is abandoned, and nothing of it is left; the log is not touched by it.
+ * Writes a new snapshot without touching the log or existing snapshots. Calls must not overlap.
+ * After an error, the partial snapshot is discarded.
  */
 export interface SnapshotWriter {
-  /** Appends `bytes`, which the caller leaves alone until this answers. */
+  /** Appends `bytes`. The caller must not modify them until `done` is called. */
   write(bytes: Uint8Array, done: Done): void;
-  /** Makes it durable and puts it in place, whole or not at all; the newest in place counts. */
+  /** Atomically makes the snapshot durable. Recovery uses the newest committed snapshot. */
   commit(done: Done): void;
-  /** Idempotent, and without effect after `commit`. */
+  /** Discards the partial snapshot. Idempotent, and a no-op after `commit`. */
   abandon(): void;
 }
 
-/** An open snapshot. What was opened stays readable, also when the store has dropped it since. */
+/** Reads a snapshot. Stays usable even if the store has deleted the snapshot since. */
 export interface SnapshotReader {
-  /** Its size in bytes. */
+  /** Size of the snapshot, in bytes. */
   readonly length: number;
-  /** Reads up to `length` bytes at `offset`; fewer only at the end, none behind it. */
+  /** Reads `length` bytes at `offset`, or fewer at the end of the snapshot. */
   read(offset: number, length: number, done: Done<Uint8Array>): void;
-  /** Gives it up. Idempotent. */
+  /** Closes the reader. Idempotent. */
   close(): void;
 }
 
-/** What a store tells its server. */
+/** Notifications from a store to its server. */
 export interface StoreListener {
-  /** Every write up to `number` is durable. Each time a higher number; some are skipped. */
+  /** All writes up to `number` are durable. The numbers increase, and may skip values. */
   persisted(number: number): void;
-  /**
-   * The store cannot be trusted any more, and the server must stop: a failed sync is never tried
-   * again.
-   */
+  /** The store has failed permanently, and the server must stop. A failed sync is not retried. */
   failed(error: Error): void;
   /**
-   * The disk has no room for another segment, or has room again. Without room the store still takes
-   * what fits into the segment that was prepared ahead, so that term and vote stay writable;
-   * nothing that can wait should be given to it. What does not fit waits in its order until there
-   * is room, or is given up by `close`.
+   * Free space: reports whether the disk has space for another segment. Without space, the store
+   * still accepts writes that fit the preallocated segment, so that term and vote stay writable;
+   * the server should hold back all other writes. Writes that do not fit wait in order until there
+   * is space, or are dropped by `close`.
    */
   room(hasRoom: boolean): void;
 }
 
 /**
- * A store serves one server, once: `open`, then `found` if nothing was there, then writes, then
- * `close`. Answers may come inside the call that asks for them.
+ * Durable storage for one server. Call `open`, then `found` if the store is empty, then write, then
+ * `close`. Callbacks may be called synchronously.
  *
- * It keeps what entries and snapshots hold as it is; what it answers with is the caller's.
- * Whether a store is one is what `logStoreContract` of `raftchart/testing` shows.
+ * The store treats the contents of entries and snapshots as opaque, and the caller owns the data
+ * that it returns. Test an implementation with `logStoreContract` from `raftchart/testing`.
  */
 export interface LogStore {
   /**
-   * Reads what is there, and claims it until `close`. Damage is answered as a {@link StoreDamaged},
-   * a place that another store or process uses as a `StoreLocked`; then nothing is changed, and
-   * nothing claimed.
+   * Locks the store until `close` and recovers its state. Fails with {@link StoreDamaged} on
+   * corruption, or with `StoreLocked` if the store is in use; in both cases nothing is modified and
+   * no lock is kept.
    */
   open(done: (error: Error | undefined, recovered: Recovered) => void): void;
   /**
-   * Writes the identity, the term and the first entries; all are durable when this answers. Refused
-   * with an error, and nothing is changed, where something was founded before.
+   * Bootstraps the store: durably writes the identity, the term and the initial entries. Fails
+   * without changing anything if the store is already bootstrapped.
    */
   found(
     identity: Identity,
@@ -133,60 +155,57 @@ export interface LogStore {
     entries: readonly Entry[],
     done: (error: Error | undefined) => void,
   ): void;
-  /** From here on, whom to tell. */
+  /** Sets the listener for all further notifications. */
   listen(listener: StoreListener): void;
   /**
-   * Queues a write. All that are queued while a sync is under way share the next one (group
-   * commit). The listener is told when it is durable, also of one that holds nothing. What comes
-   * after `close`, or after a failure, is not written.
+   * Queues a write. Writes queued during a sync share the next sync (group commit). The listener is
+   * notified when the write is durable, even if it is empty. Ignored after `close` or a failure.
    */
   append(write: Write): void;
-  /** Remembers under which store id a server was met; durable some time later, like a write. */
+  /** Records the store id of a peer. The record becomes durable asynchronously, like a write. */
   remember(serverId: ServerId, storeId: string): void;
   /**
-   * Entries up to `index` are committed, and must never be replaced. A store that can remembers it
-   * with whatever it writes next, and when it is closed; it is no reason to write.
+   * Hint that entries up to `index` are committed and must never be overwritten. A store may
+   * persist the index with its next write and on `close`, but should not write just for this hint.
    */
   committed?(index: number): void;
   /**
-   * The members of the cluster have changed: from now on a release that knows of no such changes
-   * must refuse to open the store, since it would misread the log. Durable some time later. Called
-   * again and again; a store that was opened says whether it knows.
+   * Records that the membership has changed, so that releases without membership changes refuse to
+   * open the store instead of misreading its log. Becomes durable asynchronously. Called
+   * repeatedly; `Identity.membersChanged` reports the flag after `open`.
    */
   membersChanged?(): void;
   /**
-   * Begins a snapshot of everything up to `base`. Several may be written at a time, also of the
-   * same base.
+   * Starts writing a snapshot that covers the log up to `base`. Several snapshots may be written
+   * concurrently, even for the same base.
    */
   createSnapshot(base: LogBase, done: Done<SnapshotWriter>): void;
-  /** Opens the snapshot of `base` that is in place; any other is refused with one line. */
+  /** Opens the committed snapshot for `base`. Fails if there is none. */
   openSnapshot(base: LogBase, done: Done<SnapshotReader>): void;
   /**
-   * Entries up to `index` may go: a snapshot that is in place covers them. So may snapshots other
-   * than the newest. What is dropped, and when, is the store's to choose; never before it is safe,
-   * and never more than the newest snapshot covers.
+   * Allows the store to delete entries up to `index`, and all snapshots but the newest. The store
+   * chooses what to delete and when, but never deletes entries that the newest snapshot does not
+   * cover.
    */
   compact(index: number): void;
-  /** Tries once more to find room; `room` tells how it went, also if there was some all along. */
+  /** Checks for free space again. Always reports the result through `StoreListener.room`. */
   findRoom(): void;
   /**
-   * Answers once what was queued is durable, or has failed, and nothing is left open: snapshots
-   * that are being written are abandoned, those that are being read are closed. Idempotent; each
-   * call is answered, also of a store that was never opened.
+   * Calls back once all queued writes are durable or have failed, and all files are closed.
+   * Abandons snapshot writers and closes snapshot readers. Idempotent; every call gets its
+   * callback.
    */
   close(done: () => void): void;
 }
 
-/**
- * Recovery found something that it must not pass over. The message names file, offset and remedy.
- */
+/** Recovery found corruption. The message names the file, the offset and a remedy. */
 export class StoreDamaged extends Error {
   readonly code = 'RAFT_STORE_DAMAGED';
-  /** Its path. */
+  /** Path of the damaged file. */
   readonly file: string;
-  /** Where in it the damage begins, in bytes. */
+  /** Byte offset at which the damage starts. */
   readonly offset: number;
-  /** `what` is wrong, and the `remedy`, a sentence without its full stop. */
+  /** `problem` describes the damage. `remedy` is a sentence without its full stop. */
   constructor(file: string, offset: number, what: string, remedy: string) {
     super(`${file}, byte ${offset}: ${what}. ${remedy}`);
     this.name = 'StoreDamaged';

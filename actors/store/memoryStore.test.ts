@@ -11,7 +11,7 @@ describe('the memory store', () => {
     { describe, it },
   );
 
-  it('answers after its caller has returned, once for several writes', () => {
+  it('reports several writes once, asynchronously', () => {
     const deferred: (() => void)[] = [];
     const store = memoryStore({ defer: (run) => deferred.push(run) });
     const told: number[] = [];

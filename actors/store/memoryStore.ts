@@ -1,9 +1,7 @@
 /**
- * A log store that keeps nothing beyond its own life: for tests, examples, and measuring what
- * durability costs.
+ * An in-memory log store for tests, examples and measuring the cost of durability.
  *
- * It outlives `close` all the same: the same object, opened again, holds what was written to it, so
- * that a test can restart a server on it.
+ * The data survives `close`, so a test can restart a server by reopening the same object.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
@@ -19,16 +17,16 @@ import type {
 } from './logStore.js';
 import { MemoryStoreSnapshots } from './memoryStoreSnapshots.js';
 
-/** When a {@link memoryStore} answers. */
+/** Options of {@link memoryStore}. */
 export interface MemoryStoreOptions {
   /**
-   * Calls `run` later, when the caller of the store has returned: `persisted`, `close`, and all
-   * that has to do with snapshots answer there.
+   * Schedules `run` for after the current call has returned. Used for `persisted` notifications and
+   * for the callbacks of `close` and all snapshot operations.
    */
   readonly defer: (run: () => void) => void;
 }
 
-/** A log store in memory: durable as long as the object lives, whatever opens and closes it. */
+/** Creates an in-memory log store. Its data lasts as long as the object, even across `close`. */
 export function memoryStore(options: MemoryStoreOptions): LogStore {
   return new MemoryStore(options.defer);
 }
@@ -38,16 +36,16 @@ class MemoryStore implements LogStore {
   #identity: Identity | undefined;
   #currentTerm = 0;
   #votedFor: ServerId | undefined;
-  /** The last entry before `#entries`. */
+  /** The entry just before `#entries`. */
   #base = logStart;
   #entries: Entry[] = [];
   readonly #snapshots: MemoryStoreSnapshots;
   readonly #knownStores = new Map<ServerId, string>();
   #listener: StoreListener | undefined;
-  /** The last write, and the last one that the listener knows of. */
+  /** Numbers of the last write and of the last write reported to the listener. */
   #written = 0;
   #told = 0;
-  /** Whether an answer is on its way; writes until then share it. */
+  /** Whether a `persisted` notification is scheduled. Writes made in the meantime share it. */
   #isDeferred = false;
   #isClosed = false;
 
@@ -79,7 +77,7 @@ class MemoryStore implements LogStore {
     done: (error: Error | undefined) => void,
   ): void {
     if (this.#identity !== undefined)
-      return done(new Error('this memory store is founded already'));
+      return done(new Error('this memory store is already bootstrapped'));
     this.#identity = identity;
     this.#currentTerm = currentTerm;
     this.#put(entries);
@@ -129,7 +127,7 @@ class MemoryStore implements LogStore {
     this.#snapshots.dropOlder();
   }
 
-  /** There is always room. */
+  /** Memory never reports a lack of space. */
   findRoom(): void {
     this.#defer(() => this.#listener?.room(true));
   }
@@ -155,7 +153,9 @@ class MemoryStore implements LogStore {
     for (const entry of entries) this.#entries.push(entry);
   }
 
-  /** A snapshot may be in place which the log was not begun anew behind (Figure 13, 6 and 7). */
+  /**
+   * Resets the log if it does not contain the newest snapshot's last entry (Figure 13, 6 and 7).
+   */
   #connect(): void {
     const { newest } = this.#snapshots;
     if (newest === undefined) return;

@@ -12,10 +12,10 @@ const noReader = undefined as unknown as SnapshotReader;
 
 export class MemoryStoreSnapshots {
   readonly #defer: (run: () => void) => void;
-  /** The newest first. */
+  /** Committed snapshots, newest first. */
   #inPlace: Snapshot[] = [];
 
-  /** `defer` calls what it is given later; all answers come there. */
+  /** All callbacks are scheduled through `defer`. */
   constructor(defer: (run: () => void) => void) {
     this.#defer = defer;
   }
@@ -24,7 +24,7 @@ export class MemoryStoreSnapshots {
     return this.#inPlace[0]?.base;
   }
 
-  /** Drops all but the newest. */
+  /** Deletes all snapshots but the newest. */
   dropOlder(): void {
     this.#inPlace.length = Math.min(1, this.#inPlace.length);
   }
@@ -35,7 +35,7 @@ export class MemoryStoreSnapshots {
     const ifOpen = (done: Done, run: () => void): void =>
       this.#defer(() => {
         if (isOpen) run();
-        done(isOpen ? undefined : new Error('this snapshot is not being written any more'));
+        done(isOpen ? undefined : new Error('this snapshot writer is closed'));
       });
     const writer: SnapshotWriter = {
       write: (bytes, written) => ifOpen(written, () => chunks.push(bytes.slice())),
@@ -59,7 +59,7 @@ export class MemoryStoreSnapshots {
       const isWanted = ({ base }: Snapshot): boolean => base.index === index && base.term === term;
       const bytes = this.#inPlace.find(isWanted)?.bytes;
       if (bytes !== undefined) return done(undefined, this.#readerOf(bytes));
-      done(new Error(`no snapshot up to entry ${index} of term ${term} is in place`), noReader);
+      done(new Error(`there is no snapshot up to entry ${index} of term ${term}`), noReader);
     });
   }
 

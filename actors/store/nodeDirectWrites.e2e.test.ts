@@ -22,7 +22,7 @@ function replace(functions: object): void {
 const openDirect = (isBlank: boolean) =>
   new Promise<DirectWrites | undefined>((resolve) => openDirectWrites(path, isBlank, resolve));
 
-/** On a file system without direct writes, the same blocks go through its cache. */
+/** Falls back to a buffered descriptor if the file system does not support direct I/O. */
 async function fileOf(content: Buffer, isBlank: boolean) {
   fs.writeFileSync(path, content);
   const direct =
@@ -36,12 +36,12 @@ async function fileOf(content: Buffer, isBlank: boolean) {
 }
 
 const write = fc.record({
-  /** From the end of the one before. */
+  /** Distance from the end of the previous write. */
   skip: fc.constantFrom(0, 0, 0, 1, -1, -5_000, 9_000, -1_200_000, 300_000),
   length: fc.constantFrom(1, 100, 4_095, 4_096, 10_000, 300_000, 1_048_576, 1_100_000),
 });
 
-it('leaves a file as any writes would, wherever they go and whatever was there', async () => {
+it('produces the same file as ordinary writes, for any offsets and prior content', async () => {
   const property = fc.asyncProperty(
     fc.constantFrom(100, 8_192, 20_000, 3 * 2 ** 20),
     fc.boolean(),
@@ -64,7 +64,7 @@ it('leaves a file as any writes would, wherever they go and whatever was there',
   await fc.assert(property, { seed: 1, numRuns: 150 });
 });
 
-/** The next call answers so, and does nothing. */
+/** Makes the next call do nothing and report the error `code`, or else a short count. */
 function failOnce(name: 'read' | 'write', code: string | undefined): void {
   const fail = (...words: any[]) => {
     replace(real);
@@ -74,11 +74,11 @@ function failOnce(name: 'read' | 'write', code: string | undefined): void {
 }
 
 it.each([
-  ['refuses such a write', 'write', 'EINVAL'],
-  ['writes a part', 'write', undefined],
-  ['refuses such a read', 'read', 'EINVAL'],
-  ['reads a part', 'read', undefined],
-] as const)('takes the usual way where the system %s', async (_, name, code) => {
+  ['rejects a direct write', 'write', 'EINVAL'],
+  ['does a short write', 'write', undefined],
+  ['rejects a direct read', 'read', 'EINVAL'],
+  ['does a short read', 'read', undefined],
+] as const)('falls back to buffered I/O if the system %s', async (_, name, code) => {
   const file = await fileOf(Buffer.alloc(8_192, '.'), false);
   failOnce(name, code);
   await file.write(1, Buffer.from('ab'));
@@ -88,7 +88,7 @@ it.each([
 });
 
 it.each(['EIO', 'ENOSPC'])(
-  'tells of %s, and slips those bytes into no later write',
+  'reports %s, and keeps the failed bytes out of later writes',
   async (code) => {
     const file = await fileOf(Buffer.alloc(8_192, '.'), false);
     failOnce('write', code);
@@ -102,11 +102,11 @@ it.each(['EIO', 'ENOSPC'])(
 const ext4AndXfs = [0xef53, 0x58465342];
 const isFit = process.platform === 'linux' && ext4AndXfs.includes(fs.statfsSync(folder).type);
 
-it.runIf(isFit)('is not refused by ext4 or XFS: its memory and blocks are aligned', async () => {
+it.runIf(isFit)('aligns memory and blocks as ext4 and XFS require', async () => {
   fs.writeFileSync(path, Buffer.alloc(16_384));
   const direct = (await openDirect(false))!;
   const outcome = await new Promise((resolve) => {
-    direct.write(4_000, Buffer.alloc(200, 1), resolve, () => resolve('the usual way'));
+    direct.write(4_000, Buffer.alloc(200, 1), resolve, () => resolve('fell back'));
   });
   await new Promise<void>((resolve) => direct.close(resolve));
   expect(outcome).toBeNull();

@@ -1,30 +1,30 @@
 /**
- * Writes that pass by the cache of the operating system (`O_DIRECT`). A log is synced with every
- * write and read only after a start, so that cache does nothing for it but take processor time.
+ * Direct I/O (`O_DIRECT`) for log segments. The log is synced on every write and read only at
+ * startup, so the page cache would only cost CPU time.
  *
- * Such writes are of whole blocks, from memory that begins at a page. What else is in these blocks
- * is written again as it was, as the cache would do: so a window of the file is kept here.
+ * Direct writes must cover whole blocks and start at page-aligned memory. To rewrite the rest of a
+ * partial block unchanged, an aligned buffer caches a window of the file.
  */
 import * as fs from 'node:fs';
 
 const blockBytes = 4096;
-/** The window has at most so many bytes; longer writes take the usual way. */
+/** Size of the window. Larger writes fall back to buffered I/O. */
 const windowBytesMax = 1024 * 1024;
-/** So much is read at a time of a file whose content is not known. */
+/** Minimum read size when the window moves to a region with unknown content. */
 const readAheadBytes = 256 * 1024;
 
-/** By `statfs`, ext4 and XFS: elsewhere such writes are slower, or mean something else. */
+/** The `statfs` types of ext4 and XFS. Elsewhere direct I/O is slower or has other semantics. */
 const fitFileSystems = new Set([0xef53, 0x58465342]);
 
-/** Memory that can be resized is taken from the system in whole pages, as it is used. */
+/** A resizable ArrayBuffer is page-aligned, and its pages are allocated on first use. */
 const Pages = ArrayBuffer as unknown as new (
   length: number,
   options: { readonly maxByteLength: number },
 ) => ArrayBuffer;
 
 /**
- * Opens a file once more, for such writes; undefined where they are not to be had. `isBlank`: all
- * of it is zero.
+ * Opens a second descriptor of the file for direct I/O; calls back with undefined if that is
+ * unsupported. `isBlank` states that the file contains only zeros.
  */
 export function openDirectWrites(
   path: string,
@@ -44,12 +44,12 @@ export function openDirectWrites(
   });
 }
 
-/** Is to be given every write to its file, one at a time. */
+/** Direct I/O for one file. All writes to the file must go through it, one at a time. */
 export class DirectWrites {
   readonly #descriptor: number;
-  /** Where the whole blocks end that the file had when it was opened. */
+  /** File size at the time of opening, rounded down to whole blocks. */
   readonly #size: number;
-  /** What the file has from `#start` up to `#end`. */
+  /** Cached file content from `#windowStart` to `#windowEnd`. */
   readonly #window = new Uint8Array(
     new Pages(windowBytesMax, { maxByteLength: windowBytesMax }),
     0,
@@ -57,9 +57,9 @@ export class DirectWrites {
   );
   #start = 0;
   #end = 0;
-  /** From here on the file is known to be zero. */
+  /** Offset from which the file is known to contain only zeros. */
   #blankFrom: number;
-  /** The system has not done what it was asked to, and is not asked again. */
+  /** Set after a direct read or write has failed. All later writes use the fallback. */
   #isRefused = false;
 
   constructor(descriptor: number, size: number, isBlank: boolean) {
@@ -68,7 +68,7 @@ export class DirectWrites {
     this.#blankFrom = isBlank ? 0 : size;
   }
 
-  /** Writes durably and calls `done`; or calls `otherwise`, which is to write all of it. */
+  /** Writes durably and calls `done`, or else calls `fallback`, which must do the whole write. */
   write(offset: number, bytes: Uint8Array, done: fs.NoParamCallback, otherwise: () => void): void {
     const start = offset - (offset % blockBytes);
     const end = Math.ceil((offset + bytes.length) / blockBytes) * blockBytes;
@@ -86,7 +86,7 @@ export class DirectWrites {
       fs.write(this.#descriptor, window, start - this.#start, length, start, (error, written) => {
         if (error === null && written === length) done(null);
         else if (error === null || error.code === 'EINVAL') this.#refuse(otherwise);
-        // A write that failed is a sync that failed, and is not tried in another way.
+        // A failed write counts as a failed sync, so it must not be retried through the fallback.
         else this.#refuse(() => done(error));
       });
     });
@@ -97,7 +97,7 @@ export class DirectWrites {
     fs.close(this.#descriptor, () => done());
   }
 
-  /** Moves the window over these blocks; answers whether that could be done. */
+  /** Moves the window over the blocks from `start` to `end`, and reports whether it succeeded. */
   #show(start: number, end: number, blankFrom: number, done: (isShown: boolean) => void): void {
     const window = this.#window;
     const beginsWithin = this.#start <= start && start < this.#end;

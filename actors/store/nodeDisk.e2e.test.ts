@@ -23,7 +23,7 @@ async function prepared(path: string): Promise<{ disk: Disk; release: Release }>
   return { disk, release: await ask<Release>((done) => disk.prepare(done)) };
 }
 
-describe('the disk of this machine', () => {
+describe('nodeDisk', () => {
   diskContract(async () => {
     const path = newFolder();
     let { disk, release } = await prepared(path);
@@ -35,7 +35,7 @@ describe('the disk of this machine', () => {
     return { disk, release, reopen };
   }, runner);
 
-  it('allocates in small pieces while it has time, and else in large ones', async () => {
+  it('preallocates in small chunks while throttled, and in large chunks otherwise', async () => {
     const path = newFolder();
     const { disk } = await prepared(path);
     const askedKiB: number[] = [];
@@ -46,7 +46,7 @@ describe('the disk of this machine', () => {
     expect(statSync(join(path, 'a')).size).toBe(2_000_000);
   });
 
-  it('allocates what it creates', async () => {
+  it('allocates blocks for the whole of a new file', async () => {
     const path = newFolder();
     const { disk } = await prepared(path);
     const file = await ask<DiskFile>((done) => disk.create('log', 3_000_000, done));
@@ -56,7 +56,7 @@ describe('the disk of this machine', () => {
     await ask((done) => file.close(done));
   });
 
-  it('makes folders and files that only their owner can read', async () => {
+  it('creates folders and files that only their owner can read', async () => {
     const path = newFolder();
     const { disk } = await prepared(path);
     const file = await ask<DiskFile>((done) => disk.create('log', 4_096, done));
@@ -70,13 +70,13 @@ describe('the disk of this machine', () => {
     expect(modes.map((mode) => mode & 0o077)).toEqual([0, 0, 0, 0]);
   });
 
-  it('says what, where and why where it fails', async () => {
+  it('names the operation, the folder and the reason in its errors', async () => {
     const path = newFolder();
     await prepared(path);
     writeFileSync(join(path, 'file'), '');
     const below = nodeDisk(join(path, 'file', 'folder'));
     await expect(ask<Release>((done) => below.prepare(done))).rejects.toThrow(
-      `cannot make the folder in ${path}/file/folder: a file stands where a folder should be; ` +
+      `cannot make the folder in ${path}/file/folder: part of the path is not a folder; ` +
         'choose another folder with --data',
     );
     await expect(ask<Uint8Array>((done) => nodeDisk(path).read('absent', done))).rejects.toThrow(
@@ -85,7 +85,7 @@ describe('the disk of this machine', () => {
   });
 
   it.runIf(process.platform === 'linux')(
-    'answers a full disk as an error with its code',
+    'reports a full disk as an error with its code',
     async () => {
       const file = await ask<DiskFile>((done) => nodeDisk('/dev').open('full', done));
       const writing = ask((done) => file.write(0, new Uint8Array(10), done));
@@ -100,7 +100,7 @@ describe('the disk of this machine', () => {
   );
 });
 
-describe('the write-ahead log on the disk of this machine', () => {
+describe('the write-ahead log on nodeDisk', () => {
   const segmentBytes = 4 * 1024;
   const close = (store: LogStore) => new Promise<void>((resolve) => store.close(resolve));
 

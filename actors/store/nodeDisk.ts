@@ -1,6 +1,4 @@
-/**
- * The disk of the machine, through `node:fs`: a folder in which only this server writes.
- */
+/** The `Disk` port on `node:fs`: folder operations, preallocation and random-access reads. */
 import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -17,21 +15,21 @@ import { folderCaveat } from './nodeFolderCaveat.js';
 import { makeFolder } from './nodeMakeFolder.js';
 
 const noBytes = new Uint8Array(0);
-/** Files are read and written by whoever runs the server, and by nobody else. */
+/** File mode: readable and writable by the owner only. */
 const ownerOnly = 0o600;
-/** These stand where an error came instead. */
+/** Placeholder results that accompany an error. */
 const noFile = undefined as unknown as DiskFile;
 const noGrowing = undefined as unknown as GrowingFile;
 const unclaimed: Release = (done) => done();
 
 type Answer = (error: NodeDiskError | undefined) => void;
 
-/** Told, in a line for people, what a folder promises less than others. */
+/** Receives a one-line warning when a folder cannot guarantee locking or durability. */
 export type Warn = (line: string) => void;
 
-/** A {@link Disk} on the folder at `path`, which `prepare` makes if need be. */
+/** Creates a {@link Disk} for the folder at `path`. `prepare` creates the folder if necessary. */
 export function nodeDisk(path: string, warn?: Warn): Disk {
-  // Whoever writes files writes checksums: one of 8 MiB would keep heartbeats waiting for 10 ms.
+  // Use the native CRC-32: in JavaScript, a checksum of 8 MiB would delay heartbeats by 10 ms.
   computeLongBy(crc32);
   return new NodeDisk(path, warn);
 }
@@ -49,7 +47,7 @@ class NodeDisk implements Disk {
     makeFolder(resolve(this.place), (error, firstMade) => {
       if (error !== null)
         return done(nodeDiskError(error, 'make the folder', this.place), unclaimed);
-      // A folder that was made here must not vanish in a power cut: its name stands in its parent.
+      // Sync the parent of each new folder, so that the folder survives a power failure.
       const above = firstMade === undefined ? [] : foldersAbove(this.place, firstMade);
       this.#syncFolders(above, (unsynced) => {
         if (unsynced !== undefined) return done(unsynced, unclaimed);
@@ -63,7 +61,7 @@ class NodeDisk implements Disk {
 
   #tellCaveat(hasSign: boolean, done: () => void): void {
     fs.statfs(this.place, (error, stats) => {
-      // Elsewhere the number is another one for each system, or for each start of it.
+      // File system type numbers are stable only on Linux.
       const isKnown = error === null && process.platform === 'linux';
       const fileSystem = isKnown ? stats.type : undefined;
       const line = folderCaveat({ place: this.place, fileSystem, hasSign });
@@ -82,7 +80,7 @@ class NodeDisk implements Disk {
   }
 
   read(name: string, done: Done<Uint8Array>): void {
-    // In one piece: what Node reads whole, it reads in small pieces, one after another.
+    // One large read is faster than `fs.readFile`, which reads small chunks sequentially.
     this.openToRead(name, (unopened, file) => {
       if (unopened !== undefined) return done(unopened, noBytes);
       file.read(0, file.length, (error, bytes) => file.close(() => done(error, bytes)));
@@ -94,7 +92,7 @@ class NodeDisk implements Disk {
   }
 
   open(name: string, done: Done<DiskFile>): void {
-    // A process that was killed may have left names here that would not survive a power cut.
+    // A killed process may have left directory entries that are not durable yet.
     this.#syncFolders([this.place], (error) => {
       if (error === undefined) this.#open(name, false, done);
       else done(error, noFile);
@@ -106,7 +104,7 @@ class NodeDisk implements Disk {
       fillWithZeros(descriptor, size, hasTime, answer);
     this.#writeNew(name, 'wx', write, (error) => {
       if (error === undefined) return this.#open(name, true, done);
-      // A file that was there before is not ours to remove.
+      // Do not remove a file that existed before this call.
       if (error.code === 'EEXIST') done(error, noFile);
       else fs.unlink(this.#path(name), () => done(error, noFile));
     });
@@ -154,7 +152,7 @@ class NodeDisk implements Disk {
     return join(this.place, name);
   }
 
-  /** Opens a file, lets `write` fill it, syncs file and folder, and closes it. */
+  /** Creates a file, lets `write` fill it, syncs the file and the folder, and closes the file. */
   #writeNew(
     name: string,
     flags: string,
@@ -180,7 +178,7 @@ class NodeDisk implements Disk {
 
   #syncFolders(folders: readonly string[], done: Answer): void {
     const [folder, ...others] = folders;
-    // Windows cannot sync a folder; there a rename is durable by the journal of its file system.
+    // Windows cannot sync a folder; its file system journal makes renames durable.
     if (folder === undefined || process.platform === 'win32') return done(undefined);
     const fail = (error: NodeJS.ErrnoException): void =>
       done(nodeDiskError(error, 'sync the folder', folder));
@@ -196,9 +194,7 @@ class NodeDisk implements Disk {
   }
 }
 
-/**
- * The folders in which `path` and those above it stand, up to the one in which `firstMade` does.
- */
+/** Returns the ancestors of `path`, up to and including the parent of `firstCreated`. */
 function foldersAbove(path: string, firstMade: string): string[] {
   const top = dirname(resolve(firstMade));
   const folders: string[] = [];

@@ -6,10 +6,10 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import type { DiskFile, Done, GrowingFile } from './disk.js';
 import { nodeDisk } from './nodeDisk.js';
 
-/** How much the file system takes at a time, and in all. */
+/** Bytes that the fake file system accepts per write, and in total. */
 const limits = { pieceBytes: Number.POSITIVE_INFINITY, leftBytes: Number.POSITIVE_INFINITY };
 
-/** What the disk asks of Node, whichever way it has imported that. */
+/** The original `fs` functions, which the fakes below replace for all importers. */
 const real = { read: fs.read, write: fs.write };
 type Answer = (error: Error | null, written: number) => void;
 type Words = [file: number, bytes: Uint8Array, from: number, length: number, position: number];
@@ -21,7 +21,7 @@ function write(...[file, bytes, from, length, position, answer]: [...Words, Answ
   else answer(Object.assign(new Error('full'), { code: 'ENOSPC' }), 0);
 }
 
-/** Of files that would take long to read, it answers zeros without reading them. */
+/** Skips very large reads to save time, leaving the buffer zeroed. */
 function read(...[file, bytes, from, length, position, answer]: [...Words, Answer]): void {
   if (length > 2 ** 31 - 1) throw new RangeError('Node reads less than 2 GiB at a time');
   if (length > 2 ** 29) setImmediate(answer, null, length);
@@ -48,10 +48,10 @@ function ask<T = void>(operation: (done: Done<T>) => void): Promise<T> {
   });
 }
 
-describe('a file system that does less than it was asked to', () => {
+describe('nodeDisk with short reads, short writes and a full disk', () => {
   const disk = nodeDisk(folder);
 
-  it('is asked again for the rest of a write', async () => {
+  it('continues a short write', async () => {
     limits.pieceBytes = 7;
     const text = 'what does not go into one write goes into several';
     const file = await ask<DiskFile>((done) => disk.create('short', 100, done));
@@ -61,7 +61,7 @@ describe('a file system that does less than it was asked to', () => {
     expect([found.length, found.replaceAll('\0', '')]).toEqual([100, text]);
   });
 
-  it('is asked for 2 GiB and more in pieces', async () => {
+  it('reads 2 GiB or more in chunks', async () => {
     const size = 2 ** 31 + 5;
     fs.writeFileSync(join(folder, 'huge'), '');
     fs.truncateSync(join(folder, 'huge'), size);
@@ -69,14 +69,14 @@ describe('a file system that does less than it was asked to', () => {
     expect(bytes.length).toBe(size);
   });
 
-  it('leaves nothing of a file that it has no room for', async () => {
+  it('removes a new file if its preallocation runs out of space', async () => {
     limits.leftBytes = 3 * 1024 * 1024;
     const creating = ask<DiskFile>((done) => disk.create('large', 5 * 1024 * 1024, done));
     await expect(creating).rejects.toMatchObject({ code: 'ENOSPC' });
     expect(fs.existsSync(join(folder, 'large'))).toBe(false);
   });
 
-  it('leaves nothing of a growing file that it has no room for', async () => {
+  it('removes an abandoned growing file that ran out of space', async () => {
     const file = await ask<GrowingFile>((done) => disk.grow('snapshot.part', done));
     await ask((done) => file.write(new Uint8Array(1_000), done));
     limits.leftBytes = 500;
@@ -86,7 +86,7 @@ describe('a file system that does less than it was asked to', () => {
     expect(fs.existsSync(join(folder, 'snapshot.part'))).toBe(false);
   });
 
-  it('leaves nothing of a growing file that cannot be put in place', async () => {
+  it('removes a growing file that cannot be renamed', async () => {
     const file = await ask<GrowingFile>((done) => disk.grow('snapshot.part', done));
     fs.mkdirSync(join(folder, 'taken'));
     await expect(ask((done) => file.commit('taken', done))).rejects.toThrow(
@@ -95,7 +95,7 @@ describe('a file system that does less than it was asked to', () => {
     expect(fs.existsSync(join(folder, 'snapshot.part'))).toBe(false);
   });
 
-  it('leaves as it was a file that it has no room to replace', async () => {
+  it('keeps the old file if its replacement runs out of space', async () => {
     await ask((done) => disk.replace('identity', new Uint8Array([1]), done));
     limits.leftBytes = 1;
     const replacing = ask((done) => disk.replace('identity', new Uint8Array([2, 2]), done));

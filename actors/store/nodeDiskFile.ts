@@ -1,30 +1,25 @@
 /**
- * A file of the machine that is written at given places, and whose writes go through to the disk.
+ * The writable files of `nodeDisk`: write-through segment files and append-only temporary files.
  *
- * A write and its sync are one round trip through the thread pool, where the platform has
- * descriptors that write through (`O_DSYNC`). For 200 bytes on preallocated space, median latency
- * and processor time an operation:
+ * With a write-through descriptor (`O_DSYNC`), a write and its sync take one round trip through the
+ * thread pool. Median cost of writing 200 bytes to preallocated space:
  *
- * | how                                 | latency     | processor  |
+ * | method                              | latency     | CPU time   |
  * | ----------------------------------- | ----------- | ---------- |
  * | write, then fdatasync               | 139-185 us  | 93-134 us  |
  * | writeSync, then fdatasync           | 137-170 us  | 80-111 us  |
  * | write on an O_DSYNC descriptor      | 121-147 us  | 75-96 us   |
  *
- * (writeSync on such a descriptor takes 95 us, but a disk that stalls would stall the whole
- * server.)
+ * writeSync with O_DSYNC takes 95 us, but a stalled disk would then block the event loop.
  */
 import * as fs from 'node:fs';
 import type { DiskFile, Done } from './disk.js';
 import type { DirectWrites } from './nodeDirectWrites.js';
 import { nodeDiskError } from './nodeDiskError.js';
 
-/**
- * Elsewhere O_DSYNC does not reach through the cache of the disk itself, while fdatasync as Node
- * calls it does.
- */
+/** On other platforms O_DSYNC does not flush the drive's own cache, but Node's fdatasync does. */
 const writesThrough = process.platform === 'linux';
-/** How a file is opened whose descriptor a {@link NodeDiskFile} gets. */
+/** Flags for opening the descriptor of a {@link NodeDiskFile}. */
 export const writeThroughFlags = fs.constants.O_RDWR | (writesThrough ? fs.constants.O_DSYNC : 0);
 
 export class NodeDiskFile implements DiskFile {
@@ -63,7 +58,7 @@ export class NodeDiskFile implements DiskFile {
   }
 }
 
-/** The system may write less than it was given; what is left goes after it. */
+/** Writes all of `bytes`, continuing after short writes. */
 export function writeAll(
   descriptor: number,
   offset: number,

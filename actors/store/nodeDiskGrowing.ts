@@ -6,8 +6,8 @@ import { nodeDiskError } from './nodeDiskError.js';
 import { writeAll } from './nodeDiskFile.js';
 
 /**
- * So much is written before it is synced: in smaller doses, since a write to another file, such as
- * the log, waits for the whole sync.
+ * A growing file is synced after this many bytes. Syncs are kept small because they delay writes to
+ * the log.
  */
 const unsyncedBytesMax = 1024 * 1024;
 
@@ -15,7 +15,7 @@ export interface GrowingOptions {
   readonly place: string;
   readonly name: string;
   readonly descriptor: number;
-  /** Makes the names of the folder durable. */
+  /** Syncs the folder, which makes a rename durable. */
   readonly syncFolder: (done: (error: Error | undefined) => void) => void;
 }
 

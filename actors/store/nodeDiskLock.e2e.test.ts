@@ -31,17 +31,17 @@ function claim(lock: Lock, path: string): Promise<Release | Error> {
 const giveUp = (held: Release | Error): Promise<void> =>
   new Promise((resolve) => (held as Release)(resolve));
 
-/** The id of a process that has ended. */
+/** Returns the PID of a process that has exited. */
 function goneProcess(): number {
   return spawnSync(process.execPath, ['-e', '']).pid;
 }
 
 for (const [name, lock] of [
-  ['of this system', lockFolder],
-  ['by a file', lockByFile],
+  ['of this platform', lockFolder],
+  ['by PID file', lockByFile],
 ] as const)
   describe(`the lock ${name}`, () => {
-    it('is held by one at a time', async () => {
+    it('has one holder at a time', async () => {
       const [one, other] = [newFolder(), newFolder()];
       const held = await claim(lock, one);
       expect(held).toBeInstanceOf(Function);
@@ -57,7 +57,7 @@ for (const [name, lock] of [
       expect(await claim(lock, one)).toBeInstanceOf(StoreLocked);
     });
 
-    it('says what it could not look at', async () => {
+    it('reports a missing folder', async () => {
       const error = (await claim(lock, join(root, 'absent'))) as Error;
       expect(error.message).toMatch(/^cannot .+ in .+absent: there is no such file or folder; /);
     });
@@ -68,7 +68,7 @@ const mayUnshare = isLinux && spawnSync('unshare', ['-n', 'true']).status === 0;
 
 const diskModule = new URL('../../dist/actors/store/nodeDisk.js', import.meta.url).href;
 
-/** Claims a folder in a process of its own, and says how that went. */
+/** Returns a script that locks `folder` and prints the outcome. */
 const claimer = (folder: string): string => `
   import { nodeDisk } from ${JSON.stringify(diskModule)};
   nodeDisk(${JSON.stringify(folder)}).prepare((error) => {
@@ -76,7 +76,7 @@ const claimer = (folder: string): string => `
     if (error === undefined) setInterval(() => {}, 1_000);
   });`;
 
-describe('the claim of a folder', () => {
+describe('lockFolder', () => {
   const hasSignIn = (folder: string): Promise<boolean> =>
     new Promise((resolve, reject) => {
       lockFolder(folder, (error, release, hasSign) => {
@@ -84,17 +84,17 @@ describe('the claim of a folder', () => {
       });
     });
 
-  it('says whether other containers see it', async () => {
+  it('reports that other containers can see the lock', async () => {
     expect(await hasSignIn(newFolder())).toBe(true);
   });
 
-  it.runIf(isLinux)('says so where the file system has no sockets', async () => {
+  it.runIf(isLinux)('reports a file system without sockets', async () => {
     expect(await hasSignIn('/proc/self/fdinfo')).toBe(false);
   });
 });
 
-describe('the lock of two network namespaces', () => {
-  /** The first word of a process in a namespace of its own; it is killed at the end of the test. */
+describe('the lock across network namespaces', () => {
+  /** Locks `folder` from a child process in a new namespace. The child is killed after the test. */
   function claimElsewhere(folder: string) {
     const node = [process.execPath, '--input-type=module', '-e', claimer(folder)];
     const child = spawn('unshare', ['-n', ...node], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -111,7 +111,7 @@ describe('the lock of two network namespaces', () => {
   }
 
   it.runIf(mayUnshare)(
-    'is one lock, also in a deep folder, until its process is killed',
+    'excludes the other namespace until its holder is killed, even under a long path',
     async () => {
       const deep = join(newFolder(), 'x'.repeat(100), 'y'.repeat(100));
       mkdirSync(deep, { recursive: true });
@@ -129,7 +129,7 @@ describe('the lock of two network namespaces', () => {
     },
   );
 
-  it.runIf(mayUnshare)('is got by one of those who find a stale one at once', async () => {
+  it.runIf(mayUnshare)('goes to exactly one of several processes that find it stale', async () => {
     const folder = newFolder();
     const stale = claimElsewhere(folder);
     await stale.word;
@@ -138,7 +138,7 @@ describe('the lock of two network namespaces', () => {
     expect(words.sort()).toEqual([...Array(3).fill('RAFT_STORE_LOCKED'), 'claimed']);
   });
 
-  it.runIf(isLinux)('is got by one of many signs at a time', async () => {
+  it.runIf(isLinux)('goes to exactly one of several competing lock sockets', async () => {
     const folder = newFolder();
     for (let round = 0; round < 5; round++) {
       const signs = await Promise.all(Array.from({ length: 8 }, () => putUpSign(folder)));
@@ -150,10 +150,10 @@ describe('the lock of two network namespaces', () => {
   });
 });
 
-describe('the lock by a file', () => {
+describe('the PID file lock', () => {
   const lockOf = (folder: string): string => join(folder, lockName);
 
-  it('names its process, and is gone with its release', async () => {
+  it('contains the PID, and is removed on release', async () => {
     const folder = newFolder();
     const held = await claim(lockByFile, folder);
     expect(readFileSync(lockOf(folder), 'utf8')).toBe(`${process.pid}\n`);
@@ -161,7 +161,7 @@ describe('the lock by a file', () => {
     expect(existsSync(lockOf(folder))).toBe(false);
   });
 
-  it('is taken over from a process that is gone, or that never wrote its id', async () => {
+  it('is taken over if its process is gone or it holds no valid PID', async () => {
     for (const owner of [`${goneProcess()}\n`, '', 'nonsense', '-1', '0']) {
       const folder = newFolder();
       writeFileSync(lockOf(folder), owner);
@@ -170,20 +170,20 @@ describe('the lock by a file', () => {
     }
   });
 
-  it('is taken over from an earlier process that had the id of this one', async () => {
+  it('is taken over from an earlier process with the same PID', async () => {
     const folder = newFolder();
     writeFileSync(lockOf(folder), `${process.pid}\n`);
     expect(await claim(lockByFile, folder)).toBeInstanceOf(Function);
   });
 
-  it('is left to another process that runs', async () => {
+  it('is not taken from a running process', async () => {
     const folder = newFolder();
     writeFileSync(lockOf(folder), `${process.ppid}\n`);
     expect(await claim(lockByFile, folder)).toBeInstanceOf(StoreLocked);
     expect(readFileSync(lockOf(folder), 'utf8')).toBe(`${process.ppid}\n`);
   });
 
-  it('is none of the files of a disk', async () => {
+  it('is not listed among the files of the disk', async () => {
     const folder = newFolder();
     await claim(lockByFile, folder);
     const names = await new Promise((resolve) => {

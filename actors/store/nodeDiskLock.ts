@@ -1,15 +1,16 @@
 /**
- * Keeps two processes from writing into one folder, as would happen when a server is started twice.
+ * The folder lock: stops two processes from writing to one folder, for example when a server is
+ * started twice.
  *
- * On Linux the claim is an abstract socket named after the folder's device and inode: the system
- * gives it up with the process, however that ends, so nothing stale stays behind. It holds within
- * one network namespace, as older releases do; containers with a network each see the sign that
- * stands in the folder besides (`nodeDiskSign`). Where a file system has no sockets there is none,
- * and whoever claims the folder is told so.
+ * On Linux the lock is an abstract socket named after the folder's device and inode. The kernel
+ * releases it when the process exits, so it is never stale. It is the only lock that older releases
+ * check, but is visible in just one network namespace. To exclude other containers, a Unix socket
+ * is also created in the folder (`nodeLockSocket.ts`). If the file system does not support sockets,
+ * the caller is informed.
  *
- * Other systems have nothing of the kind without native code. There the claim is a file `lock` with
- * the id of its process, taken over when no such process runs any more. It holds on one machine;
- * and a claim that is stale stays in force while its id belongs to another process by chance.
+ * Other systems have no equivalent without native code. There the lock is a PID file, which is
+ * taken over if its process is gone. It protects one machine only, and a stale lock stays in force
+ * if its PID has been reused.
  */
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
@@ -20,13 +21,13 @@ import { putUpSign } from './nodeLockSocket.js';
 
 export const lockName = 'lock';
 
-/** Stands where an error came instead. */
+/** Placeholder result that accompanies an error. */
 const unclaimed: Release = (done) => done();
 
-/** `hasSign`: whether all who see the folder see the claim, in whatever container they are. */
+/** `hasLockSocket` is false if processes in other containers cannot see the lock. */
 type Claimed = (error: Error | undefined, release: Release, hasSign: boolean) => void;
 
-/** Claims the folder at `path`, which exists. Answers a {@link StoreLocked} where it is taken. */
+/** Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked. */
 export function lockFolder(path: string, done: Claimed): void {
   if (process.platform === 'linux') lockBySocket(path, done);
   else lockByFile(path, (error, release) => done(error, release, true));
@@ -35,22 +36,22 @@ export function lockFolder(path: string, done: Claimed): void {
 function lockBySocket(path: string, done: Claimed): void {
   fs.stat(path, { bigint: true }, (error, stats) => {
     const refuse = (refusal: Error): void => done(refusal, unclaimed, false);
-    if (error !== null) return refuse(nodeDiskError(error, 'look at the folder', path));
+    if (error !== null) return refuse(nodeDiskError(error, 'inspect the folder', path));
     const server = createServer((socket) => socket.destroy());
     server.once('error', (failure: NodeJS.ErrnoException) => {
       const isTaken = failure.code === 'EADDRINUSE';
-      refuse(isTaken ? new StoreLocked(path) : nodeDiskError(failure, 'claim files', path));
+      refuse(isTaken ? new StoreLocked(path) : nodeDiskError(failure, 'take the lock', path));
     });
     server.listen(`\0raftchart-${stats.dev}-${stats.ino}`, () => {
       const release: Release = (released) => void server.close(() => released());
       claimBySign(path, release, done);
     });
-    // It lasts as long as the process does, and is no reason for it to go on.
+    // The lock must not keep the process alive.
     server.unref();
   });
 }
 
-/** Completes a claim that other network namespaces do not see; `release` gives that one up. */
+/** Adds the lock that other network namespaces can see. `release` frees the abstract socket. */
 function claimBySign(path: string, release: Release, done: Claimed): void {
   putUpSign(path).then(
     (takeDown) => {
@@ -67,10 +68,10 @@ function claimBySign(path: string, release: Release, done: Claimed): void {
   );
 }
 
-/** Folders that this process has claimed by a file: its own id in one of them may be stale. */
+/** Folders that this process has locked by PID file. Any other file with this PID is stale. */
 const claimed = new Set<string>();
 
-/** The claim of systems without abstract sockets. Works everywhere. */
+/** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */
 export function lockByFile(path: string, done: Done<Release>): void {
   const folder = resolve(path);
   let isHeld = false;
@@ -78,7 +79,7 @@ export function lockByFile(path: string, done: Done<Release>): void {
     isHeld =
       !claimed.has(folder) && (writeLock(folder) || (clearStale(folder) && writeLock(folder)));
   } catch (error) {
-    return done(nodeDiskError(error as NodeJS.ErrnoException, 'claim files', path), unclaimed);
+    return done(nodeDiskError(error as NodeJS.ErrnoException, 'take the lock', path), unclaimed);
   }
   if (!isHeld) return done(new StoreLocked(path), unclaimed);
   claimed.add(folder);
@@ -90,9 +91,9 @@ export function lockByFile(path: string, done: Done<Release>): void {
   });
 }
 
-/** Creates the lock; answers false if there is one. */
+/** Creates the lock file. Returns false if it already exists. */
 function writeLock(folder: string): boolean {
-  // Written aside and linked, so that nobody ever sees a lock without an id in it.
+  // Write a temporary file and link it, so that the lock file is never seen without a PID.
   const aside = join(folder, `${lockName}.${process.pid}`);
   fs.writeFileSync(aside, `${process.pid}\n`);
   try {
@@ -107,9 +108,9 @@ function writeLock(folder: string): boolean {
 }
 
 /**
- * Removes the lock if its process is gone; answers whether it did. It is moved away and read once
- * more before it is removed: two processes may clear at a time, and the slower one must not remove
- * what the faster one has just written.
+ * Removes the lock file if its process is gone, and returns whether it did. The file is renamed and
+ * checked again first: if two processes race, the slower one must not remove the lock that the
+ * faster one has just created.
  */
 function clearStale(folder: string): boolean {
   const lock = join(folder, lockName);
@@ -122,7 +123,7 @@ function clearStale(folder: string): boolean {
   return isStale;
 }
 
-/** The process that a lock names; 0 if the lock is gone meanwhile, or names none. */
+/** Returns the PID in a lock file, or 0 if the file is missing or holds no PID. */
 function ownerOf(file: string): number {
   try {
     return Number.parseInt(fs.readFileSync(file, 'utf8'), 10) || 0;
@@ -131,7 +132,7 @@ function ownerOf(file: string): number {
   }
 }
 
-/** This process itself has no lock here: one with its id is of an earlier process of that id. */
+/** This process's own PID counts as dead: it was left by an earlier process with the same PID. */
 function isAlive(owner: number): boolean {
   if (owner <= 0 || owner === process.pid) return false;
   try {

@@ -4,11 +4,11 @@ import type { Done, ReadableFile } from './disk.js';
 import { nodeDiskError } from './nodeDiskError.js';
 
 const noBytes = new Uint8Array(0);
-/** Node reads less than 2 GiB at a time. */
+/** A single `fs.read` is limited to less than 2 GiB. */
 const pieceBytesMax = 1024 ** 3;
 const noReadable = undefined as unknown as ReadableFile;
 
-/** Opens the file at `path`; messages call it `name` of the folder `place`. */
+/** Opens the file at `path` for reading. `folder` and `name` are used in error messages. */
 export function openToRead(
   path: string,
   place: string,
@@ -51,7 +51,9 @@ class NodeReadableFile implements ReadableFile {
     fs.close(this.#descriptor, () => done());
   }
 
-  /** The system may read less than it was asked for; nothing more means that the file was cut. */
+  /**
+   * Fills `bytes`, continuing after short reads. A read of 0 bytes means the file was truncated.
+   */
   #fill(bytes: Uint8Array, from: number, offset: number, done: Done<Uint8Array>): void {
     const left = bytes.length - from;
     const piece = Math.min(left, pieceBytesMax);

@@ -14,6 +14,14 @@ const zeros = new Uint8Array(1024 * 1024);
 const fewZeros = zeros.subarray(0, 256 * 1024);
 const pauseMs = 10;
 
+/**
+ * Preallocates a new file by writing zeros. Merely reserving the space would add a metadata update
+ * to the first sync of each block.
+ *
+ * Each chunk is synced at once, because log writes queue behind earlier disk writes. All servers
+ * preallocate at the same log position, so a quorum cannot mask that delay. While `hasTime` allows
+ * it, chunks are therefore small and separated by pauses.
+ */
 export function fillWithZeros(
   descriptor: number,
   size: number,

@@ -1,9 +1,6 @@
-/**
- * What a folder promises less than the log relies on, for whoever starts a server there: by the
- * kind of its file system, and by whether a sign could be put up in it.
- */
+/** Warns the operator about data folders whose file system cannot guarantee locking or fsync. */
 
-/** By the number that `statfs` of Linux gives: file systems that other machines may share. */
+/** File systems that other machines may share, by their Linux `statfs` type. */
 const shared: ReadonlyMap<number, string> = new Map([
   [0x6969, 'NFS'],
   [0x517b, 'SMB'],
@@ -16,27 +13,27 @@ const shared: ReadonlyMap<number, string> = new Map([
   [0x7461636f, 'OCFS2'],
   [0x01161970, 'GFS2'],
   [0x5346414f, 'AFS'],
-  [0x786f4256, 'a shared folder of VirtualBox'],
-  [0xbacbacbc, 'a shared folder of VMware'],
+  [0x786f4256, 'a VirtualBox shared folder'],
+  [0xbacbacbc, 'a VMware shared folder'],
   [0x65735546, 'FUSE'],
 ]);
 
-/** A folder, as its claim has found it. */
+/** Facts about a folder, collected when it was locked. */
 export interface ClaimedFolder {
-  /** As messages call it. */
+  /** Path of the folder, for the message. */
   readonly place: string;
-  /** What `statfs` says of its file system; undefined where that means something else. */
+  /** The Linux `statfs` type; undefined on other platforms. */
   readonly fileSystem: number | undefined;
-  /** Whether a sign in it tells other containers that it is in use. */
+  /** Whether the folder contains a lock socket, which other containers can see. */
   readonly hasSign: boolean;
 }
 
-/** One line that says what to look out for, and what to do; undefined where all is well. */
+/** Returns a one-line warning with a remedy, or undefined if the folder is safe. */
 export function folderCaveat(folder: ClaimedFolder): string | undefined {
   const { place, fileSystem, hasSign } = folder;
-  // A system of 32 bits has negative numbers here.
+  // On 32-bit systems the type may be negative.
   const name = fileSystem === undefined ? undefined : shared.get(fileSystem >>> 0);
-  const remedy = 'see that nobody does, or choose a folder on a disk of this machine with --data';
+  const remedy = 'make sure that none does, or choose a folder on a local disk with --data';
   if (name !== undefined) {
     const who = 'a server on another machine could use it unnoticed';
     return `${place} is on ${name}: ${who}, and a sync may not reach the disk; ${remedy}`;

@@ -1,35 +1,35 @@
 /**
- * A sign in a folder that somebody uses it: a socket, which is heard in every network namespace
- * that sees the folder, and falls silent with its process, however that ends.
+ * A folder lock that works across containers: a Unix socket in the folder. It is reachable from
+ * every network namespace that mounts the folder, and refuses connections once its process exits.
  *
- * Everybody puts up a sign of its own first and looks for others then, so that of two who come at a
- * time at least one sees the other; if both do, the one with the lower name goes on. Signs are
- * never taken over: a silent one is removed by whoever holds the folder.
+ * Each contender first creates its own socket and then probes the others, so of two concurrent
+ * contenders at least one sees the other. If both do, the lower name wins. Sockets are never
+ * reused: the lock holder removes stale ones.
  */
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
-/** What a sign answers: its owner holds the folder, or would like to. */
+/** State of another lock socket: its owner holds the lock, is contending for it, or is gone. */
 type Answer = 'held' | 'wanted' | 'silent';
 
-/** Gives the folder up again. */
+/** Removes the lock socket, which releases the lock. */
 export type TakeDown = () => Promise<void>;
 
 const prefix = 'lock.';
 const isSign = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name);
-/** A process that stands still takes connections, and answers nothing, ms. */
+/** Probe timeout, in ms. A paused process accepts connections but never responds. */
 const answerMs = 2_000;
 const lookAgainMs = 20;
 
 /**
- * Puts up a sign in the folder at `path`. Answers undefined where somebody else holds the folder.
- * Rejects where no socket can be made there.
+ * Locks the folder at `path`. Resolves to undefined if another process holds the lock, and rejects
+ * if the file system does not support sockets.
  */
 export async function putUpSign(path: string): Promise<TakeDown | undefined> {
   const own = prefix + randomBytes(8).toString('hex');
-  // A path of a socket has 107 bytes at most, and Node cuts a longer one: this one is short.
+  // Node truncates socket paths over 107 bytes, so reach the folder through its descriptor.
   const folder = await fs.open(path, 'r');
   const short = (name: string): string => `/proc/self/fd/${folder.fd}/${name}`;
   let isHeld = false;
@@ -43,7 +43,7 @@ export async function putUpSign(path: string): Promise<TakeDown | undefined> {
     await folder.close();
   };
   try {
-    // Nobody may see a sign that does not answer yet: it would count as silent.
+    // Listen before renaming: a visible socket that refuses connections would be taken as stale.
     await listen(server, short(`${own}.new`));
     await fs.rename(join(path, `${own}.new`), join(path, own));
     isHeld = await isAlone(path, own, (name) => ask(short(name)));
@@ -59,12 +59,12 @@ export async function putUpSign(path: string): Promise<TakeDown | undefined> {
 function listen(server: Server, path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
-    // It lasts as long as the process does, and is no reason for it to go on.
+    // The lock must not keep the process alive.
     server.listen(path, resolve).unref();
   });
 }
 
-/** Whether nobody else holds the folder, or is before us; then silent signs are gone. */
+/** Resolves to whether this contender wins the lock. The winner removes the stale sockets. */
 async function isAlone(
   path: string,
   own: string,
@@ -84,7 +84,7 @@ async function isAlone(
   }
 }
 
-/** Whoever takes a connection lives, whatever it says, or does not say in time. */
+/** Probes another lock socket. An owner that accepts the connection counts as alive. */
 function ask(path: string): Promise<Answer> {
   return new Promise((resolve) => {
     const socket = connect(path);
@@ -100,7 +100,7 @@ function ask(path: string): Promise<Answer> {
     socket.on('end', () => end(text === 'held' ? 'held' : 'wanted'));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => {
       const isSilent = code === 'ECONNREFUSED' || code === 'ENOENT';
-      // It was closed while we asked: whoever that was is leaving.
+      // A reset means that the owner is closing its socket; probe it again later.
       end(isSilent ? 'silent' : code === 'ECONNRESET' ? 'wanted' : 'held');
     });
   });

@@ -17,20 +17,20 @@ const make = (folder: string) =>
     makeFolder(folder, (error, first) => resolve(error?.code ?? first));
   });
 
-it('makes what is missing, and answers with the first of it', async () => {
+it('creates the missing folders and reports the topmost one', async () => {
   const deep = path.join(place, 'a', 'b', 'c');
   expect(await make(deep)).toBe(path.join(place, 'a'));
   expect(existsSync(deep)).toBe(true);
   expect(await make(deep)).toBeUndefined();
 });
 
-it('refuses a name that a file has, and a file above it', async () => {
+it('fails if the path or its parent is a file', async () => {
   const file = path.join(place, 'file');
   writeFileSync(file, '');
   expect(await make(file)).toBe('EEXIST');
   expect(await make(path.join(file, 'inner'))).toBe('ENOTDIR');
 });
 
-it.runIf(process.platform === 'linux')('answers where nothing can be made', async () => {
+it.runIf(process.platform === 'linux')('fails instead of hanging under /proc', async () => {
   expect(await make('/proc/raftchart/data')).toBe('ENOENT');
 });

@@ -1,14 +1,13 @@
-/** Makes a folder, and those above it that are missing. */
+/** Recursive folder creation with owner-only permissions. */
 import * as fs from 'node:fs';
 import path from 'node:path';
 
-/** What is kept here is for whoever runs the server. */
 const ownerOnly = { mode: 0o700 } as const;
 
 /**
- * Answers with the first folder that it made, or with undefined if all were there. Node's own way
- * of doing so never answers where a file system refuses as if the folder above were missing, as
- * `/proc` does.
+ * Creates `folder` and its missing ancestors. Calls back with the topmost folder that it created,
+ * or with undefined if all existed. Node's recursive `mkdir` is avoided because it loops forever if
+ * a file system returns ENOENT although the parent exists, as `/proc` does.
  */
 export function makeFolder(
   folder: string,
@@ -28,7 +27,7 @@ export function makeFolder(
   });
 }
 
-/** A file may have the name. */
+/** Fails with `error` if the existing entry is not a folder. */
 function assertFolder(
   folder: string,
   error: NodeJS.ErrnoException,

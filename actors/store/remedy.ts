@@ -1,10 +1,10 @@
-/** What a person can do about a server that cannot go on with its folder. */
+/** Remedies that error messages suggest when a server cannot use its data folder. */
 
-/** While the others are a majority. */
+/** Remedy that works as long as the other servers form a majority. */
 export const replacement =
   'replace this server by a new one ("raftchart member replace", in programs changeMembers)';
 
-/** Of folders that are damaged, and of snapshots in them. */
+/** Remedy for a damaged data folder or snapshot. */
 export const folderRemedy =
-  'Keep a copy of the folder, then restore it from a backup that is no older than the last thing ' +
-  `this server said. Without one, ${replacement}: the others have its data`;
+  'Keep a copy of the folder, then restore it from a backup taken after this server sent ' +
+  `its last message. Without one, ${replacement}: the others have its data`;

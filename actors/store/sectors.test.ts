@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { isZero, sectorEnd, zeroSectors } from './sectors.js';
 
-describe('sectors of zeros', () => {
-  it('are those of the file, and parts of them at both ends', () => {
+describe('sector arithmetic', () => {
+  it('counts zero sectors by file offset, including partial sectors at both ends', () => {
     const bytes = new Uint8Array(2_000);
     expect(zeroSectors(bytes, 0, 2_000, 0)).toBe(4);
     expect(zeroSectors(bytes, 0, 2_000, 511)).toBe(5);
@@ -12,7 +12,7 @@ describe('sectors of zeros', () => {
     expect(zeroSectors(bytes, 0, 2_000, 0)).toBe(3);
   });
 
-  it('are counted as one after another would be, wherever they begin', () => {
+  it('counts the same zero sectors as a naive scan, at any alignment', () => {
     const bytes = new Uint8Array(6_000);
     for (const at of [700, 1_030, 1_031, 2_559, 2_560, 4_000]) bytes[at] = 1;
     for (const start of [0, 1, 5, 511]) {
@@ -28,11 +28,11 @@ describe('sectors of zeros', () => {
     }
   });
 
-  it('end where the next one begins', () => {
+  it('ends a sector where the next one starts', () => {
     expect([0, 511, 512, 1_023].map(sectorEnd)).toEqual([512, 512, 1_024, 1_024]);
   });
 
-  it('have no byte that is not zero', () => {
+  it('finds a nonzero byte in a short range', () => {
     const bytes = new Uint8Array(10);
     bytes[5] = 1;
     expect([isZero(bytes, 0, 5), isZero(bytes, 5, 6), isZero(bytes, 6, 10)]).toEqual([
@@ -43,11 +43,11 @@ describe('sectors of zeros', () => {
     expect(isZero(bytes, 5, 5)).toBe(true);
   });
 
-  it('have none in a long range either, wherever it begins and ends in its buffer', () => {
+  it('finds a nonzero byte in a long range, at any alignment', () => {
     const bytes = new Uint8Array(new ArrayBuffer(5_100), 1);
     for (let start = 8; start < 12; start++) {
       for (let end = 5_000; end < 5_004; end++) {
-        // What lies just outside does not count.
+        // Bytes just outside the range must be ignored.
         bytes.fill(1, start - 4, start).fill(1, end, end + 4);
         expect(isZero(bytes, start, end)).toBe(true);
         for (const at of [start, start + 1, start + 4, 2_500, end - 5, end - 2, end - 1]) {

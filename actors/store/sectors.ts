@@ -1,18 +1,16 @@
-/**
- * Sectors: what a disk writes whole or not at all, and what it reads as zero where it never wrote.
- */
+/** Sector arithmetic. A disk writes a sector atomically, and unwritten sectors read as zeros. */
 
-/** Size of a sector; disks with larger ones keep what is promised for smaller ones. */
+/** Assumed sector size. Disks with larger sectors also satisfy the assumptions for this size. */
 export const sectorBytes = 512;
 
-/** The end of the sector in which the byte at `offset` of a file lies. */
+/** Returns the end offset of the sector that contains the byte at `offset`. */
 export function sectorEnd(offset: number): number {
   return (Math.floor(offset / sectorBytes) + 1) * sectorBytes;
 }
 
 /**
- * In how many sectors of the file all of `bytes` between `start` and `end` are zero; `start` lies
- * at `offset`.
+ * Counts the sectors whose part of `bytes[start..end)` is all zero. `offset` is the file offset of
+ * `bytes[start]`.
  */
 export function zeroSectors(bytes: Uint8Array, start: number, end: number, offset: number): number {
   const sectorEndOf = (at: number): number =>
@@ -36,10 +34,12 @@ export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
 }
 
 const wordBytes = Int32Array.BYTES_PER_ELEMENT;
-/** What is not zero mostly shows so soon, before it is worth looking at words, bytes. */
+/** Bytes checked one by one before the word-wise scan; most nonzero data shows up within them. */
 const glanceBytes = 16;
 
-/** Where the first byte from `start` on is that is not zero; `end` if there is none before. */
+/**
+ * Returns the index of the first nonzero byte in `bytes[start..end)`, or `end` if there is none.
+ */
 function zerosEnd(bytes: Uint8Array, start: number, end: number): number {
   const { buffer, byteOffset } = bytes;
   const wordsStart = Math.ceil((byteOffset + start + glanceBytes) / wordBytes) * wordBytes;

@@ -1,6 +1,6 @@
 /**
- * What waits to be written: records, gathered into batches that each fit into a segment. A buffer
- * that was written is used again.
+ * The write queue of the WAL: encodes records into batches that each fit in a segment. The buffer
+ * of a written batch is reused.
  */
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
@@ -20,20 +20,20 @@ import {
   writeVoteRecord,
 } from './walRecords.js';
 
-/** Records that are written together, behind room for the header. */
+/** Records that share one write and one sync. The buffer starts with space for the header. */
 export interface Batch {
   readonly writer: ByteWriter;
-  /** How many they are. */
+  /** Number of records in the batch. */
   records: number;
-  /** The last write that is complete with this batch; 0 if none is. */
+  /** Number of the last write that this batch completes; 0 if it completes none. */
   lastNumber: number;
-  /** The highest index of an entry or a base in it; 0 if there is none. */
+  /** Highest entry or base index in the batch; 0 if there is none. */
   indexMax: number;
-  /** What all records before this batch come to: the checkpoint, if it begins a segment. */
+  /** Log state before this batch. Written as the checkpoint if the batch starts a segment. */
   readonly before: Checkpoint;
 }
 
-/** By so much a checkpoint grows with a vote: a length, and an id of up to 64 characters. */
+/** Maximum size of a vote in a checkpoint: a length prefix and an id of 64 characters. */
 const votedForBytesMax = 4 + 4 * 64;
 const blankHeader = new Uint8Array(batchHeaderBytes);
 const newLog: Checkpoint = {
@@ -52,19 +52,19 @@ function emptyBatch(): Batch {
 
 export class WalBatches {
   readonly #group: number;
-  /** Bytes of a batch with its checkpoint, and its records without. */
+  /** Limits of a batch: bytes including its checkpoint, and records excluding it. */
   readonly #bytesMax: number;
   readonly #recordsMax: number;
-  /** What all records come to, those that wait among them. */
+  /** Log state after all records, including the queued ones. */
   readonly state: Checkpoint = { ...newLog };
-  /** Entries up to here are committed, as the server knows. */
+  /** The commit index last reported by the server. */
   #committed = 0;
   #checkpointBytes = 0;
-  /** The last one gathers, those before it are full. Never empty. */
+  /** Never empty. Records are added to the last batch; the earlier ones are full. */
   #waiting: Batch[] = [emptyBatch()];
   #unused: Batch | undefined;
 
-  /** Each batch fits with its checkpoint into a segment, unless a single record does not. */
+  /** Each batch fits in a segment with its checkpoint, unless a single record is too large. */
   constructor(group: number, { segmentBytes, segmentRecordsMax }: WalLimits) {
     this.#group = group;
     this.#bytesMax = segmentBytes - segmentHeaderBytes;
@@ -72,7 +72,7 @@ export class WalBatches {
     this.goOn(newLog);
   }
 
-  /** The log that is written to holds `state` already. To be called before anything is added. */
+  /** Sets the log state that further records build on, such as the recovered state. */
   goOn(state: Checkpoint): void {
     Object.assign(this.state, state);
     this.#checkpointBytes = votedForBytesMax + encodeCheckpoint(this.#group, state).length;
@@ -98,38 +98,38 @@ export class WalBatches {
 
   addStoreMet(serverId: ServerId, storeId: string): void {
     writeStoreMetRecord(this.#for(smallRecordBytesMax).writer, this.#group, serverId, storeId);
-    // Batches that wait hold on to the map as it was.
+    // Copy the map: the checkpoints of queued batches refer to the old one.
     const knownStores = new Map(this.state.knownStores).set(serverId, storeId);
     this.goOn({ ...this.state, knownStores });
   }
 
-  /** Entries up to `index` are committed: the next batch that is taken says so. */
+  /** Notes the commit index, which is written with the next batch. */
   commit(index: number): void {
     if (index > this.#committed) this.#committed = index;
   }
 
-  /** Sees to it that there is a next batch, if more is committed than was written down. */
+  /** Forces another batch if the commit index is ahead of the persisted one. */
   addCommitted(): void {
     const { currentTerm, votedFor, lastIndex, commitIndex = 0 } = this.state;
-    // The same vote once more changes nothing.
+    // Repeating the current vote is a harmless way to make the batch non-empty.
     if (Math.min(this.#committed, lastIndex) > commitIndex) this.addVote(currentTerm, votedFor);
   }
 
-  /** Write `number` is complete with what was added last. */
+  /** Marks the most recently added record as the end of write `number`. */
   complete(number: number): void {
     this.#waiting.at(-1)!.lastNumber = number;
   }
 
-  /** The batch that is to be written next, if there is anything in it. It may still gather. */
+  /** The next batch to write, or undefined if it is empty. It may still receive records. */
   get next(): Batch | undefined {
     const batch = this.#waiting[0]!;
     return isEmpty(batch) ? undefined : batch;
   }
 
-  /** Takes that batch: nothing is added to it any more. */
+  /** Dequeues the next batch, which then receives no more records. */
   take(): Batch {
     const batch = this.#waiting.shift()!;
-    // What is committed may be in a later batch, which a crash can still undo.
+    // Cap the commit index at this batch's last entry: a crash can still lose later batches.
     const { lastIndex } = this.#waiting[0]?.before ?? this.state;
     const commitIndex = Math.min(this.#committed, lastIndex);
     if (commitIndex > (this.state.commitIndex ?? 0)) {
@@ -140,7 +140,7 @@ export class WalBatches {
     return batch;
   }
 
-  /** Gives back a batch that was written. */
+  /** Keeps the buffer of a written batch for reuse. */
   recycle(batch: Batch): void {
     batch.writer.reset();
     batch.writer.bytes(blankHeader);
@@ -150,12 +150,12 @@ export class WalBatches {
     this.#unused = batch;
   }
 
-  /** Forgets all that waits. */
+  /** Drops all queued batches. */
   clear(): void {
     this.#waiting = [emptyBatch()];
   }
 
-  /** The batch to which one more record, of up to `length` bytes, is to be written. */
+  /** Returns the batch for one more record of up to `length` bytes, and counts the record. */
   #for(length: number): Batch {
     let batch = this.#waiting.at(-1)!;
     if (!isEmpty(batch) && this.#isFull(batch, length)) {
@@ -167,13 +167,13 @@ export class WalBatches {
     return batch;
   }
 
-  /** Whether a batch has no place for another record of up to `length` bytes. */
+  /** Whether another record of up to `length` bytes would exceed the limits of a batch. */
   #isFull({ writer, records }: Batch, length: number): boolean {
     const bytesMax = this.#bytesMax - this.#checkpointBytes - 2 * commitRecordBytes;
     return records >= this.#recordsMax || writer.length + length > bytesMax;
   }
 
-  /** The log ends with that entry now. */
+  /** Records the new last index and term of the log. */
   #end(batch: Batch, index: number, term: number): void {
     this.state.lastIndex = index;
     this.state.lastTerm = term;
@@ -191,7 +191,7 @@ function isEmpty({ records }: Batch): boolean {
   return records === 0;
 }
 
-/** The record with which a segment begins that `batch` begins. */
+/** Encodes the checkpoint record for a batch that starts a segment. */
 export function checkpointOf(group: number, batch: Batch): Uint8Array {
   return encodeCheckpoint(group, batch.before);
 }

@@ -1,4 +1,4 @@
-/** A write-ahead log on a disk where nothing happens unless the test lets it. */
+/** Test harness: a write-ahead log on a disk whose operations run only when the test steps them. */
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { DiskFault } from '../../../sim/disks/diskRules.js';
 import type { LogStore, Recovered } from '../logStore.js';
@@ -7,20 +7,20 @@ import { walStore } from './walStore.js';
 
 export const segmentBytes = 4096;
 
-/** A founded store on a disk where operations wait for `step`, and what both have done. */
+/** A bootstrapped store on a stepped disk. Records disk operations and listener events. */
 export class Bench {
   readonly operations: string[] = [];
   readonly told: (number | string)[] = [];
   fault: DiskFault = () => undefined;
   readonly disk: SectorDisk;
   store: LogStore;
-  /** Of the next store that is opened. */
+  /** Limit for the next store that is opened. */
   segmentRecordsMax: number;
   #held: (() => void)[] = [];
   #number = 0;
   #index = 0;
 
-  /** `segmentRecordsMax`: of its stores; without a bound by default. */
+  /** `segmentRecordsMax` is unlimited by default. */
   constructor({ isSpareUnsynced = false, segmentRecordsMax = Number.POSITIVE_INFINITY } = {}) {
     this.segmentRecordsMax = segmentRecordsMax;
     this.disk = new SectorDisk(
@@ -40,12 +40,12 @@ export class Bench {
     this.operations.length = 0;
   }
 
-  /** Lets the oldest operation happen. */
+  /** Runs the oldest pending disk operation. */
   step(): void {
     this.#held.shift()?.();
   }
 
-  /** Lets operations happen until none is left, or until `last` waits for the `count`th time. */
+  /** Runs disk operations until none is left, or until `stopAt` has been issued `count` times. */
   run(last?: string, count = 1): void {
     const isReached = (): boolean =>
       last !== undefined && this.operations.filter((name) => name === last).length >= count;
@@ -57,7 +57,7 @@ export class Bench {
     this.#append(entries);
   }
 
-  /** Puts a snapshot in place that covers the entries up to `index`. */
+  /** Commits a snapshot that covers the entries up to `index`. */
   snapshot(index: number, term = 1): void {
     this.store.createSnapshot({ index, term, stampMs: 0 }, (_error, writer) => {
       writer.write(filled(100), () => writer.commit(() => this.told.push(`snapshot ${index}`)));
@@ -65,7 +65,7 @@ export class Bench {
     this.run();
   }
 
-  /** Another term, and a vote in it. */
+  /** Appends a vote in `currentTerm`. */
   vote(currentTerm: number): void {
     const number = ++this.#number;
     this.store.append({ number, currentTerm, votedFor: 's2', isVote: true, entries: [] });
@@ -75,9 +75,9 @@ export class Bench {
     this.#append([{ ...entry(++this.#index, 1, filled(50)), sequence: 0.5 }]);
   }
 
-  /** Another store on the same disk, and what it recovers. */
+  /** Opens a new store on the same disk and returns the recovered state or the error. */
   reopen(): Recovered | Error | undefined {
-    // What was answered stays: the process of the store before has ended.
+    // Kill only the process, so completed writes survive even if they are unsynced.
     this.disk.kill();
     this.#held = [];
     this.#number = 0;
@@ -96,7 +96,7 @@ export class Bench {
     this.disk.crash(() => false);
   }
 
-  /** Sizes of the files, as they are in the end. */
+  /** Runs all pending operations and returns the file sizes. */
   sizes(): number[] {
     const sizes: number[] = [];
     this.disk.list((_error, names) => {

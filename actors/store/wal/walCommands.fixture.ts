@@ -1,16 +1,20 @@
-/** What may happen to a store, and to the machine that it is on, in any order. */
+/** Generates random sequences of store operations and crashes. */
 import * as fc from 'fast-check';
 
-/** One such thing. */
+/** One step of a random crash test. */
 export type Command =
   | { do: 'append'; lengths: number[]; back: number; isZero: boolean; isVote: boolean }
-  /** A snapshot is taken of all but the last `back` entries, or comes with `ahead` new ones. */
+  /**
+   * `snapshot` covers all but the last `back` entries; `receive` brings `ahead` + 1 new entries.
+   */
   | { do: 'snapshot'; back: number }
   | { do: 'receive'; ahead: number }
   | { do: 'compact'; back: number }
-  /** Operations happen, in some order. */
+  /** Runs pending disk operations in the order given by `picks`. */
   | { do: 'run'; picks: number[] }
-  /** The process ends; the machine too, if `keeps` says which sectors survive. */
+  /**
+   * Kills the process. If `keeps` is set, it seeds a power failure's choice of surviving sectors.
+   */
   | { do: 'crash'; keeps: number | undefined };
 
 const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });

@@ -4,7 +4,7 @@ import { Bench } from './walBench.fixture.js';
 const commitIndexIn = (bench: Bench) => (bench.reopen() as { commitIndex?: number }).commitIndex;
 
 describe('the commit index', () => {
-  it('goes with the next batch, and is no reason for one', () => {
+  it('is written with the next batch, and does not trigger one', () => {
     const bench = new Bench();
     bench.append(10, 10);
     bench.run();
@@ -27,7 +27,7 @@ describe('the commit index', () => {
     expect(commitIndexIn(bench)).toBe(1);
   });
 
-  it('is never that of entries which a crash can undo', () => {
+  it('never covers entries that a crash can lose', () => {
     const bench = new Bench();
     bench.append(10);
     bench.run();
@@ -43,7 +43,7 @@ describe('the commit index', () => {
     }
   });
 
-  it('stays when the segments that it was written to are gone', () => {
+  it('survives the deletion of the segments that recorded it', () => {
     const bench = new Bench();
     for (let index = 1; index <= 4; index++) {
       bench.append(1_500);

@@ -10,7 +10,7 @@ import { snapshotName } from './walSnapshotName.js';
 const at = (index: number, term = 1): LogBase => ({ index, term, stampMs: 0 });
 const failure = (code: string): Error => Object.assign(new Error(code), { code });
 
-/** A bench with `count` entries, two to a segment. */
+/** Returns a harness with `count` entries, two per segment. */
 function filledBench(count: number): Bench {
   const bench = new Bench();
   for (let i = 0; i < count; i++) {
@@ -35,7 +35,7 @@ const removals = (bench: Bench): string[] =>
   bench.operations.filter((name) => name.startsWith('sync'));
 
 describe('compaction', () => {
-  it('removes the oldest segments, one after the other', () => {
+  it('deletes the oldest segments one at a time', () => {
     const bench = filledBench(8);
     expect(filesOf(bench).length).toBe(5);
     bench.snapshot(6);
@@ -63,7 +63,7 @@ describe('compaction', () => {
     expect(bench.indexes).toEqual([4, 5, 6, 7, 8]);
   });
 
-  it('drops nothing that no snapshot in place covers', () => {
+  it('deletes only what a committed snapshot covers', () => {
     const bench = filledBench(8);
     bench.store.compact(8);
     bench.run();
@@ -78,7 +78,7 @@ describe('compaction', () => {
     const bench = filledBench(2);
     bench.snapshot(2);
     bench.append(1_500);
-    // The first segment is closed, the batch is written to the second, and not yet synced.
+    // The first segment is closed; the batch is written to the second but not yet synced.
     for (let i = 0; i < 2; i++) bench.step();
     bench.store.compact(2);
     expect(bench.operations).not.toContain(`sync ${first}`);
@@ -97,7 +97,7 @@ describe('compaction', () => {
     expect(left).toEqual([snapshotName(0, at(5))]);
   });
 
-  it('is tried again where the disk needs room for it', () => {
+  it('is retried after a deletion fails for lack of space', () => {
     const bench = filledBench(6);
     bench.snapshot(4);
     bench.fault = (_kind, file) => (file === first ? failure('ENOSPC') : undefined);
@@ -110,7 +110,7 @@ describe('compaction', () => {
     expect([filesOf(bench).includes(first), bench.told]).toEqual([false, ['snapshot 4']]);
   });
 
-  it('stops the store where the disk fails', () => {
+  it('stops the store on a disk error', () => {
     const bench = filledBench(6);
     bench.snapshot(4);
     bench.fault = (_kind, file) => (file === first ? failure('EIO') : undefined);
@@ -120,7 +120,7 @@ describe('compaction', () => {
     expect(filesOf(bench)).toContain(second);
   });
 
-  it('is over when the store is closed', () => {
+  it('stops when the store is closed', () => {
     const bench = filledBench(6);
     bench.snapshot(4);
     bench.store.compact(4);
@@ -136,7 +136,7 @@ describe('compaction', () => {
 });
 
 describe('a snapshot that cannot be written', () => {
-  /** Begins a snapshot, and answers what becomes of each step of it. */
+  /** Tries to write a snapshot, and returns the error message (or undefined) of each step. */
   function attempt(bench: Bench, length = 300): (string | undefined)[] {
     const answers: (string | undefined)[] = [];
     const note = (error: Error | undefined): void => {
@@ -154,7 +154,7 @@ describe('a snapshot that cannot be written', () => {
   }
 
   for (const kind of ['write', 'sync'] as const)
-    it(`leaves nothing behind, and the log goes on: a ${kind} fails`, () => {
+    it(`leaves no file and does not affect the log when a ${kind} fails`, () => {
       const bench = filledBench(3);
       const before = filesOf(bench);
       bench.fault = (operation, file) =>
@@ -168,7 +168,7 @@ describe('a snapshot that cannot be written', () => {
       expect(attempt(bench)).toEqual([undefined, undefined, undefined]);
     });
 
-  it('is told of a lack of room', () => {
+  it('reports a lack of space', () => {
     const bench = filledBench(3);
     const before = filesOf(bench);
     bench.disk.capacityBytes = bench.sizes().reduce((sum, size) => sum + size, 100);
@@ -187,8 +187,8 @@ describe('a snapshot that cannot be written', () => {
   });
 });
 
-describe('a folder from which files were taken away', () => {
-  /** A folder whose first segments are dropped behind a snapshot. */
+describe('a folder with missing files', () => {
+  /** Returns a harness whose first segments were deleted by compaction. */
   function compacted(): Bench {
     const bench = filledBench(8);
     bench.snapshot(6);
@@ -207,41 +207,41 @@ describe('a folder from which files were taken away', () => {
     return (error as Error).message;
   }
 
-  it('is refused without the snapshot', () => {
+  it('is rejected without the snapshot', () => {
     const message = refusal(compacted(), snapshotName(0, at(6)));
     const file = `bench/${segmentName(3)}, byte 0: the file is missing`;
     expect(message).toContain(
-      `${file}, and no snapshot covers what it held (there is none). Keep a copy`,
+      `${file}, and no snapshot covers its entries (there is none). Keep a copy`,
     );
   });
 
-  it('is refused with a snapshot that is too old', () => {
+  it('is rejected if the remaining snapshot is too old', () => {
     const bench = filledBench(8);
     for (const index of [3, 6]) bench.snapshot(index);
     expect(refusal(bench, first, second, segmentName(3), snapshotName(0, at(6)))).toContain(
-      `${segmentName(3)}, byte 0: the file is missing, and no snapshot covers ` +
-        'what it held (the newest ends at 3)',
+      `${segmentName(3)}, byte 0: the file is missing, and no snapshot covers its entries ` +
+        '(the newest ends at 3)',
     );
   });
 
-  it('is refused without a segment in between, or without all of them', () => {
+  it('is rejected without a middle segment, or without any segment', () => {
     const bench = filledBench(8);
     bench.snapshot(8);
     expect(refusal(bench, segmentName(3))).toContain(`${segmentName(3)}, byte 0: the file is`);
     const all = compacted();
     const segments = filesOf(all).filter((name) => name.startsWith('wal'));
-    expect(refusal(all, ...segments)).toContain('the batch of the founding is missing');
+    expect(refusal(all, ...segments)).toContain('the bootstrap batch is missing');
     const spare = compacted();
-    expect(refusal(spare, segmentName(4))).toContain('the batch of the checkpoint is missing');
+    expect(refusal(spare, segmentName(4))).toContain('the checkpoint batch is missing');
   });
 
-  it('is refused without its identity, also where there is only a snapshot', () => {
+  it('is rejected without its identity, even if only a snapshot is left', () => {
     const bench = compacted();
     const segments = filesOf(bench).filter((name) => name.startsWith('wal'));
     expect(refusal(bench, 'identity', ...segments)).toContain('although there is a snapshot');
   });
 
-  it('is refused without the snapshot that its log begins behind', () => {
+  it('is rejected without the snapshot that its log starts after', () => {
     const bench = filledBench(1);
     bench.snapshot(9, 2);
     const write = { currentTerm: 2, votedFor: undefined, isVote: true, entries: [] };

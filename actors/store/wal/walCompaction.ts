@@ -1,7 +1,6 @@
 /**
- * Drops what the newest snapshot covers: whole segments, the oldest first, then the older
- * snapshots. One removal at a time, each durable before the next, so that a crash between any two
- * leaves a log without holes.
+ * Log compaction: deletes the segments that the newest snapshot covers, oldest first, and then the
+ * older snapshots. Each deletion is durable before the next starts, so a crash leaves no gap.
  */
 import { type Disk, isLackOfRoom } from '../disk.js';
 import { segmentName } from './walFormat.js';
@@ -13,7 +12,7 @@ export class WalCompaction {
   readonly #segments: WalSegments;
   readonly #snapshots: WalSnapshots;
   readonly #fail: (error: Error) => void;
-  /** Entries up to here may go, as far as the newest snapshot covers them. */
+  /** Entries up to this index may be deleted, provided that the newest snapshot covers them. */
   #index = 0;
   #isRemoving = false;
   #isStopped = false;
@@ -37,7 +36,7 @@ export class WalCompaction {
     this.proceed();
   }
 
-  /** Removes the next thing that can go, unless something is being removed. */
+  /** Starts the next deletion, unless one is in flight. */
   proceed(): void {
     if (this.#isRemoving || this.#isStopped || this.#index === 0) return;
     const covered = Math.min(this.#index, this.#snapshots.newest?.index ?? 0);
@@ -53,7 +52,7 @@ export class WalCompaction {
     });
   }
 
-  /** Begins no further removal; answers when none is on its way. */
+  /** Stops compaction, and calls back once no deletion is in flight. */
   stop(done: () => void): void {
     this.#isStopped = true;
     if (this.#isRemoving) this.#whenIdle = done;
@@ -63,7 +62,7 @@ export class WalCompaction {
   #removed(error: Error | undefined): void {
     this.#isRemoving = false;
     if (this.#isStopped) return this.#whenIdle?.();
-    // There are file systems that need room for removing; then the next compaction tries again.
+    // Some file systems need free space even to delete a file. The next compaction retries.
     if (error !== undefined && isLackOfRoom(error)) return;
     if (error !== undefined) return this.#fail(error);
     this.#segments.retry();

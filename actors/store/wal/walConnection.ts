@@ -1,36 +1,36 @@
-/** How the log that was read from disk fits together with the newest snapshot beside it. */
+/** Reconciles the log that was read from disk with the newest snapshot. */
 import type { Entry } from '../../../machines/entry.js';
 import { type LogBase, logStart } from '../../../machines/log.js';
 import type { WalReplay } from './walReplay.js';
 
 export interface Connection {
-  /** The last entry before `entries`: the snapshot's, or an earlier one. */
+  /** The entry just before `entries`, at or before the end of the snapshot. */
   readonly base: LogBase;
   readonly entries: readonly Entry[];
-  /** Whether the log on disk is another one, and has to begin anew behind `base`. */
+  /** Whether the log on disk does not reach or match the snapshot, and must be reset to `base`. */
   readonly isNew: boolean;
 }
 
 /**
- * A snapshot that was received is in place before the log begins anew behind it, so a crash may
- * come between. Then what follows the snapshot's last entry in the log stays, if that entry is
- * there with the same term, and else nothing does (Figure 13, 6 and 7). Undefined: entries are
- * missing that no snapshot covers.
+ * Reconciles the replayed log with the newest snapshot. A received snapshot is committed before the
+ * log is reset, so a crash can separate the two steps. The log is kept if it contains the
+ * snapshot's last entry, and discarded otherwise (Figure 13, 6 and 7). Returns undefined if entries
+ * are missing that the snapshot does not cover.
  */
 export function connect(replay: WalReplay, snapshot: LogBase | undefined): Connection | undefined {
   const { base, entries, baseIndex } = replay;
   if (baseIndex > (snapshot?.index ?? 0)) return undefined;
   if (snapshot === undefined) return { base: base ?? logStart, entries, isNew: false };
   const term = replay.termAt(snapshot.index);
-  // Segments go only when the snapshot covers all that they end with: another one was there.
+  // The snapshot ends before the known entries, so compaction relied on a newer, lost snapshot.
   if (term === undefined && snapshot.index < replay.lastIndex) return undefined;
   if (term !== snapshot.term) return { base: snapshot, entries: [], isNew: true };
   if (base !== undefined) return { base, entries, isNew: false };
   const [first] = entries;
   if (first === undefined || first.index > snapshot.index)
     return { base: snapshot, entries, isNew: false };
-  // The entries before the first are gone, and it can stand for them: so those up to the snapshot
-  // survive a restart, for followers that lag behind.
+  // The original base was compacted away, so the first entry becomes the base. This keeps the
+  // entries before the snapshot available for lagging followers.
   return { base: baseOf(first), entries: entries.slice(1), isNew: false };
 }
 

@@ -8,7 +8,7 @@ import { type Command, commands } from './walCommands.fixture.js';
 import { entry, filled, identity } from './walHistory.fixture.js';
 import { walStore } from './walStore.js';
 
-/** A state of the log, with all entries since the beginning: also those that a snapshot covers. */
+/** Model state of the log, including the entries that a snapshot covers. */
 interface State {
   readonly currentTerm: number;
   readonly votedFor: string | undefined;
@@ -18,8 +18,8 @@ interface State {
 const nothing: State = { currentTerm: 0, votedFor: undefined, entries: [] };
 
 /**
- * A store under such commands, checked whenever it is opened: nothing durable is lost, nothing is
- * invented.
+ * Runs commands against a store, and checks on every open that no durable write is lost and no data
+ * is invented.
  */
 class Ordeal {
   readonly #segmentRecordsMax: readonly number[];
@@ -28,22 +28,22 @@ class Ordeal {
   readonly #disk = new SectorDisk((_kind, _file, run) => this.#held.push(run));
   #store: LogStore | undefined;
   /**
-   * Every state since the last opening, one a record; the store may be at any from the durable one
-   * on.
+   * The model state after each record since the last open. Recovery may return the durable state or
+   * any later one.
    */
   #states: State[] = [nothing];
-  /** By number of write, the position of the state that it leads to. */
+  /** For each write number, the index in `#states` of the resulting state. */
   #positions: number[] = [0];
   #durable = 0;
-  /** What the snapshots hold, by index and term; the index that the newest in place has. */
+  /** The entries that each snapshot covers, keyed by index and term. */
   readonly #snapshots = new Map<string, readonly Entry[]>();
   #inPlace = 0;
-  /** Entries up to here are committed, and never replaced. */
+  /** Entries up to this index are committed and never overwritten. */
   #committed = 0;
-  /** Whether a snapshot comes: it tells what is committed, and nothing else may be meanwhile. */
+  /** Whether a snapshot is being received. Nothing else may be committed in the meantime. */
   #isReceiving = false;
 
-  /** `segmentRecordsMax`: what the store has when it is opened, in turn. */
+  /** Successive stores cycle through the limits in `segmentRecordsMax`. */
   constructor(segmentRecordsMax: readonly number[]) {
     this.#segmentRecordsMax = segmentRecordsMax;
     const store = this.#make();
@@ -66,7 +66,7 @@ class Ordeal {
     else this.#crash(command.keeps);
   }
 
-  /** Lets everything happen, crashes, and opens once more. */
+  /** Runs all pending operations, crashes, and reopens the store. */
   end(): void {
     this.#runAll();
     this.#crash(0);
@@ -78,7 +78,7 @@ class Ordeal {
     if (store === undefined) return;
     let { currentTerm, votedFor, entries } = this.#states.at(-1)!;
     const from = Math.max(this.#committed + 1, entries.length + 1 - back);
-    // Another entry at the same index has another term.
+    // An overwriting entry needs a new term.
     const isVote = isNewTerm || from <= entries.length;
     if (isVote) [currentTerm, votedFor] = [currentTerm + 1, `s${currentTerm % 3}`];
     if (isVote || lengths.length === 0) this.#states.push({ currentTerm, votedFor, entries });
@@ -106,7 +106,7 @@ class Ordeal {
     this.#writeSnapshot(covered, () => {});
   }
 
-  /** A snapshot comes of entries that this server has not all had, or has had others of. */
+  /** Receives a snapshot that extends or conflicts with the local log. */
   #receive(ahead: number): void {
     const store = this.#store;
     if (store === undefined || this.#isReceiving) return;
@@ -115,7 +115,7 @@ class Ordeal {
     this.#append({ ...vote, lengths: [] });
     const { currentTerm, entries } = this.#states.at(-1)!;
     const known = entries.slice(0, this.#committed);
-    // What is appended meanwhile is of another term than what comes.
+    // Entries appended during the transfer must not share the snapshot's term.
     this.#append({ ...vote, lengths: [] });
     const news = Array.from({ length: ahead + 1 }, (_, i) =>
       entry(known.length + 1 + i, currentTerm, filled(20, currentTerm)),
@@ -123,7 +123,7 @@ class Ordeal {
     const covered = [...known, ...news];
     this.#writeSnapshot(covered, (base) => {
       const before = this.#states.at(-1)!;
-      // Nor is what is appended afterwards of the term of what is gone then.
+      // Entries appended afterwards must not share the term of the discarded ones.
       const next = { currentTerm: before.currentTerm + 1, votedFor: undefined };
       this.#isReceiving = false;
       this.#committed = covered.length;
@@ -244,14 +244,14 @@ function throwIfError(error: Error | undefined): void {
 
 const unlimited = Number.POSITIVE_INFINITY;
 
-describe('a store that is killed again and again', () => {
+describe('a store that crashes repeatedly', () => {
   const ordeals: readonly [how: string, segmentRecordsMax: readonly number[], runs: number][] = [
-    ['of small segments', [unlimited], 600],
-    ['of one-record segments', [1], 200],
-    ['of segments that hold more or fewer records each time', [1, unlimited, 2], 200],
+    ['small segments', [unlimited], 600],
+    ['one-record segments', [1], 200],
+    ['varying record limits', [1, unlimited, 2], 200],
   ];
   for (const [how, segmentRecordsMax, runs] of ordeals)
-    it(`never loses what it has told to be durable, and never invents: ${how}`, () => {
+    it(`neither loses durable writes nor invents data: ${how}`, () => {
       const sums = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, begunAnew: 0 };
       fc.assert(
         fc.property(commands, (all) => {
@@ -263,7 +263,7 @@ describe('a store that is killed again and again', () => {
         }),
         { seed: 1, numRuns: runs },
       );
-      // A run in which nothing was torn, became durable, or was dropped, would prove nothing.
+      // The test is vacuous unless the runs included torn, durable and compacted writes.
       expect(sums.opened).toBeGreaterThan((runs * 5) / 6);
       expect(sums.torn).toBeGreaterThan(runs / 12);
       expect(sums.durable).toBeGreaterThan(runs / 2);

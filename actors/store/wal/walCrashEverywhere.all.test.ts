@@ -1,4 +1,4 @@
-/** A machine, or only its process, ends at every operation of a disk in turn. */
+/** Crashes the machine, or kills the process, at every disk operation of a fixed workload. */
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
@@ -12,7 +12,7 @@ import { snapshotName } from './walSnapshotName.js';
 import { walStore } from './walStore.js';
 import { type Act, type Story, stories } from './walStories.fixture.js';
 
-/** A log with all its entries, also those that a snapshot covers, as `index:term`. */
+/** Model state of the log. Entries are `index:term`, and include those that a snapshot covers. */
 interface State {
   readonly currentTerm: number;
   readonly entries: readonly string[];
@@ -21,7 +21,7 @@ interface State {
 const name = ({ index, term }: { index: number; term: number }): string => `${index}:${term}`;
 const made = new Map<string, Entry>();
 
-/** The entry that a term has at an index. */
+/** Returns the entry for an index and term, always with the same content. */
 function newEntry(index: number, term: number): Entry {
   const key = name({ index, term });
   const one = made.get(key) ?? entry(index, term, filled(290, index));
@@ -33,15 +33,15 @@ class Telling {
   readonly #disk: SectorDisk;
   readonly #limit: { left: number };
   readonly #limits: WalLimits;
-  /** What is still to be done. */
+  /** The remaining steps of the workload. */
   readonly #acts: Act[];
-  /** What every write leads to; the store may be at any from the durable one on. */
+  /** The model state after each write. Recovery may return the durable state or any later one. */
   #states: State[] = [{ currentTerm: 0, entries: [] }];
   #durable = 0;
-  /** What was written later is durable only with the store that was met. */
+  /** Once a write after this number is durable, the peer's store id must be durable too. */
   #metAt = Number.POSITIVE_INFINITY;
   #inPlace = 0;
-  /** What the snapshots stand for. */
+  /** The entries that each snapshot covers. */
   readonly #snapshots = new Map<string, readonly string[]>();
   isComplete = false;
 
@@ -146,7 +146,7 @@ class Telling {
     });
   }
 
-  /** Ends, recovers, and checks; then goes on, and recovers again. */
+  /** Crashes, recovers and checks the state; then appends more and recovers again. */
   end(keeps: KeepSector | 'kill'): Recovered {
     if (keeps === 'kill') this.#disk.kill();
     else this.#disk.crash(keeps);
@@ -189,7 +189,7 @@ class Telling {
     return full;
   }
 
-  /** The states from the durable one on; a term may be durable before what came with it. */
+  /** The states that recovery may return. A new term may be durable before its entries are. */
   get #possible(): State[] {
     const [durable, ...later] = this.#states.slice(this.#durable) as [State, ...State[]];
     let { entries } = durable;
@@ -210,7 +210,7 @@ class Telling {
     expect(content).toBe(part.repeat(3));
   }
 
-  /** The log can be written to, and read again. */
+  /** Checks that the recovered log can be appended to and recovered again. */
   #goOn(full: readonly string[]): void {
     const [store, { snapshot }] = this.#open();
     const index = full.length + 1;
@@ -228,7 +228,7 @@ class Telling {
   }
 }
 
-/** With a snapshot in place, a log that does not hold its last entry is as the snapshot is. */
+/** Applies a snapshot to the model: it replaces a log that lacks the snapshot's last entry. */
 function withSnapshot(
   state: State,
   snapshot: LogBase | undefined,
@@ -257,13 +257,13 @@ function stateText({ currentTerm, entries }: State): string {
 }
 
 describe.each(Object.entries(stories))(
-  'a store of %s whose machine ends at every operation in turn',
+  'a store with %s, crashed at every disk operation',
   (_name, story) => {
     const ends: Readonly<Record<string, KeepSector | 'kill'>> = {
-      'and nothing unsynced survives': () => false,
-      'and everything survives': () => true,
-      'and every other sector survives': (_file, sector, write) => (sector + write) % 2 === 0,
-      'but for its memory: only the process is killed': 'kill',
+      'loses all unsynced sectors': () => false,
+      'keeps all unsynced sectors': () => true,
+      'keeps every other unsynced sector': (_file, sector, write) => (sector + write) % 2 === 0,
+      'kills only the process': 'kill',
     };
     for (const [how, keeps] of sampleOf(Object.entries(ends), 2))
       it(how, () => {
@@ -277,7 +277,7 @@ describe.each(Object.entries(stories))(
           expect(operations).toBeLessThan(1_000);
         }
         expect(operations).toBeGreaterThan(100);
-        // From the beginning, behind what was compacted, and behind both snapshots that came.
+        // Bases seen: the start of the log, compaction points, and both installed snapshots.
         expect(bases.size).toBeGreaterThan(4);
       });
   },

@@ -3,7 +3,7 @@ import { Bench, first, second } from './walBench.fixture.js';
 import { walStore } from './walStore.js';
 
 describe('opening', () => {
-  it('makes durable what only the machine remembered, before it answers', () => {
+  it('makes an unsynced last batch durable before it calls back', () => {
     const bench = new Bench();
     bench.append(10);
     bench.run();
@@ -15,7 +15,7 @@ describe('opening', () => {
     expect(bench.indexes).toEqual([1, 2]);
   });
 
-  it('makes durable what only the machine remembered of the spare, before it is used', () => {
+  it('makes the unsynced header of the spare durable before using it', () => {
     const bench = new Bench({ isSpareUnsynced: true });
     bench.disk.kill();
     expect(bench.indexes).toEqual([]);
@@ -27,7 +27,7 @@ describe('opening', () => {
     expect(bench.indexes).toEqual([1, 2]);
   });
 
-  it('overwrites a torn batch with zeros, in the segment or in the spare', () => {
+  it('zeroes a torn batch in the current or the spare segment', () => {
     for (const length of [3_000, 3_500]) {
       const bench = new Bench();
       bench.append(700);
@@ -45,7 +45,7 @@ describe('opening', () => {
     }
   });
 
-  it('answers why it cannot be made durable, and leaves no file open', () => {
+  it('reports a failed rewrite, and leaves no file open', () => {
     for (const name of [first, second]) {
       const bench = new Bench();
       bench.append(10);
@@ -54,14 +54,14 @@ describe('opening', () => {
         kind === 'write' && file === name ? new Error('the disk failed') : undefined;
       bench.operations.length = 0;
       expect(bench.reopen()).toEqual(new Error('the disk failed'));
-      // Reading both segments and the identity, then opening and closing as many as were opened.
+      // Both segments are read; each open and close is also recorded as a read.
       const opened = name === first ? [first] : [first, second];
       const reads = bench.operations.filter((operation) => operation.startsWith('read wal'));
       expect(reads.length).toBe(2 + 2 * opened.length);
     }
   });
 
-  it('changes nothing where it refuses', () => {
+  it('modifies nothing if the log is damaged', () => {
     const bench = new Bench();
     bench.append(10);
     bench.append(10);
@@ -75,7 +75,7 @@ describe('opening', () => {
     expect(bench.operations.filter((name) => !name.startsWith('read'))).toEqual([]);
   });
 
-  it('refuses sizes of segments in which nothing fits', () => {
+  it('rejects invalid segment sizes', () => {
     const { disk } = new Bench();
     for (const bytes of [0, -1, 2_047, 4_096.5, Number.NaN])
       expect(() => walStore({ disk, segmentBytes: bytes })).toThrow(RangeError);

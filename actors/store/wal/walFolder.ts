@@ -1,11 +1,10 @@
 /**
- * A data folder, read and made fit to be written to: what `walStore` begins with.
+ * Reads a data folder and prepares it for writing.
  *
- * Reading changes nothing. When what was read is sound, it is *settled* before anyone hears of it:
- * the last batch and the header of the spare may be in the machine's memory only (a process was
- * killed before its sync), so they are written once more, together with zeros over a torn batch,
- * and synced. Written, not only synced: after a failed sync, some systems count as durable what
- * never reached the disk.
+ * Reading modifies nothing. If the log is valid, `repairFolder` makes it durable before the server
+ * sees it: after a process was killed, the last batch and the spare's header may exist only in the
+ * page cache. Both are rewritten and synced, and a torn batch is overwritten with zeros. A sync
+ * alone is not enough, because some systems mark pages as clean after a failed sync.
  */
 import { type LogBase, logStart } from '../../../machines/log.js';
 import type { Disk, DiskFile, Done } from '../disk.js';
@@ -17,19 +16,19 @@ import { type RecoveredLog, recoverLog, type SegmentImage } from './walRecovery.
 import { type Segment, writeDurably } from './walSegments.js';
 import { isNewer, isSnapshotPart, snapshotBase } from './walSnapshotName.js';
 
-/** What a folder holds. */
+/** The contents of a data folder. */
 export interface WalFolder {
   readonly identity: Identity;
   readonly log: RecoveredLog;
   readonly segments: readonly SegmentImage[];
-  /** The snapshots that are in place, and the newest of them. */
+  /** The committed snapshots, and the newest one. */
   readonly snapshots: readonly LogBase[];
   readonly newest: LogBase | undefined;
-  /** What is left of snapshots that were never put in place. */
+  /** Names of leftover temporary files of uncommitted snapshots. */
   readonly parts: readonly string[];
 }
 
-/** What a store tells its server of a folder in which nothing was founded. */
+/** The recovered state of a folder that has not been bootstrapped. */
 export const unfounded: Recovered = {
   identity: undefined,
   currentTerm: 0,
@@ -40,10 +39,7 @@ export const unfounded: Recovered = {
   knownStores: {},
 };
 
-/**
- * Reads a folder. Answers undefined where nothing was founded, or a founding did not come to its
- * end.
- */
+/** Reads a folder. Calls back with undefined if it has not been completely bootstrapped. */
 export function readFolder(disk: Disk, group: number, done: Done<WalFolder | undefined>): void {
   disk.list((unlisted, names) => {
     if (unlisted !== undefined) return done(unlisted, undefined);
@@ -113,11 +109,11 @@ function interpret(
   );
 }
 
-/** What a store tells its server of a folder. */
+/** Returns the state that the store reports to its server for a folder. */
 export function recoveredFrom({ identity, log, newest }: WalFolder): Recovered {
   const { replay, connection } = log;
   const { base, entries } = connection;
-  // A snapshot can be in place before its term is durable; nothing was promised in that term then.
+  // A snapshot can become durable before its term does. No vote was sent in that term then.
   const isOfLaterTerm = newest !== undefined && newest.term > replay.currentTerm;
   return {
     identity,
@@ -126,7 +122,7 @@ export function recoveredFrom({ identity, log, newest }: WalFolder): Recovered {
     snapshot: newest,
     base,
     entries,
-    // fromEntries defines properties: a server named __proto__ is one like any other.
+    // `fromEntries` defines own properties, so a server named `__proto__` is safe.
     knownStores: Object.fromEntries(replay.knownStores),
     ...(replay.commitIndex > 0 ? { commitIndex: replay.commitIndex } : {}),
   };
@@ -135,8 +131,8 @@ export function recoveredFrom({ identity, log, newest }: WalFolder): Recovered {
 type SettledDone = (error: Error | undefined, current?: Segment, spare?: Segment) => void;
 
 /**
- * Makes durable what was recovered, and opens the segments to go on with. Leaves none open where it
- * fails.
+ * Makes the recovered state durable, and opens the current and spare segments. Leaves no file open
+ * on failure.
  */
 export function settleFolder(disk: Disk, folder: WalFolder, done: SettledDone): void {
   removeAll(disk, folder.parts, (error) => {
@@ -175,7 +171,7 @@ function settleLog(disk: Disk, folder: WalFolder, done: SettledDone): void {
   });
 }
 
-/** Opens the spare as it was before any batch, or removes it if it has not even a header. */
+/** Opens the spare segment and zeroes any torn batch in it, or removes it if it has no header. */
 function settleSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
   const { spare, tear } = folder.log;
   if (spare === undefined) return done(undefined, undefined);

@@ -26,13 +26,13 @@ function batch(payload: Uint8Array): Uint8Array {
 }
 
 describe('the name of a segment', () => {
-  it('holds its number, so that names sort as numbers do', () => {
+  it('contains the zero-padded number, so that names sort numerically', () => {
     expect(segmentName(1)).toBe('wal-0000000001.log');
     expect(segmentName(4_294_967_295)).toBe('wal-4294967295.log');
     expect(segmentNumber(segmentName(12))).toBe(12);
   });
 
-  it('is told from any other name', () => {
+  it('is distinguished from other file names', () => {
     for (const name of ['identity', 'wal-1.log', 'wal-0000000001.log.new', 'xwal-0000000001.log'])
       expect(segmentNumber(name)).toBeUndefined();
   });
@@ -41,12 +41,12 @@ describe('the name of a segment', () => {
 describe('the header of a segment', () => {
   const sector = encodeSegmentHeader(header);
 
-  it('is one sector, and is read as it was written', () => {
+  it('fills one sector and round-trips', () => {
     expect(sector.length).toBe(512);
     expect(decodeSegmentHeader('file', sector)).toEqual(header);
   });
 
-  it('is none when any bit of it is another', () => {
+  it('is rejected if any bit is flipped', () => {
     for (let bit = 0; bit < segmentHeaderBytes * 8; bit++) {
       const at = bit >> 3;
       const flipped = sector.with(at, sector[at]! ^ (1 << (bit & 7)));
@@ -54,7 +54,7 @@ describe('the header of a segment', () => {
     }
   });
 
-  it('of a newer release is refused in one line', () => {
+  it('is rejected with a clear message if a newer release wrote it', () => {
     const newer = sector.slice();
     storeU32(newer, 8, 2);
     storeU32(newer, 508, crc32(newer, 0, 508));
@@ -66,7 +66,7 @@ describe('the header of a segment', () => {
 });
 
 describe('a batch', () => {
-  it('says what it follows, and what is in it', () => {
+  it('records its predecessor and its payload in its header', () => {
     const bytes = batch(new Uint8Array([1, 2, 3]));
     const before = { number: 2 ** 33, segment: 7, end: 1_000, crc: 0xfedcba98 };
     const crc = sealBatch(bytes, before, 512, seed);
@@ -80,14 +80,14 @@ describe('a batch', () => {
     });
   });
 
-  it('of another store is none', () => {
+  it('is not recognized with the seed of another store', () => {
     const bytes = batch(new Uint8Array([1]));
     sealBatch(bytes, noBatch, 512, seed);
     for (const other of [storeSeed('cluster', 'other'), storeSeed('other', 'store'), 0])
       expect(readBatchHeader(bytes, 0, other)).toBeUndefined();
   });
 
-  it('counts its sectors of zeros by the place that it goes to', () => {
+  it('counts its zero sectors relative to its file offset', () => {
     const bytes = batch(new Uint8Array([1, ...new Uint8Array(1_200), 2]));
     for (const [offset, count] of [
       [512, 1],
@@ -99,7 +99,7 @@ describe('a batch', () => {
     }
   });
 
-  it('is found at whatever byte it begins', () => {
+  it('is found at any byte offset', () => {
     const bytes = batch(new Uint8Array([9, 9]));
     sealBatch(bytes, { ...noBatch, number: 4 }, 0, seed);
     for (let at = 0; at < 100; at++) {

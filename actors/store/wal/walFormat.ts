@@ -1,63 +1,61 @@
 /**
- * The layout of the write-ahead log: segments, and in them batches, one for each sync.
+ * On-disk layout of the write-ahead log: segments that contain batches, one batch per sync.
  *
- * A segment is a file of preallocated zeros. Its first sector is the header: magic, format version,
- * number of the segment, cluster id, store id, and in its last four bytes the checksum of the rest.
- * Batches follow without gaps.
+ * A segment is a file preallocated with zeros. Its first sector is the header: magic, format
+ * version, segment number, cluster id, store id, and a checksum in the last four bytes. Batches
+ * follow without gaps.
  *
  * | batch header                              | length  |
  * | ----------------------------------------- | ------- |
  * | magic                                     | u32     |
- * | length of the payload                     | u32     |
- * | number, from 1 and over all segments      | u53     |
- * | the batch before: segment, end, checksum  | u32 x 3 |
- * | its own all-zero sectors                  | u32     |
- * | checksum of the payload                   | u32     |
- * | checksum of this header                   | u32     |
+ * | payload length                            | u32     |
+ * | batch number, from 1 across all segments  | u53     |
+ * | previous batch: segment, end, checksum    | u32 x 3 |
+ * | number of all-zero sectors in this batch  | u32     |
+ * | payload checksum                          | u32     |
+ * | header checksum                           | u32     |
  *
- * A batch is written only when the one before it is durable. So a header that is intact *vouches*
- * for everything before it: what is missing there was lost, and is no crash's leftover. All
- * checksums of headers begin from the cluster id and store id; bytes of another store, also inside
- * somebody's value, are never taken for a batch.
+ * A batch is written only after its predecessor is durable. An intact header therefore proves that
+ * any damage before it is corruption, not a torn write. Batch header checksums are seeded with the
+ * cluster id and store id, so a batch from another store is never accepted, even if it is embedded
+ * in a user's value.
  */
 import { ByteReader, ByteWriter, loadU32, storeU32 } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
 import { sectorBytes, zeroSectors } from '../sectors.js';
 
-/** The newest format of segments that this release reads, and the one that it writes. */
+/** The segment format that this release writes, and the newest that it reads. */
 const formatVersion = 1;
 export const segmentHeaderBytes = sectorBytes;
 export const batchHeaderBytes = 40;
-/** Longest cluster id or store id, in bytes of UTF-8: two of them fit into the header's sector. */
+/** Maximum length of a cluster id or store id in UTF-8 bytes, so that both fit in the header. */
 export const idBytesMax = 200;
 
 const segmentMagic = new TextEncoder().encode('raftwal\n');
-/**
- * Its first byte on disk, C1, occurs in no UTF-8: the search for batches seldom stops for nothing.
- */
+/** The first byte on disk, C1, never occurs in UTF-8, so `findBatch` has few false matches. */
 const batchMagic = 0x5e_7a_b7_c1;
 const batchMagicFirstByte = batchMagic & 0xff;
 const segmentCrcAt = segmentHeaderBytes - 4;
 const batchCrcAt = batchHeaderBytes - 4;
 
-/** What a segment says of itself. */
+/** The fields of a segment header. */
 export interface SegmentHeader {
   readonly number: number;
   readonly clusterId: string;
   readonly storeId: string;
 }
 
-/** The end of a batch, as the one after it vouches for it. */
+/** Position and checksum of a batch, as recorded in the header of the next batch. */
 export interface BatchEnd {
   readonly number: number;
   readonly segment: number;
-  /** Offset in the segment's file just behind the batch. */
+  /** Offset just past the batch in the segment file. */
   readonly end: number;
-  /** Checksum of the batch's header, which holds that of its payload. */
+  /** Checksum of the batch header, which includes the payload checksum. */
   readonly crc: number;
 }
 
-/** What the first batch of all follows. */
+/** The predecessor of the very first batch. */
 export const noBatch: BatchEnd = { number: 0, segment: 0, end: 0, crc: 0 };
 
 export interface BatchHeader {
@@ -69,10 +67,10 @@ export interface BatchHeader {
   readonly crc: number;
 }
 
-/** What is on the disk was written by a newer release, whose format this one does not know. */
+/** A file was written by a newer release, in a format that this release cannot read. */
 export class FormatTooNew extends Error {
   readonly code = 'RAFT_VERSION';
-  /** `known`: the newest version that this release reads of such a file. */
+  /** `supportedVersion` is the newest version of this kind of file that this release reads. */
   constructor(file: string, version: number, known: number) {
     super(
       `${file}: format version ${version}, but this release knows versions up to ` +
@@ -86,13 +84,13 @@ export function segmentName(number: number): string {
   return `wal-${String(number).padStart(10, '0')}.log`;
 }
 
-/** The reverse of {@link segmentName}; undefined for any other file. */
+/** The inverse of {@link segmentName}. Returns undefined for any other file name. */
 export function segmentNumber(name: string): number | undefined {
   const digits = /^wal-(\d{10})\.log$/.exec(name)?.[1];
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** What checksums of headers begin from. */
+/** Returns the seed for the batch header checksums of a store. */
 export function storeSeed(clusterId: string, storeId: string): number {
   return crc32(new TextEncoder().encode(JSON.stringify([clusterId, storeId])));
 }
@@ -112,7 +110,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
 }
 
 /**
- * The header of a segment, or undefined if there is none or it is damaged. Throws {@link
+ * Decodes a segment header. Returns undefined if it is missing or damaged. Throws {@link
  * FormatTooNew}.
  */
 export function decodeSegmentHeader(file: string, bytes: Uint8Array): SegmentHeader | undefined {
@@ -126,8 +124,8 @@ export function decodeSegmentHeader(file: string, bytes: Uint8Array): SegmentHea
 }
 
 /**
- * Completes `batch`, whose first {@link batchHeaderBytes} are free, for its place at `offset` of a
- * segment, and answers the checksum of its header.
+ * Fills in the header of `batch`, which will be written at `offset` of a segment, and returns the
+ * header checksum. The first {@link batchHeaderBytes} of `batch` are reserved for the header.
  */
 export function sealBatch(
   batch: Uint8Array,
@@ -150,7 +148,7 @@ export function sealBatch(
   return crc;
 }
 
-/** The batch header at `at`, or undefined if none is there that is intact. */
+/** Reads the batch header at `offset`. Returns undefined if there is no intact header. */
 export function readBatchHeader(
   bytes: Uint8Array,
   at: number,
@@ -171,8 +169,8 @@ export function readBatchHeader(
 }
 
 /**
- * Where, from `from` on, the first intact header of a batch with a number from `numberMin` on
- * stands.
+ * Returns the offset of the first intact batch header at or after `startOffset` whose number is at
+ * least `numberMin`.
  */
 export function findBatch(
   bytes: Uint8Array,

@@ -10,7 +10,7 @@ import { walStore } from './walStore.js';
 const segmentBytes = 2048;
 const first = [entry(1, 1, filled(600))];
 
-/** A disk that lets `count` operations happen, and then none. */
+/** Returns a disk that runs `count` operations and then hangs. */
 function limitedDisk(count: number) {
   const disk = new SectorDisk((_kind, _file, run) => {
     if (limit.left-- > 0) run();
@@ -36,8 +36,8 @@ function found(disk: SectorDisk, of: Identity = identity): 'founded' | Error | u
   return answer;
 }
 
-describe('founding', () => {
-  it('is complete, or begins anew, wherever a crash ends it', () => {
+describe('bootstrap', () => {
+  it('is either complete or repeatable after a crash at any point', () => {
     const seen = new Set<string>();
     for (let count = 0; count < 20; count++) {
       for (const keep of [() => false, () => true, (_: string, sector: number) => sector > 1]) {
@@ -61,7 +61,7 @@ describe('founding', () => {
     expect(seen).toEqual(new Set(['undefined', identity.storeId]));
   });
 
-  it('answers why it failed, whatever fails, and can be tried again', () => {
+  it('reports a failure of any operation, and can be retried', () => {
     const answers: string[] = [];
     for (let failing = 0; failing < 20; failing++) {
       let count = 0;
@@ -82,7 +82,7 @@ describe('founding', () => {
     expect(answers.slice(failures)).toEqual(Array(20 - failures).fill('founded'));
   });
 
-  it('refuses ids that are too long for the header of a segment', () => {
+  it('rejects ids that are too long for the segment header', () => {
     const { disk } = limitedDisk(1_000);
     const answer = found(disk, { ...identity, clusterId: 'ä'.repeat(101) });
     expect(String(answer)).toMatch(/at most 200 bytes; choose shorter ones/);
@@ -91,7 +91,7 @@ describe('founding', () => {
     expect((opened(disk) as Recovered).identity?.clusterId).toBe('ä'.repeat(100));
   });
 
-  it('does not take a log whose identity was lost for one that never had any', () => {
+  it('does not mistake a log that lost its identity for an empty folder', () => {
     const { disk } = limitedDisk(1_000);
     found(disk);
     disk.kill();
@@ -107,7 +107,7 @@ describe('founding', () => {
     );
   });
 
-  it('does not take a damaged log without identity for an unfinished founding', () => {
+  it('does not mistake a damaged log without identity for an interrupted bootstrap', () => {
     const { disk } = limitedDisk(1_000);
     found(disk);
     disk.remove('identity', () => {});
@@ -117,7 +117,7 @@ describe('founding', () => {
     expect(opened(disk)).toBeInstanceOf(StoreDamaged);
   });
 
-  it('destroys nothing where the folder was not opened before, or was refused', () => {
+  it('destroys nothing if the folder was not opened, or failed to open', () => {
     const { disk } = limitedDisk(1_000);
     found(disk);
     disk.remove(segmentName(2), () => {});
@@ -136,7 +136,7 @@ describe('founding', () => {
     expect.assertions(3);
   });
 
-  it('is refused where the identity of another store was put beside the log', () => {
+  it('leaves a log that is rejected with the identity of another store', () => {
     const { disk } = limitedDisk(1_000);
     found(disk);
     disk.replace('identity', encodeIdentity({ ...identity, storeId: 'other' }), () => {});
@@ -145,7 +145,7 @@ describe('founding', () => {
     );
     for (const name of [segmentName(1), segmentName(2)]) disk.remove(name, () => {});
     expect((opened(disk) as Error).message).toContain(
-      `${segmentName(1)}, byte 0: the batch of the founding`,
+      `${segmentName(1)}, byte 0: the bootstrap batch`,
     );
   });
 });

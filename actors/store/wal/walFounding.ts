@@ -1,7 +1,7 @@
 /**
- * The founding of a data folder: first the log, with one durable batch, and only then the identity.
- * So a folder with an identity has a log, and one without has promised nothing and can be founded
- * from the beginning.
+ * Bootstraps a data folder: writes the first batch durably, and only then the identity file. A
+ * folder with an identity therefore always has a log, and a folder without one has acknowledged
+ * nothing and can be bootstrapped again.
  */
 import type { Entry } from '../../../machines/entry.js';
 import type { Disk } from '../disk.js';
@@ -36,14 +36,14 @@ export interface FoundingOptions {
   readonly entries: readonly Entry[];
 }
 
-/** A folder that was founded: where its log goes on, and what it comes to. */
+/** The write position and log state of a folder after bootstrap. */
 export interface Founded {
   readonly current: Segment;
   readonly last: BatchEnd;
   readonly state: Checkpoint;
 }
 
-/** A founding is one batch, however much there is in it. */
+/** The bootstrap is always a single batch, whatever its size. */
 const noLimits: WalLimits = {
   segmentBytes: Number.POSITIVE_INFINITY,
   segmentRecordsMax: Number.POSITIVE_INFINITY,
@@ -51,12 +51,12 @@ const noLimits: WalLimits = {
 
 type FoundDone = (error: Error | undefined, founded?: Founded) => void;
 
-/** The first sector of the segment with a number, for the store of `identity`. */
+/** Returns a function that encodes the header of a given segment for the store `identity`. */
 export function segmentHeaderOf({ clusterId, storeId }: Identity): (number: number) => Uint8Array {
   return (number) => encodeSegmentHeader({ number, clusterId, storeId });
 }
 
-/** Founds a folder with one batch. Leaves no file open where it fails. */
+/** Bootstraps a folder with a single batch. Leaves no file open on failure. */
 export function foundFolder(options: FoundingOptions, done: FoundDone): void {
   const { disk, identity, segmentBytes } = options;
   const refusal = refusalOf(identity);
@@ -78,7 +78,7 @@ function refusalOf({ clusterId, storeId }: Identity): string | undefined {
     : undefined;
 }
 
-/** Removes the segments of a founding that did not come to its end, the last first. */
+/** Removes the segments of an interrupted bootstrap, newest first. */
 function removeLeftovers(disk: Disk, done: (error: Error | undefined) => void): void {
   disk.list((error, names) => {
     if (error !== undefined) return done(error);
@@ -119,8 +119,8 @@ function writeFounding(options: FoundingOptions, segment: Segment, done: FoundDo
 }
 
 /**
- * Whether segments without an identity can be what is left of a founding that did not come to its
- * end: it writes one batch, and then the identity.
+ * Whether segments without an identity file could be left over from an interrupted bootstrap, which
+ * writes only one batch before the identity.
  */
 export function isUnfinishedFounding(folder: string, segments: readonly SegmentImage[]): boolean {
   return segments.every(({ number, bytes }) => {

@@ -1,6 +1,6 @@
 /**
- * A small log whose whole history is known, for the proof of recovery: every batch, where it lies,
- * and what must be recovered if it is the last one.
+ * A small log with a fully known history, for recovery tests: the position of every batch, and the
+ * state that must be recovered if that batch is the last.
  */
 import { type Entry, proposal } from '../../../machines/entry.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
@@ -12,24 +12,24 @@ import { walStore } from './walStore.js';
 
 export const identity: Identity = { clusterId: 'proof', serverId: 's1', storeId: 'store-1' };
 
-/** A batch as it was written. */
+/** A batch as it was written to disk. */
 export interface WrittenBatch {
   readonly segment: number;
   readonly start: number;
   readonly end: number;
   readonly bytes: Uint8Array;
-  /** What must be recovered when this is the last batch, as text. */
+  /** The expected recovered state, as text, if this is the last batch. */
   readonly state: string;
 }
 
 export interface History {
   readonly segmentBytes: number;
   readonly batches: readonly WrittenBatch[];
-  /** The files in the end: the last one is the spare. */
+  /** The final segment files. The last one is the spare. */
   readonly segments: readonly SegmentImage[];
 }
 
-/** Something that is done to a store as one batch, and what it makes of the state. */
+/** A store operation that produces exactly one batch. */
 export interface Step {
   readonly entries?: readonly Entry[];
   readonly vote?: readonly [term: number, votedFor: string | undefined];
@@ -40,13 +40,14 @@ export function entry(index: number, term: number, bytes: Uint8Array): Entry {
   return { ...proposal('command', bytes), index, term, stampMs: 1_700_000_000_000 + index };
 }
 
-/** `length` bytes, none of which is zero. */
+/** Returns `length` nonzero bytes. */
 export function filled(length: number, first = 1): Uint8Array {
   return new Uint8Array(length).map((_, i) => 1 + ((first + i * 7) % 255));
 }
 
 /**
- * The log that is cut, torn and flipped: two segments, a truncation, votes, zeros and emptiness.
+ * The log that the tests truncate, tear and corrupt. It spans two segments, and has votes,
+ * overwritten entries, all-zero entries and an empty entry.
  */
 export const smallLog: readonly Step[] = [
   { vote: [1, 's1'] },
@@ -63,7 +64,7 @@ export const smallLog: readonly Step[] = [
   { entries: [entry(10, 3, filled(600, 5)), entry(11, 3, new Uint8Array(1_100))] },
 ];
 
-/** Performs `steps` on a store, one batch each, and writes down what becomes of it. */
+/** Applies `steps` to a store, one batch each, and records the batches and expected states. */
 export function historyOf(steps: readonly Step[], segmentBytes: number): History {
   const disk = new SectorDisk((_kind, _file, run) => run());
   const batches: WrittenBatch[] = [];
@@ -103,7 +104,7 @@ interface State {
   readonly met: readonly (readonly [string, string])[];
 }
 
-/** What a store must hold after steps, worked out without it. */
+/** Returns a reference model that computes the expected state independently of the store. */
 function newModel(): (steps: readonly Step[]) => State {
   let currentTerm = 0;
   let votedFor: string | undefined;
@@ -127,14 +128,14 @@ function stateText({ currentTerm, votedFor, entries, met }: State): string {
   return JSON.stringify([currentTerm, votedFor, met, texts]);
 }
 
-/** Not the checksum that is being proved. */
+/** A hash that is independent of the CRC under test. */
 function digest(bytes: Uint8Array): string {
   let sum = 7;
   for (let i = 0; i < bytes.length; i++) sum = (Math.imul(sum, 31) + bytes[i]!) | 0;
   return `${bytes.length}:${sum}`;
 }
 
-/** What was recovered, as text that compares with {@link WrittenBatch.state}. */
+/** Formats the recovered state for comparison with {@link WrittenBatch.state}. */
 export function recoveredText({ replay }: Pick<RecoveredLog, 'replay'>): string {
   const { currentTerm, votedFor, entries, knownStores } = replay;
   return stateText({ currentTerm, votedFor, entries, met: [...knownStores] });
@@ -152,7 +153,7 @@ export function segmentsOn(disk: Disk): SegmentImage[] {
   return segments;
 }
 
-/** The same disk, with every write reported. */
+/** Wraps a disk so that every file write is reported to `onWrite`. */
 function noting(disk: Disk, note: (name: string, offset: number, bytes: Uint8Array) => void): Disk {
   const noted = (file: DiskFile): DiskFile => ({
     name: file.name,

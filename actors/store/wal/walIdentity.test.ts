@@ -18,28 +18,28 @@ function decoded(file: Uint8Array): unknown {
 }
 
 describe('the identity of a folder', () => {
-  it('is read as it was written', () => {
+  it('round-trips', () => {
     expect(decoded(bytes)).toEqual(identity);
   });
 
-  it('holds the founding, or none, as folders of the first release do', () => {
+  it('round-trips with the optional bootstrap fingerprint', () => {
     const founded = { ...identity, founding: 's1,s2,s3' };
     expect(decoded(encodeIdentity(founded))).toEqual(founded);
   });
 
-  it('says whether members have changed by its version, which earlier releases refuse', () => {
+  it('marks changed membership with a version that earlier releases reject', () => {
     const changed = { ...identity, founding: 's1', membersChanged: true };
     const file = encodeIdentity(changed);
     expect(decoded(file)).toEqual(changed);
     expect(text(file)).toMatch(/^\{"formatVersion":2,/u);
   });
 
-  it('can be read by a person', () => {
+  it('is human-readable JSON', () => {
     const [line] = text(bytes).split('\n');
     expect(JSON.parse(line!)).toEqual({ formatVersion: 1, ...identity });
   });
 
-  it('is refused when any of its bytes is another, or missing', () => {
+  it('is rejected if any byte is changed or missing', () => {
     const end = bytes.length - 1;
     for (let at = 0; at < end; at++) {
       for (const mask of [1, 0x80, 0xff]) {
@@ -50,15 +50,15 @@ describe('the identity of a folder', () => {
     }
   });
 
-  it('says what to do when it is damaged', () => {
+  it('suggests a remedy when it is damaged', () => {
     expect(String(decoded(new Uint8Array(0)))).toBe(
-      'StoreDamaged: data/identity, byte 0: its checksum does not fit. ' +
-        'Restore the file from a backup of this folder, or replace this server by a new one ' +
-        '("raftchart member replace", in programs changeMembers)',
+      'StoreDamaged: data/identity, byte 0: checksum mismatch. Restore the file from a ' +
+        'backup of this folder, or replace this server by a new one ("raftchart member ' +
+        'replace", in programs changeMembers)',
     );
   });
 
-  it('of a newer release is refused in one line', () => {
+  it('is rejected with a clear message if a newer release wrote it', () => {
     const [line] = text(bytes).replace('"formatVersion":1', '"formatVersion":3').split('\n');
     const sum = crc32(new TextEncoder().encode(line)).toString(16).padStart(8, '0');
     const error = decoded(new TextEncoder().encode(`${line}\n${sum}\n`)) as FormatTooNew;
@@ -71,7 +71,7 @@ describe('the identity of a folder', () => {
   });
 });
 
-describe('a cluster that has changed its members', () => {
+describe('the membersChanged flag', () => {
   const version = (bench: Bench): unknown => {
     let file = new Uint8Array(0);
     bench.disk.read(identityName, (_error, bytes) => {
@@ -81,7 +81,7 @@ describe('a cluster that has changed its members', () => {
     return JSON.parse(text(file).split('\n')[0]!).formatVersion;
   };
 
-  it('is written into the folder once, beside the log', () => {
+  it('is written once, to the identity file only', () => {
     const bench = new Bench();
     expect(version(bench)).toBe(1);
     bench.operations.length = 0;
@@ -107,7 +107,7 @@ describe('a cluster that has changed its members', () => {
     expect(version(bench)).toBe(2);
   });
 
-  it('waits for room, and stops the store where the disk fails', () => {
+  it('tolerates a full disk, and stops the store on other disk errors', () => {
     const bench = new Bench();
     const fails = (code: string) => {
       bench.fault = (_kind, file) =>

@@ -1,10 +1,10 @@
 /**
- * The file `identity` of a data folder: whose it is. One line of JSON for people, and one with its
- * checksum.
+ * The `identity` file, which names the owner of a data folder: one line of JSON and one line with
+ * its checksum.
  *
- * Its format version also says who may open the folder. Version 2 differs from 1 in nothing but the
- * number, and stands there once the members of the cluster have changed: a release that knows of no
- * changes refuses it, before it reads a log that it would take for another.
+ * Format version 2 has the same fields as version 1, and is written once the membership has
+ * changed. Releases without membership changes then reject the folder instead of misreading its
+ * log.
  */
 import { crc32 } from '../../wire/crc32.js';
 import { type Disk, isLackOfRoom } from '../disk.js';
@@ -18,7 +18,7 @@ const formatVersions = { first: 1, membersChanged: 2 } as const;
 
 export const identityRemedy = `Restore the file from a backup of this folder, or ${replacement}`;
 
-/** A release that knows of no `founding` passes over it. */
+/** Encodes the file. Older releases ignore the `founding` field. */
 export function encodeIdentity(identity: Identity): Uint8Array {
   const { clusterId, serverId, storeId, founding, membersChanged } = identity;
   const formatVersion = formatVersions[membersChanged === true ? 'membersChanged' : 'first'];
@@ -26,11 +26,11 @@ export function encodeIdentity(identity: Identity): Uint8Array {
   return new TextEncoder().encode(`${line}\n${checksum(line)}\n`);
 }
 
-/** Reads what {@link encodeIdentity} wrote. Throws {@link StoreDamaged} or {@link FormatTooNew}. */
+/** The inverse of {@link encodeIdentity}. Throws {@link StoreDamaged} or {@link FormatTooNew}. */
 export function decodeIdentity(file: string, bytes: Uint8Array): Identity {
   const [line = '', sum] = new TextDecoder().decode(bytes).split('\n');
   if (sum !== checksum(line)) {
-    throw new StoreDamaged(file, 0, 'its checksum does not fit', identityRemedy);
+    throw new StoreDamaged(file, 0, 'checksum mismatch', identityRemedy);
   }
   const fields = JSON.parse(line) as Identity & { formatVersion: number };
   const { formatVersion, clusterId, serverId, storeId, founding } = fields;
@@ -49,7 +49,7 @@ function checksum(line: string): string {
   return crc32(new TextEncoder().encode(line)).toString(16).padStart(8, '0');
 }
 
-/** The identity of a folder that is open, and the one change that there is of it. */
+/** The identity file of an open folder. Its only update is setting `membersChanged`. */
 export class IdentityFile {
   readonly #disk: Disk;
   readonly #fail: (error: Error) => void;
@@ -63,7 +63,7 @@ export class IdentityFile {
     this.#fail = fail;
   }
 
-  /** See `LogStore.membersChanged`. Without room, the next call tries again. */
+  /** See `LogStore.membersChanged`. If the disk is full, the next call retries. */
   membersChanged(): void {
     if (this.#isWriting || this.#identity.membersChanged === true) return;
     this.#isWriting = true;
@@ -76,7 +76,7 @@ export class IdentityFile {
     });
   }
 
-  /** Answers when it is not being written. */
+  /** Calls back once no write is in flight. */
   close(done: () => void): void {
     if (this.#isWriting) this.#whenIdle = done;
     else done();

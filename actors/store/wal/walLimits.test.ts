@@ -7,7 +7,7 @@ import { writeCheckpointRecord, writeVoteRecord } from './walRecords.js';
 
 const noRoom = Object.assign(new Error('no space is left'), { code: 'ENOSPC' });
 
-/** The segments on the disk that hold anything, and the spare behind them. */
+/** Returns the names of all segments, including the spare. */
 function segmentsOf(bench: Bench): string[] {
   let files: readonly string[] = [];
   bench.disk.list((_error, names) => {
@@ -17,7 +17,7 @@ function segmentsOf(bench: Bench): string[] {
   return files.filter((name) => name.startsWith('wal-'));
 }
 
-/** A bench that appends short entries, each when the one before it is durable. */
+/** Returns a harness with `count` short entries, each in its own batch. */
 function benchWith(count: number, segmentRecordsMax: number): Bench {
   const bench = new Bench({ segmentRecordsMax });
   for (let i = 0; i < count; i++) {
@@ -28,13 +28,13 @@ function benchWith(count: number, segmentRecordsMax: number): Bench {
 }
 
 describe('the limits of a segment', () => {
-  it('are 16 MiB, and as many records as fit, unless others are given', () => {
+  it('default to 16 MiB and unlimited records', () => {
     const usual = { segmentBytes: 16_777_216, segmentRecordsMax: Number.POSITIVE_INFINITY };
     expect(walLimits({})).toEqual(usual);
     expect(walLimits({ segmentRecordsMax: 1 })).toEqual({ ...usual, segmentRecordsMax: 1 });
   });
 
-  it('leave room for a vote in the smallest segment, behind a checkpoint of twelve servers', () => {
+  it('fit a vote and a checkpoint of twelve servers in the smallest segment', () => {
     const votedFor = '\u{1F680}'.repeat(64);
     const storeId = '0'.repeat(36);
     const names = Array.from({ length: 12 }, (_, n): [string, string] => [`server-${n}`, storeId]);
@@ -47,7 +47,7 @@ describe('the limits of a segment', () => {
     expect(walLimits({ segmentBytes: 2_048 }).segmentBytes).toBe(2_048);
   });
 
-  it('are refused where nothing would fit', () => {
+  it('are rejected if they are out of range', () => {
     for (const segmentBytes of [0, -1, 2_047, 4_096.5, Number.NaN])
       expect(() => walLimits({ segmentBytes })).toThrow(/segmentBytes: .* is not 2048 or more/);
     expect(walLimits({ segmentBytes: 2 ** 31 }).segmentBytes).toBe(2 ** 31);
@@ -59,29 +59,29 @@ describe('the limits of a segment', () => {
   });
 });
 
-describe('a segment of so many records', () => {
-  it('is followed by the next one, where each holds one', () => {
+describe('a segment with a record limit', () => {
+  it('is rotated after every record if the limit is 1', () => {
     const bench = benchWith(3, 1);
-    // The founding, three entries, and a spare.
+    // The bootstrap segment, three entries, and a spare.
     expect(segmentsOf(bench)).toEqual([1, 2, 3, 4, 5].map(segmentName));
     expect(bench.told).toEqual([1, 2, 3]);
     bench.crash();
     expect(bench.indexes).toEqual([1, 2, 3]);
   });
 
-  it('takes what has gathered in parts, and in its order', () => {
+  it('splits queued records across segments, in order', () => {
     const bench = new Bench({ segmentRecordsMax: 2 });
     bench.append(10, 10, 10, 10, 10);
     bench.vote(2);
     bench.run();
-    // The founding holds one record and takes one more; three hold two each, and one is spare.
+    // The bootstrap segment has one record, three segments have two each, and one is the spare.
     expect(segmentsOf(bench)).toEqual([1, 2, 3, 4, 5].map(segmentName));
     expect(bench.told.at(-1)).toBe(2);
     bench.crash();
     expect(bench.indexes).toEqual([1, 2, 3, 4, 5]);
   });
 
-  it('is as full after a restart as it was', () => {
+  it('keeps its record count across a restart', () => {
     const bench = benchWith(3, 2);
     const before = segmentsOf(bench);
     expect(before).toEqual([1, 2, 3].map(segmentName));
@@ -95,7 +95,7 @@ describe('a segment of so many records', () => {
     expect(segmentsOf(bench)).toEqual([1, 2, 3, 4].map(segmentName));
   });
 
-  it('is left as it is by a store that wants fewer, and filled by one that wants more', () => {
+  it('follows the new limit after a restart, whether lower or higher', () => {
     const bench = benchWith(3, Number.POSITIVE_INFINITY);
     bench.segmentRecordsMax = 2;
     bench.reopen();
@@ -110,14 +110,14 @@ describe('a segment of so many records', () => {
     expect(bench.indexes).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  it('begins anew with its size, though it is not filled with bytes', () => {
+  it('is preallocated at full size', () => {
     const bench = benchWith(4, 1);
     expect(new Set(bench.sizes().slice(1))).toEqual(new Set([4096]));
   });
 });
 
-describe('a disk that has no room for another segment of so many records', () => {
-  it('keeps term and vote writable all the same', () => {
+describe('a record limit on a disk without space for another segment', () => {
+  it('keeps term and vote writable', () => {
     const bench = benchWith(1, 1);
     bench.fault = (_kind, file) => (file > segmentName(3) ? noRoom : undefined);
     bench.append(10);
@@ -131,7 +131,7 @@ describe('a disk that has no room for another segment of so many records', () =>
     expect(bench.reopen()).toMatchObject({ currentTerm: 4, votedFor: 's2' });
   });
 
-  it('says so before it writes what waited for that segment, and writes it then', () => {
+  it('reports the lack of space, then writes the queued records to the current segment', () => {
     const bench = new Bench({ segmentRecordsMax: 1 });
     bench.fault = (_kind, file) => (file > segmentName(2) ? noRoom : undefined);
     bench.append(10);
@@ -143,7 +143,7 @@ describe('a disk that has no room for another segment of so many records', () =>
     expect(bench.indexes).toEqual([1, 2]);
   });
 
-  it('goes on with one segment after the other when there is room', () => {
+  it('resumes segment rotation once there is space', () => {
     const bench = benchWith(1, 1);
     bench.fault = (_kind, file) => (file > segmentName(3) ? noRoom : undefined);
     for (let i = 0; i < 3; i++) bench.append(10);
@@ -158,7 +158,7 @@ describe('a disk that has no room for another segment of so many records', () =>
     expect(bench.indexes).toEqual([1, 2, 3, 4, 5]);
   });
 
-  it('is closed when what waited for that segment is written', () => {
+  it('writes the queued records before closing', () => {
     const bench = new Bench({ segmentRecordsMax: 1 });
     bench.fault = (_kind, file) => (file > segmentName(2) ? noRoom : undefined);
     for (let i = 0; i < 2; i++) bench.append(10);

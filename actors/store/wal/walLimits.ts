@@ -1,27 +1,26 @@
 /**
- * The limits of a segment of the log: in bytes, and in records.
+ * Size and record limits of a WAL segment.
  *
- * The smallest segment has room for its header, and for one batch with the longest vote and a
- * checkpoint with the longest vote and the stores of a dozen servers whose ids are of ordinary
- * length: so a spare keeps term and vote writable on a disk without any further room. Segments of
- * few records are made by the other limit. Such a log is slow, since each of its batches is for one
- * segment at most, and meets at every turn what others seldom meet: a segment's end.
+ * The minimum size fits the header and one batch with the longest vote and a checkpoint for a dozen
+ * servers with ids of ordinary length. A spare segment therefore keeps term and vote writable on a
+ * full disk. To get smaller segments, use the record limit: that is slow, but exercises segment
+ * rotation constantly.
  */
 
-/** How much a segment holds. */
+/** Capacity of a segment. */
 export interface WalLimits {
-  /** Size of a segment. */
+  /** Size of a segment, in bytes. */
   readonly segmentBytes: number;
-  /** How many records a segment holds at most. */
+  /** Maximum number of records in a segment. */
   readonly segmentRecordsMax: number;
 }
 
 const segmentBytesMin = 2048;
-/** A folder is read whole, a segment at a time; places in it are written as 32 bits. */
+/** Each segment is read into a single buffer, and offsets are stored as 32 bits. */
 const segmentBytesMax = 2 ** 31;
 const segmentBytesDefault = 16 * 1024 * 1024;
 
-/** Limits as they are given, or else the defaults. Throws a RangeError where nothing would fit. */
+/** Applies the defaults to `options`. Throws a RangeError for invalid limits. */
 export function walLimits(given: Partial<WalLimits>): WalLimits {
   const { segmentBytes = segmentBytesDefault } = given;
   const { segmentRecordsMax = Number.POSITIVE_INFINITY } = given;

@@ -1,11 +1,11 @@
 /**
- * A log that is open on its disk: its segments, the snapshots beside them, and the writing of
- * batches, each vouching for the one before it.
+ * An open write-ahead log: owns the segments, snapshots and identity file, and appends batches that
+ * are chained by checksum.
  *
- * A file system that copies what it writes over (btrfs, ZFS, bcachefs, APFS) needs room for each
- * write, whatever was allocated before. A batch that finds none waits, and is written again as a
- * whole: the error of a sync is told once, and a mere second sync would count as durable what is
- * gone. Its bytes stay the same, so that a crash leaves nothing but a batch in part.
+ * Copy-on-write file systems (btrfs, ZFS, bcachefs, APFS) can run out of space even in a
+ * preallocated file. The batch then waits and is rewritten in full: a sync error is reported only
+ * once, so a second sync alone would claim lost data as durable. The rewritten bytes are identical,
+ * so a crash still leaves at most one torn batch.
  */
 import type { LogBase } from '../../../machines/log.js';
 import { type Disk, type DiskFile, isLackOfRoom } from '../disk.js';
@@ -31,13 +31,13 @@ export interface WalLogOptions {
   readonly group: number;
   readonly limits: WalLimits;
   readonly identity: Identity;
-  /** The end of the last batch. */
+  /** Position of the last batch on disk. */
   readonly last: BatchEnd;
-  /** Segments before the current one, the oldest first. */
+  /** Segments before the current one, oldest first. */
   readonly full: readonly UsedSegment[];
   readonly current: Segment;
   readonly spare: Segment | undefined;
-  /** The snapshots that are in place. */
+  /** The committed snapshots. */
   readonly snapshots: readonly LogBase[];
   readonly listener: SegmentListener;
 }
@@ -51,9 +51,9 @@ export class WalLog {
   readonly #seed: number;
   readonly #listener: SegmentListener;
   #last: BatchEnd;
-  /** Whether the latest batch is still to be written, for want of room. */
+  /** Whether the latest batch failed for lack of space and has not been rewritten yet. */
   #isUnwritten = false;
-  /** Writes it again; undefined while that is tried. */
+  /** Retries the stalled batch. Undefined while a retry is in flight. */
   #writeAgain: (() => void) | undefined;
   #isClosed = false;
 
@@ -75,8 +75,8 @@ export class WalLog {
   }
 
   /**
-   * Writes a batch behind the last one, and answers when it is durable. One at a time, and where
-   * the segments have a place for it.
+   * Appends a batch and calls back once it is durable. Calls must not overlap, and
+   * `segments.canAccept(batch)` must be true.
    */
   write(batch: Batch, done: (error: Error | undefined) => void): void {
     this.segments.reserve(batch, (segment) => {
@@ -92,12 +92,12 @@ export class WalLog {
     });
   }
 
-  /** Whether a batch waits for room: nothing is on its way to the disk then. */
+  /** Whether a batch is waiting for free space. No batch write is in flight then. */
   get isWaiting(): boolean {
     return this.#writeAgain !== undefined;
   }
 
-  /** Looks for room for what waits, and for a spare segment; the listener is told of it. */
+  /** Retries the stalled batch or the creation of the spare, and notifies the listener. */
   findRoom(): void {
     const writeAgain = this.#writeAgain;
     this.#writeAgain = undefined;
@@ -105,7 +105,7 @@ export class WalLog {
     else if (!this.#isUnwritten) this.segments.findRoom();
   }
 
-  /** Answers when no file is open, and none is being removed. */
+  /** Calls back once all files are closed and no deletion is in flight. */
   close(done: () => void): void {
     this.#isClosed = true;
     const closeFiles = (): void => this.snapshots.close(() => this.segments.close(done));
@@ -130,7 +130,7 @@ export class WalLog {
     });
   }
 
-  /** The bytes of a batch for the end of a segment; they begin it with a checkpoint. */
+  /** Finalizes a batch for appending to a segment. A segment's first batch gets a checkpoint. */
   #seal(batch: Batch, { number: segment, offset }: Segment): Uint8Array {
     const { writer } = batch;
     if (offset === segmentHeaderBytes)

@@ -19,7 +19,7 @@ function replayed(write: (writer: ByteWriter) => void, group = 0): WalReplay {
 }
 
 describe('records', () => {
-  it('add up to term, vote, entries and stores that were met', () => {
+  it('replay to the term, vote, entries and known stores', () => {
     const replay = replayed((writer) => {
       writeVoteRecord(writer, 9, 3, 's2');
       writeEntryRecord(writer, 9, entry(1, 2, filled(3)));
@@ -32,23 +32,23 @@ describe('records', () => {
     expect([...replay.knownStores]).toEqual([['s3', 'store-3']]);
   });
 
-  it('replace by an entry all that stood from its index on', () => {
+  it('overwrite the log from the index of an entry on', () => {
     const replay = replayed((writer) => {
       for (const index of [1, 2, 3, 2]) writeEntryRecord(writer, 0, entry(index, index, filled(1)));
     });
     expect(replay.entries.map(({ index }) => index)).toEqual([1, 2]);
   });
 
-  it('are refused when they leave a hole in the indexes', () => {
+  it('are rejected if they leave a gap in the indexes', () => {
     for (const indexes of [[2], [1, 3], [0], [1, 2, 1, 3]])
       expect(() =>
         replayed((writer) => {
           for (const index of indexes) writeEntryRecord(writer, 0, entry(index, 1, filled(1)));
         }),
-      ).toThrow(/entry \d behind entry \d/);
+      ).toThrow(/entry \d cannot follow entry \d/);
   });
 
-  it('are refused when they are of another group, or of no known kind', () => {
+  it('are rejected if they have another group or an unknown kind', () => {
     expect(() => replayed((writer) => writeVoteRecord(writer, 1, 1, 's1'))).toThrow(/group 1/);
     for (const kind of [0, 6, 255])
       expect(() =>
@@ -59,7 +59,7 @@ describe('records', () => {
       ).toThrow(new RegExp(`code ${kind}`));
   });
 
-  it('have the length that is counted with', () => {
+  it('stay within their declared sizes', () => {
     const writer = new ByteWriter();
     const one = entry(1, 1, filled(77));
     writeEntryRecord(writer, 0, one);

@@ -1,50 +1,50 @@
 /**
- * The records inside a batch, as they are written; `walReplay` reads them.
+ * Encodes the records inside a batch. `walReplay.ts` decodes them.
  *
- * Each record is a kind (u8) and a group (u32), then:
+ * Each record starts with its kind (u8) and a group number (u32), followed by:
  *
  * | kind       | fields                                                                      |
  * | ---------- | --------------------------------------------------------------------------- |
- * | vote       | term, whether and for whom                                                  |
- * | entry      | what `entryFormat` says; replaces whatever stood from its index on          |
- * | storeMet   | a server's id, and its store's; without an id, the commit index             |
- * | base       | index, term, stampMs: the log begins anew behind them                       |
- * | checkpoint | what all older records come to, except entries: those of a vote, index and  |
- * |            | term of the last entry, the number of stores that were met, each one's ids  |
+ * | vote       | term, has-vote flag, candidate id                                           |
+ * | entry      | see `entryFormat.ts`; overwrites the log from the entry's index on          |
+ * | knownStore | a peer's server id and store id; with an empty server id, the commit index  |
+ * | base       | index, term, stampMs: resets the log to start after this entry              |
+ * | checkpoint | the fields of a vote, index and term of the last entry, the number of known |
+ * |            | stores, and the two ids of each                                             |
  */
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import type { ByteWriter } from '../../wire/bytes.js';
 import { entryHeaderBytes, writeEntry } from '../../wire/entryFormat.js';
 
-/** Kinds of records, by their codes. Codes are never reused, and none is zero. */
+/** Record kind codes. Codes are never reused, and zero is invalid. */
 export const recordKinds = { vote: 1, entry: 2, storeMet: 3, base: 4, checkpoint: 5 } as const;
-/** None but an entry or a checkpoint is longer: ids have up to 64 characters or 200 bytes. */
+/** Size bound for all records but entries and checkpoints. Ids have 64 characters or 200 bytes. */
 export const smallRecordBytesMax = 512;
-/** Kind and group. */
+/** Size of the kind and group fields. */
 const recordHeaderBytes = 5;
 
 /**
- * What a log comes to without its entries. The first record of each segment but the very first, so
- * that all older segments can go.
+ * The state of a log, excluding its entries. Every segment but the first starts with a checkpoint,
+ * so that older segments can be deleted.
  */
 export interface Checkpoint {
   currentTerm: number;
   votedFor: ServerId | undefined;
-  /** Index and term of the last entry, or of the base that the log begins behind. */
+  /** Index and term of the last entry, or of the base if the log is empty. */
   lastIndex: number;
   lastTerm: number;
   knownStores: ReadonlyMap<ServerId, string>;
-  /** Entries up to here were committed; 0 or none where that is not known. */
+  /** The persisted commit index; 0 or absent if unknown. */
   commitIndex?: number;
 }
 
 /**
- * The commit index stands among the stores that were met, under an id that no server has: so the
- * first release reads the log, too, and passes over it.
+ * The commit index is stored as a known store under this invalid server id, so that the first
+ * release can still read the log and ignores it.
  */
 export const commitIndexId = '';
-/** What it takes as a record, and more than it takes in a checkpoint. */
+/** Size of a commit index record; also an upper bound for its size inside a checkpoint. */
 export const commitRecordBytes = 5 + 4 + 4 + 16;
 
 function commitIndexText(index: number): string {
@@ -70,7 +70,7 @@ export function writeEntryRecord(writer: ByteWriter, group: number, entry: Entry
   writeEntry(writer, entry);
 }
 
-/** Bytes that {@link writeEntryRecord} takes. */
+/** Returns the number of bytes that {@link writeEntryRecord} writes. */
 export function entryRecordBytes(entry: Entry): number {
   return recordHeaderBytes + entryHeaderBytes + entry.bytes.length;
 }

@@ -17,8 +17,8 @@ import {
   withBytes,
 } from './walVerdict.fixture.js';
 
-describe('the log that is proved with', () => {
-  it('has what makes recovery difficult', () => {
+describe('the sample log', () => {
+  it('contains the difficult cases for recovery', () => {
     const straddling = batches.filter(({ start }) => sectorEnd(start) < start + batchHeaderBytes);
     const unused = batches.findLast(({ segment }) => segment === 1)!.end;
     expect(straddling.length).toBeGreaterThan(0);
@@ -37,9 +37,9 @@ describe('the log that is proved with', () => {
   });
 });
 
-describe('a file that ends early', () => {
+describe('a truncated segment file', () => {
   for (const { number, bytes } of segments) {
-    it(`is cut, or refused, at every byte of segment ${number}`, () => {
+    it(`is cut back or rejected, at every length of segment ${number}`, () => {
       const verdict = new Verdict();
       for (let length = 0; length < bytes.length; length++) {
         const images = withBytes(number, (all) => all.subarray(0, length));
@@ -49,7 +49,7 @@ describe('a file that ends early', () => {
     });
   }
 
-  it('is refused where no batch is left, although a later segment was begun', () => {
+  it('is rejected if it has no batch left although a later segment exists', () => {
     const cut = withBytes(2, (all) => all.subarray(0, segmentHeaderBytes));
     const inFirst = batches.filter(({ segment }) => segment === 1).length;
     expect(outcome(cut)).toBe('refused');
@@ -67,15 +67,15 @@ describe('a file that ends early', () => {
   }
 });
 
-describe('a batch of which some sectors were never written', () => {
+describe('a torn batch', () => {
   for (const position of batches.keys())
-    it(`is cut if it is the last: batch ${position + 1}`, () => {
+    it(`is discarded if it is the last: batch ${position + 1}`, () => {
       const verdict = new Verdict();
       tearInEveryWay(history, position, verdict);
       expect(verdict.wrong).toEqual([]);
     });
 
-  it('is cut wherever in its sector it begins', () => {
+  it('is discarded wherever in a sector it starts', () => {
     const verdict = new Verdict();
     for (let shift = 0; shift < sectorBytes; shift++) {
       const torn = [entry(3, 1, filled(500)), entry(4, 1, new Uint8Array(600))];
@@ -88,7 +88,7 @@ describe('a batch of which some sectors were never written', () => {
     expect(verdict.wrong).toEqual([]);
   });
 
-  it('is refused if anything was written after it', () => {
+  it('is rejected if anything was written after it', () => {
     for (const batch of batches.slice(0, -1)) {
       for (const [from, to] of sectorsOf(batch)) {
         const images = withBytes(batch.segment, (bytes) => bytes.slice().fill(0, from, to));
@@ -98,7 +98,7 @@ describe('a batch of which some sectors were never written', () => {
     }
   });
 
-  /** Writes every subset of the sectors of a batch, and nothing after it. */
+  /** Checks recovery for every subset of the sectors of a batch, with nothing written after it. */
   function tearInEveryWay(of: History, position: number, verdict: Verdict): void {
     const { segment, start, end, bytes } = of.batches[position]!;
     const before = imagesBefore(of, position);
@@ -115,7 +115,7 @@ describe('a batch of which some sectors were never written', () => {
       const label = `batch at ${segment}:${start}, sectors ${subset.toString(2)}`;
       verdict.compare(outcome(before, of), position === 0 && !isWhole ? 'refused' : kept, label);
       if (position === 0 && !isUnfinishedFounding(folder, before))
-        verdict.compare('lost', 'an unfinished founding', label);
+        verdict.compare('lost', 'an interrupted bootstrap', label);
     }
   }
 
@@ -126,7 +126,7 @@ describe('a batch of which some sectors were never written', () => {
     return sectors;
   }
 
-  /** The files at the moment before a batch was written: without it and all later ones. */
+  /** Returns the segment files as they were just before a batch was written. */
   function imagesBefore(of: History, position: number): SegmentImage[] {
     const { segment, start } = of.batches[position]!;
     const newest = start === segmentHeaderBytes ? segment : segment + 1;
@@ -139,9 +139,9 @@ describe('a batch of which some sectors were never written', () => {
   }
 });
 
-describe('a byte that is not what was written', () => {
+describe('a corrupted byte', () => {
   for (const { number, bytes } of segments) {
-    it(`is noticed, or means nothing, wherever it is in segment ${number}`, () => {
+    it(`is detected or harmless at every offset of segment ${number}`, () => {
       const verdict = new Verdict();
       for (let at = 0; at < bytes.length; at++) {
         const isInHeader = batches.some(({ segment, start }) => {
@@ -157,10 +157,7 @@ describe('a byte that is not what was written', () => {
     });
   }
 
-  /**
-   * Only in unused space, behind its first sector, it is what a crash may leave of a batch not
-   * written whole.
-   */
+  /** Only in unused space, past the first sector, can a changed byte look like a torn batch. */
   function expectedAfterFlip(number: number, at: number): string {
     if (number < lastBatch.segment) return 'refused';
     const used = number === lastBatch.segment ? lastBatch.end : segmentHeaderBytes;

@@ -1,19 +1,18 @@
 /**
- * Recovery of the write-ahead log: what the segments hold, or why nobody may go on from there.
+ * Crash recovery of the write-ahead log: validates the segments and rebuilds the log.
  *
- * A crash can leave one thing behind the last durable batch: some of the sectors of the one batch
- * that was being written then, and zeros in place of the others. That batch was promised to nobody,
- * and is cut. Whatever else is found was not made by a crash but by a failing disk or by somebody's
- * hand, and is refused:
+ * A crash can leave only one thing after the last durable batch: a torn batch, in which some
+ * sectors are written and the others are zero. That batch was never acknowledged, so it is
+ * discarded. Anything else is corruption or tampering, and is rejected:
  *
- * - damage before an intact batch header, since a batch is written only when the one before it is
+ * - damage before an intact batch header, since a batch is written only after its predecessor is
  *   durable;
- * - a last batch that is wrong although all its sectors were written (it has as many all-zero ones
- *   as its header says), since it may have been durable;
- * - a batch, a segment or a record out of its order;
- * - entries that are missing at the beginning, and that no snapshot in place covers.
+ * - a last batch with a bad checksum although all its sectors were written (it has no more all-zero
+ *   sectors than its header states), since it may have been durable;
+ * - a batch, segment or record out of order;
+ * - missing leading entries that no snapshot covers.
  *
- * All is pure: bytes in, a value or a {@link StoreDamaged} out.
+ * Recovery does no I/O: it takes bytes, and returns a value or throws {@link StoreDamaged}.
  */
 import type { LogBase } from '../../../machines/log.js';
 import { ByteReader } from '../../wire/bytes.js';
@@ -37,48 +36,45 @@ import {
 import { WalReplay } from './walReplay.js';
 import { snapshotName } from './walSnapshotName.js';
 
-/** A segment's file as it was read. */
+/** The contents of a segment file. */
 export interface SegmentImage {
   readonly number: number;
   readonly bytes: Uint8Array;
 }
 
-/**
- * What a crash left of a batch that never became durable: to be overwritten with zeros before
- * anything else.
- */
+/** The byte range of a torn batch. It must be zeroed before the log is appended to. */
 export interface Tear {
   readonly segment: number;
   readonly from: number;
   readonly to: number;
 }
 
-/** A segment that holds batches. */
+/** A segment that contains at least one batch. */
 export interface UsedSegment {
   readonly number: number;
-  /** How many records it holds, but for its checkpoint. */
+  /** Number of records, excluding the checkpoint. */
   readonly records: number;
-  /** The highest index of an entry, or of a beginning of the log, that was ever recorded in it. */
+  /** Highest entry or base index ever written to the segment. */
   readonly indexMax: number;
 }
 
 export interface RecoveredLog {
   readonly replay: WalReplay;
   readonly connection: Connection;
-  /** In their order; the last one is that of the last batch. */
+  /** Oldest first. The last segment contains the last batch. */
   readonly used: readonly UsedSegment[];
   readonly last: BatchEnd;
-  /** Where the last batch begins. */
+  /** Start offset of the last batch. */
   readonly lastStart: number;
   readonly tear: Tear | undefined;
-  /** A segment behind that of the last batch; `isReady` if its header is in place. */
+  /** The preallocated segment after the last batch, if any. `hasHeader` if its header is intact. */
   readonly spare: { readonly number: number; readonly isReady: boolean } | undefined;
 }
 
 /**
- * Reads the log of `identity` from its segments, sorted by number; `snapshot` is the newest that is
- * in place. `folder` is for messages only. Entries are views of the segments' bytes. Throws {@link
- * StoreDamaged} or `FormatTooNew`.
+ * Recovers the log of `identity` from `segments`, which are sorted by number. `snapshot` is the
+ * newest committed snapshot, and `folder` is used only in messages. The returned entries are views
+ * into the segments' bytes. Throws {@link StoreDamaged} or `FormatTooNew`.
  */
 export function recoverLog(
   folder: string,
@@ -96,7 +92,7 @@ class Recovery {
   readonly #identity: Identity;
   readonly #seed: number;
   readonly #group: number;
-  /** Number of the first segment that is there; older ones are dropped behind a snapshot. */
+  /** Number of the oldest existing segment. Earlier ones were deleted by compaction. */
   readonly #first: number;
   readonly #replay: WalReplay;
   readonly #used: UsedSegment[] = [];
@@ -121,14 +117,10 @@ class Recovery {
       if (isReady) this.#readBatches(segment);
     }
     const first = this.#first;
-    // The identity is written after the first batch, and vouches for it; a later segment is begun
-    // with a checkpoint before an older one is dropped.
+    // At least one batch must exist: the identity is written after the first batch, and a segment
+    // is deleted only after a later checkpoint is durable.
     if (this.#used.length === 0)
-      this.#refuse(
-        first,
-        0,
-        `the batch of the ${first === 1 ? 'founding' : 'checkpoint'} is missing`,
-      );
+      this.#refuse(first, 0, `the ${first === 1 ? 'bootstrap' : 'checkpoint'} batch is missing`);
     const { number } = segments.at(-1)!;
     const spare = number === this.#last.segment ? undefined : { number, isReady };
     return {
@@ -142,7 +134,7 @@ class Recovery {
     };
   }
 
-  /** A segment is begun only when the one before it holds a durable batch. */
+  /** Segments are consecutive, and each is created only after its predecessor has a batch. */
   #checkPlace(segment: SegmentImage, position: number): void {
     const expected = this.#first + position;
     if (segment.number !== expected) this.#refuse(expected, 0, 'the file is missing');
@@ -150,20 +142,20 @@ class Recovery {
       this.#refuse(expected - 1, segmentHeaderBytes, 'no batch, although a later segment exists');
   }
 
-  /** What is missing at the beginning of the log must be covered by a snapshot. */
+  /** Throws unless the snapshot covers all entries missing from the start of the log. */
   #connect(snapshot: LogBase | undefined): Connection {
     const replay = this.#replay;
     const connection = connect(replay, snapshot);
     if (connection !== undefined) return connection;
     const newest =
       snapshot === undefined ? 'there is none' : `the newest ends at ${snapshot.index}`;
-    const what = `the file is missing, and no snapshot covers what it held (${newest})`;
+    const what = `the file is missing, and no snapshot covers its entries (${newest})`;
     if (replay.base === undefined) this.#refuse(this.#first - 1, 0, what);
     const file = `${this.#folder}/${snapshotName(this.#group, replay.base)}`;
     throw new StoreDamaged(file, 0, what, folderRemedy);
   }
 
-  /** Whether the header is in place; it may be missing only where nothing was written since. */
+  /** Returns whether the segment has a header. Only an unused segment may lack one. */
   #readHeader({ number, bytes }: SegmentImage): boolean {
     const header = decodeSegmentHeader(this.#file(number), bytes);
     if (header === undefined) {
@@ -195,7 +187,7 @@ class Recovery {
       this.#used.push({ number: segment.number, ...this.#replay.takeTally() });
   }
 
-  /** Reads the batch at `at` and answers where it ends, or undefined where the durable log ends. */
+  /** Reads the batch at `offset`. Returns its end, or undefined if there is no complete batch. */
   #readBatch(segment: SegmentImage, at: number): number | undefined {
     const { number, bytes } = segment;
     const header = readBatchHeader(bytes, at, this.#seed);
@@ -206,7 +198,7 @@ class Recovery {
     const isWhole = end <= bytes.length && crc32(bytes, payload, end) === header.payloadCrc;
     if (!isWhole) {
       const isTorn = end > bytes.length || zeroSectors(bytes, at, end, at) > header.zeroSectors;
-      if (!isTorn) this.#refuse(number, at, 'the checksum of the batch does not fit');
+      if (!isTorn) this.#refuse(number, at, 'batch checksum mismatch');
       return this.#cut(segment, at);
     }
     this.#readRecords(number, new ByteReader(bytes, payload, end));
@@ -217,7 +209,7 @@ class Recovery {
 
   #checkOrder(segment: number, at: number, { number, before }: BatchHeader): void {
     if (this.#tear !== undefined) this.#refuseTear(segment, at);
-    // The batch before the first that is left was in a segment that is gone.
+    // The predecessor of the oldest remaining batch was in a deleted segment.
     if (this.#last === noBatch && segment > 1 && before.segment === segment - 1)
       this.#last = { number: number - 1, ...before };
     const last = this.#last;
@@ -234,11 +226,11 @@ class Recovery {
       this.#replay.read(reader);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      this.#refuse(segment, reader.offset, `the record makes no sense (${error.message})`);
+      this.#refuse(segment, reader.offset, `invalid record (${error.message})`);
     }
   }
 
-  /** What stands where a batch header could be, and is none: nothing, a torn batch, or damage. */
+  /** Classifies the bytes after the last batch as unused space, a torn batch or corruption. */
   #readTail(segment: SegmentImage, at: number): undefined {
     const { number, bytes } = segment;
     const { length } = bytes;
@@ -251,13 +243,11 @@ class Recovery {
     const isSecondUnwritten =
       headerEnd > next && isZero(bytes, next, Math.min(length, next + sectorBytes));
     if (headerEnd <= length && !isSecondUnwritten)
-      this.#refuse(number, at, 'neither a batch nor the unused rest of the segment');
+      this.#refuse(number, at, 'expected a batch or unused space');
     this.#cut(segment, at);
   }
 
-  /**
-   * Notes what is to be zeroed from `at` on, unless a later batch shows that it was durable once.
-   */
+  /** Marks the bytes from `offset` on as torn. Throws if a later batch proves they were durable. */
   #cut({ number, bytes }: SegmentImage, at: number): undefined {
     if (this.#tear !== undefined) this.#refuseTear(number, at);
     let to = bytes.length;
@@ -267,13 +257,13 @@ class Recovery {
     if (later !== undefined) this.#refuseTear(number, later);
   }
 
-  /** What looked like a crash's leftover is followed by something that was written later. */
+  /** Throws because later data follows the apparently torn batch, which means corruption. */
   #refuseTear(segment: number, later: number): never {
     const { segment: torn, from } = this.#tear!;
     this.#refuse(
       torn,
       from,
-      `damaged, since more follows at ${segmentName(segment)}, byte ${later}`,
+      `corrupt data, followed by later writes at ${segmentName(segment)}, byte ${later}`,
     );
   }
 

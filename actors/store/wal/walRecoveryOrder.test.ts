@@ -16,11 +16,11 @@ import {
   withBytes,
 } from './walVerdict.fixture.js';
 
-/** A vote record: group 0, term 9, nobody. */
+/** A vote record for group 0 and term 9, without a candidate. */
 const smallVote = new Uint8Array([1, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0]);
 
-describe('batches and segments out of their order', () => {
-  it('are refused when two batches are swapped', () => {
+describe('batches and segments out of order', () => {
+  it('are rejected when two batches are swapped', () => {
     const [a, b] = [batches[3]!, batches[4]!];
     const images = withBytes(a.segment, (bytes) => {
       const swapped = bytes.slice();
@@ -33,7 +33,7 @@ describe('batches and segments out of their order', () => {
     );
   });
 
-  it('are refused when a batch is there twice', () => {
+  it('are rejected when a batch is duplicated', () => {
     const { segment, end } = lastBatch;
     for (const batch of batches) {
       const images = withBytes(segment, (bytes) => {
@@ -46,7 +46,7 @@ describe('batches and segments out of their order', () => {
     }
   });
 
-  it('do not bring back a batch of another generation', () => {
+  it('are rejected when a batch comes from a divergent history', () => {
     const another = [...smallLog.slice(0, -1), { vote: [9, 's9'] }, { vote: [10, 's9'] }] as const;
     const stale = historyOf(another, segmentBytes).batches.at(-1)!;
     for (let gap = 0; gap < sectorBytes + batchHeaderBytes; gap++) {
@@ -60,7 +60,7 @@ describe('batches and segments out of their order', () => {
     }
   });
 
-  it('are refused when a batch names another one before it', () => {
+  it('are rejected when a batch names the wrong predecessor', () => {
     const { segment, end, bytes } = lastBatch;
     const before = { number: batches.length, segment, end, crc: loadU32(bytes, 36) };
     const followedBy = (wrong: Partial<BatchEnd>) =>
@@ -84,7 +84,7 @@ describe('batches and segments out of their order', () => {
       expect(refusal(followedBy(wrong)), JSON.stringify(wrong)).toContain('does not follow');
   });
 
-  it('are refused when two segments seem to be torn', () => {
+  it('are rejected when two segments appear torn', () => {
     const litter = (number: number, { bytes }: SegmentImage) => ({
       number,
       bytes: bytes.with(segmentBytes - 1, 1),
@@ -95,15 +95,13 @@ describe('batches and segments out of their order', () => {
     expect(outcome([first, litter(2, second), litter(3, third)])).toBe('refused');
   });
 
-  it('are refused when segments are swapped, missing, or of another store', () => {
+  it('are rejected when segments are swapped, missing, or from another store', () => {
     const [first, second, third] = segments as [SegmentImage, SegmentImage, SegmentImage];
     const as = (number: number, { bytes }: SegmentImage) => ({ number, bytes });
     expect(refusal([as(1, second), as(2, first), third])).toContain('under a wrong name');
     expect(refusal([first, third])).toContain(`${segmentName(2)}, byte 0: the file is missing`);
     expect(refusal([second, third])).toContain(`${segmentName(1)}, byte 0: the file is missing`);
-    expect(refusal([])).toContain(
-      `${segmentName(1)}, byte 0: the batch of the founding is missing`,
-    );
+    expect(refusal([])).toContain(`${segmentName(1)}, byte 0: the bootstrap batch is missing`);
     for (const length of [0, 100, segmentBytes])
       expect(outcome([{ number: 1, bytes: new Uint8Array(length) }])).toBe('refused');
     expect(refusal([first, as(2, third)])).toContain('under a wrong name');
@@ -113,13 +111,13 @@ describe('batches and segments out of their order', () => {
     expect(() => recoverLog(folder, elsewhere, 0, segments)).toThrow(/of proof, the folder to/);
   });
 
-  it('are refused when the records are of another group', () => {
+  it('are rejected when the records belong to another group', () => {
     expect(() => recoverLog(folder, identity, 7, segments)).toThrow(
       /group 0 in the log of group 7/,
     );
   });
 
-  it('let a spare be absent, empty, or unwritten', () => {
+  it('do not include a missing, empty or unwritten spare', () => {
     const [first, second] = segments as [SegmentImage, SegmentImage];
     for (const length of [0, 100, sectorBytes, segmentBytes])
       expect(outcome([first, second, { number: 3, bytes: new Uint8Array(length) }])).toBe(complete);

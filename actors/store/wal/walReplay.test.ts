@@ -13,7 +13,7 @@ import {
 } from './walRecords.js';
 import { WalReplay } from './walReplay.js';
 
-/** A record: a checkpoint by where the log ended, an entry or a base by index and term. */
+/** Compact description of a record. */
 type Line =
   | ['checkpoint', lastIndex: number]
   | ['entry', index: number, term: number]
@@ -42,8 +42,8 @@ function replayOf(isWhole: boolean, ...lines: Line[]): WalReplay {
 const names = (entries: readonly { index: number; term: number }[]): string =>
   entries.map(({ index, term }) => `${index}:${term}`).join(' ');
 
-describe('a log that begins anew', () => {
-  it('forgets what it held, and goes on behind its base', () => {
+describe('a base record', () => {
+  it('discards the log, which continues after the base', () => {
     const replay = replayOf(
       true,
       ['entry', 1, 1],
@@ -54,7 +54,7 @@ describe('a log that begins anew', () => {
     expect([replay.base, names(replay.entries), replay.lastIndex]).toEqual([at(9, 2), '10:2', 10]);
   });
 
-  it('may begin anew behind less than it held', () => {
+  it('may have a lower index than the discarded log', () => {
     const replay = replayOf(
       true,
       ['entry', 1, 1],
@@ -65,14 +65,14 @@ describe('a log that begins anew', () => {
     expect(names(replay.entries)).toBe('2:2');
   });
 
-  it('holds nothing that its base covers, and leaves no hole behind it', () => {
+  it('must be followed by exactly the next index', () => {
     for (const index of [8, 9, 11])
       expect(() => replayOf(true, ['base', 9, 2], ['entry', index, 2])).toThrow(RangeError);
   });
 });
 
-describe('a log whose oldest segments are gone', () => {
-  it('begins with what its checkpoint says', () => {
+describe('a log whose oldest segments were deleted', () => {
+  it('starts from the state in its checkpoint', () => {
     const { currentTerm, votedFor, lastIndex, knownStores, base } = replayOf(false, [
       'checkpoint',
       40,
@@ -81,12 +81,12 @@ describe('a log whose oldest segments are gone', () => {
     expect([...knownStores]).toEqual([['s2', 'store-2']]);
   });
 
-  it('is refused without one', () => {
+  it('is rejected without a checkpoint', () => {
     expect(() => replayOf(false, ['entry', 41, 3])).toThrow(/no checkpoint/);
     expect(() => replayOf(false, ['vote', 4])).toThrow(/no checkpoint/);
   });
 
-  it('goes on where it ended, or replaces entries that are gone', () => {
+  it('continues after the checkpoint, or overwrites deleted entries', () => {
     for (const [indexes, found] of [
       [[41, 42], '41:3 42:3'],
       [[38, 39], '38:3 39:3'],
@@ -98,15 +98,15 @@ describe('a log whose oldest segments are gone', () => {
     }
   });
 
-  it('is refused where it leaves a hole', () => {
+  it('is rejected if it has a gap', () => {
     expect(() => replayOf(false, ['checkpoint', 40], ['entry', 42, 3])).toThrow(/entry 42/);
     expect(() => replayOf(false, ['checkpoint', 40], ['entry', 38, 3], ['entry', 40, 3])).toThrow(
-      /entry 40 behind entry 38/,
+      /entry 40 cannot follow entry 38/,
     );
     expect(() => replayOf(false, ['checkpoint', 40], ['entry', 0, 3])).toThrow(/entry 0/);
   });
 
-  it('has checkpoints that say what the records before them say', () => {
+  it('is rejected if a later checkpoint differs from the records before it', () => {
     const fits = (lastIndex: number): WalReplay =>
       replayOf(false, ['checkpoint', 40], ['entry', 41, 3], ['checkpoint', lastIndex]);
     expect(fits(41).lastIndex).toBe(41);
@@ -116,7 +116,7 @@ describe('a log whose oldest segments are gone', () => {
     );
   });
 
-  it('remembers the highest index of each segment, also of what was replaced', () => {
+  it('tracks the highest index of each segment, including overwritten entries', () => {
     const replay = replayOf(true, ['entry', 1, 1], ['entry', 2, 1], ['entry', 1, 2]);
     expect(replay.takeTally().indexMax).toBe(2);
     expect(replay.takeTally().indexMax).toBe(0);
@@ -128,7 +128,7 @@ describe('a log whose oldest segments are gone', () => {
     expect([replay.takeTally().records, replay.takeTally().records]).toEqual([2, 0]);
   });
 
-  it('keeps known stores that were met before', () => {
+  it('lets a later record update a known store of the checkpoint', () => {
     const writer = new ByteWriter();
     writeCheckpointRecord(writer, 0, checkpoint(1));
     writeStoreMetRecord(writer, 0, 's2', 'store-9');
@@ -154,18 +154,25 @@ describe('a log and the newest snapshot', () => {
 
   it.each([
     [
-      'fit where the log holds its last entry',
+      'match if the log contains the last entry of the snapshot',
       replayOf(true, ...log),
       at(3, 1),
       at(0, 0),
       5,
       false,
     ],
-    ['fit at the very end', replayOf(true, ...log), at(5, 2), at(0, 0), 5, false],
-    ['do not fit in another term', replayOf(true, ...log), at(3, 2), at(3, 2), 0, true],
-    ['do not fit behind the end', replayOf(true, ...log), at(6, 2), at(6, 2), 0, true],
+    ['match at the last entry of the log', replayOf(true, ...log), at(5, 2), at(0, 0), 5, false],
+    ['conflict if the terms differ', replayOf(true, ...log), at(3, 2), at(3, 2), 0, true],
     [
-      'fit at a base',
+      'conflict if the snapshot ends after the log',
+      replayOf(true, ...log),
+      at(6, 2),
+      at(6, 2),
+      0,
+      true,
+    ],
+    [
+      'match at a base record',
       replayOf(true, ['base', 9, 2], ['entry', 10, 2]),
       at(9, 2),
       at(9, 2),
@@ -173,7 +180,7 @@ describe('a log and the newest snapshot', () => {
       false,
     ],
     [
-      'fit where the first entry stands for those before',
+      'match with the first remaining entry as the base',
       replayOf(false, ...rest),
       at(40, 3),
       at(39, 3),
@@ -181,16 +188,16 @@ describe('a log and the newest snapshot', () => {
       false,
     ],
     [
-      'fit where the first entry is covered itself',
+      'match if the snapshot ends at the first entry',
       replayOf(false, ...rest),
       at(39, 3),
       at(39, 3),
       2,
       false,
     ],
-    ['fit where the first entry follows', replayOf(false, ...tail), at(40, 3), at(40, 3), 1, false],
+    ['match just before the first entry', replayOf(false, ...tail), at(40, 3), at(40, 3), 1, false],
     [
-      'do not fit where that one follows another',
+      'conflict if the entry before the first has another term',
       replayOf(false, ...tail),
       at(40, 4),
       at(40, 4),
@@ -198,7 +205,7 @@ describe('a log and the newest snapshot', () => {
       true,
     ],
     [
-      'fit where nothing is left',
+      'match at the checkpoint if no entries are left',
       replayOf(false, ['checkpoint', 40]),
       at(40, 3),
       at(40, 3),
@@ -206,7 +213,7 @@ describe('a log and the newest snapshot', () => {
       false,
     ],
     [
-      'do not fit where nothing is left',
+      'conflict past the checkpoint if no entries are left',
       replayOf(false, ['checkpoint', 40]),
       at(41, 3),
       at(41, 3),
@@ -222,7 +229,7 @@ describe('a log and the newest snapshot', () => {
     ]);
   });
 
-  it('are not enough where entries between them are missing', () => {
+  it('cannot be reconciled if entries between them are missing', () => {
     for (const index of [37, 38])
       expect(connect(replayOf(false, ...rest), at(index, 3))).toBeUndefined();
     expect(connect(replayOf(false, ...rest), undefined)).toBeUndefined();

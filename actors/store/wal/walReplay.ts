@@ -1,9 +1,9 @@
 /**
- * What the records of a log add up to when they are read again: Figure 2's persistent state.
+ * Replays WAL records to rebuild the persistent state of Figure 2.
  *
- * The oldest segments may be gone, with entries that a snapshot covers. What is left then begins
- * with a checkpoint, and its first entry may have any index up to the one behind where the log
- * ended: it may follow on, or replace entries of segments that are gone.
+ * If compaction has deleted the oldest segments, the records start with a checkpoint. The first
+ * entry may then have any index up to the checkpoint's last index + 1, because it may overwrite
+ * entries of the deleted segments.
  */
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import { type LogBase, logStart } from '../../../machines/log.js';
@@ -14,25 +14,22 @@ import { type Checkpoint, commitIndexId, recordKinds } from './walRecords.js';
 export class WalReplay {
   currentTerm = 0;
   votedFor: ServerId | undefined = undefined;
-  /** Consecutive. */
+  /** The consecutive entries after `base`. */
   readonly entries: Entry[] = [];
-  /**
-   * The last entry before `entries`; undefined where that was in a segment that is gone, or no
-   * entry is known yet.
-   */
+  /** The entry just before `entries`. Undefined if it was in a deleted segment. */
   base: LogBase | undefined;
   readonly knownStores = new Map<ServerId, string>();
-  /** The highest commit index that was written; 0 where none was. */
+  /** The highest persisted commit index; 0 if there is none. */
   commitIndex = 0;
-  /** Since the last {@link takeTally}. */
+  /** Counted since the last {@link takeSegmentStats}. */
   #records = 0;
   #indexMax = 0;
-  /** The last entry at the checkpoint that this began with: all up to it may be gone. */
+  /** The last entry according to the initial checkpoint. Entries up to it may be missing. */
   #gone = { index: 0, term: 0 };
   readonly #group: number;
   #isBegun = false;
 
-  /** `isWhole`: these are all records since the founding; otherwise the first is a checkpoint. */
+  /** `isComplete` states that no segment was deleted. Otherwise a checkpoint must come first. */
   constructor(group: number, isWhole = true) {
     this.#group = group;
     if (isWhole) {
@@ -41,33 +38,30 @@ export class WalReplay {
     }
   }
 
-  /** Index of the last entry, or where the log begins if there is none. */
+  /** Index of the last entry, or of the base if there are no entries. */
   get lastIndex(): number {
     return this.entries.at(-1)?.index ?? this.base?.index ?? this.#gone.index;
   }
 
-  /** Its term. */
+  /** Term of the entry at `lastIndex`. */
   get lastTerm(): number {
     return this.entries.at(-1)?.term ?? this.base?.term ?? this.#gone.term;
   }
 
-  /** The index behind which the entries that are known begin. */
+  /** The index just before the first known entry. */
   get baseIndex(): number {
     const first = this.entries[0];
     return this.base?.index ?? (first === undefined ? this.#gone.index : first.index - 1);
   }
 
-  /** The term of the entry at `index`, also just before the first; undefined if not known. */
+  /** Returns the term at `index`, which may be `baseIndex`, or undefined if it is unknown. */
   termAt(index: number): number | undefined {
     if (index === this.base?.index) return this.base.term;
     if (index === this.baseIndex && index === this.#gone.index) return this.#gone.term;
     return this.entries[index - this.baseIndex - 1]?.term;
   }
 
-  /**
-   * How many records were read since this was last called, but for checkpoints, and the highest
-   * index that they name.
-   */
+  /** Returns the record count (excluding checkpoints) and the highest index since the last call. */
   takeTally(): { readonly records: number; readonly indexMax: number } {
     const tally = { records: this.#records, indexMax: this.#indexMax };
     this.#records = 0;
@@ -75,7 +69,7 @@ export class WalReplay {
     return tally;
   }
 
-  /** Reads all that is left in `reader`. Throws a RangeError for what cannot have been written. */
+  /** Replays all remaining records of `reader`. Throws a RangeError for an invalid record. */
   read(reader: ByteReader): void {
     while (reader.remaining > 0) this.#readRecord(reader);
   }
@@ -86,7 +80,8 @@ export class WalReplay {
     if (group !== this.#group)
       throw new RangeError(`a record of group ${group} in the log of group ${this.#group}`);
     if (kind === recordKinds.checkpoint) return this.#pass(readCheckpoint(reader));
-    if (!this.#isBegun) throw new RangeError('older records are missing, and no checkpoint');
+    if (!this.#isBegun)
+      throw new RangeError('older records are missing, and there is no checkpoint');
     this.#records++;
     if (kind === recordKinds.entry) this.#put(readEntry(reader));
     else if (kind === recordKinds.vote) {
@@ -94,16 +89,16 @@ export class WalReplay {
       this.votedFor = readVotedFor(reader);
     } else if (kind === recordKinds.storeMet) this.#meet(reader.text(), reader.text());
     else if (kind === recordKinds.base) this.#beginAnew(reader);
-    else throw new RangeError(`no kind of record has the code ${kind}`);
+    else throw new RangeError(`unknown record code ${kind}`);
   }
 
-  /** An entry replaces whatever stood from its index on (Figure 2, AppendEntries 3). */
+  /** An entry overwrites the log from its index on (Figure 2, AppendEntries 3). */
   #put(entry: Entry): void {
     const { entries, lastIndex } = this;
     const { index } = entry;
     const first = (this.base?.index ?? 0) + 1;
     if (index < first || index > lastIndex + 1)
-      throw new RangeError(`entry ${index} behind entry ${lastIndex}`);
+      throw new RangeError(`entry ${index} cannot follow entry ${lastIndex}`);
     if (index <= lastIndex) entries.length = Math.max(0, index - 1 - this.baseIndex);
     entries.push(entry);
     this.#indexMax = Math.max(this.#indexMax, index);
@@ -115,7 +110,7 @@ export class WalReplay {
     this.#indexMax = Math.max(this.#indexMax, this.base.index);
   }
 
-  /** A checkpoint is where reading begins, or says what the records before it have said. */
+  /** The first checkpoint initializes the state. Later ones must match the replayed state. */
   #pass(checkpoint: Checkpoint): void {
     const { currentTerm, votedFor, lastIndex, lastTerm, knownStores } = checkpoint;
     if (this.#isBegun) {

@@ -5,7 +5,7 @@ import { Bench, first, second } from './walBench.fixture.js';
 const third = 'wal-0000000003.log';
 const full = (code = 'ENOSPC'): Error => Object.assign(new Error('no space is left'), { code });
 
-/** A bench whose second segment is being filled, and for which there is no room for a third. */
+/** Returns a harness that is filling its second segment and has no space for a third. */
 function benchWithoutRoom(code?: string): Bench {
   const bench = new Bench();
   bench.append(3_300);
@@ -16,9 +16,9 @@ function benchWithoutRoom(code?: string): Bench {
   return bench;
 }
 
-describe('a disk that has no room for another segment', () => {
+describe('a disk without space for another segment', () => {
   for (const code of ['ENOSPC', 'EDQUOT', 'EFBIG', 'EMFILE'])
-    it(`says so at once, while term and vote can still be written: ${code}`, () => {
+    it(`is reported at once, while term and vote are still writable: ${code}`, () => {
       const bench = benchWithoutRoom(code);
       expect(bench.told).toEqual([1, 2, 'no room']);
       bench.append(10);
@@ -26,14 +26,14 @@ describe('a disk that has no room for another segment', () => {
       expect(bench.told).toEqual([1, 2, 'no room', 3]);
     });
 
-  it('is not asked again before it is to be', () => {
+  it('is not retried until findRoom is called', () => {
     const bench = benchWithoutRoom();
     for (let i = 0; i < 5; i++) bench.append(10);
     bench.run();
     expect(bench.operations.filter((name) => name.endsWith(third)).length).toBe(1);
   });
 
-  it('keeps in their order what does not fit, until there is room', () => {
+  it('queues the writes that do not fit, in order, until there is space', () => {
     const bench = benchWithoutRoom();
     for (const length of [3_000, 10, 3_000, 10]) bench.append(length);
     bench.run();
@@ -45,7 +45,7 @@ describe('a disk that has no room for another segment', () => {
     expect(bench.indexes).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  it('tells each time it is asked, and only then', () => {
+  it('is reported once for each call of findRoom', () => {
     const bench = benchWithoutRoom();
     bench.told.length = 0;
     for (let i = 0; i < 2; i++) {
@@ -61,14 +61,14 @@ describe('a disk that has no room for another segment', () => {
     expect(bench.told).toEqual(['no room', 'no room', 'room', 'room']);
   });
 
-  it('is told to whoever listens only later', () => {
+  it('is reported to a listener that is set later', () => {
     const bench = benchWithoutRoom();
     const told: boolean[] = [];
     bench.store.listen({ persisted: () => {}, failed: () => {}, room: (has) => told.push(has) });
     expect(told).toEqual([false]);
   });
 
-  it('is closed all the same, and keeps what was promised', () => {
+  it('does not block closing, and keeps the acknowledged writes', () => {
     const bench = benchWithoutRoom();
     for (let i = 0; i < 3; i++) bench.append(2_000);
     bench.run();
@@ -82,7 +82,7 @@ describe('a disk that has no room for another segment', () => {
     expect(bench.indexes).toEqual([1, 2, 3]);
   });
 
-  it('closes only when what waits for a segment that is being created is written', () => {
+  it('is not assumed while the spare is being created: closing waits for queued writes', () => {
     const bench = new Bench({ isSpareUnsynced: true });
     for (let i = 0; i < 2; i++) bench.append(2_000);
     bench.store.close(() => bench.told.push('closed'));
@@ -90,14 +90,14 @@ describe('a disk that has no room for another segment', () => {
     expect(bench.told).toEqual([1, 2, 'closed']);
   });
 
-  it('is noticed when the store is opened', () => {
+  it('is detected when the store is opened', () => {
     const bench = benchWithoutRoom();
     bench.reopen();
     bench.run();
     expect(bench.told.at(-1)).toBe('no room');
   });
 
-  it('has room again when something was removed', () => {
+  it('has space again after compaction', () => {
     const bench = benchWithoutRoom();
     bench.fault = (_kind, file) => (file === third ? full() : undefined);
     bench.snapshot(2);
@@ -109,7 +109,7 @@ describe('a disk that has no room for another segment', () => {
   });
 });
 
-/** A bench on a file system that needs room for what is written over, too, and has none. */
+/** Returns a harness on a full copy-on-write file system, where even overwrites fail. */
 function benchWithoutAnyRoom(kind = 'write', code?: string): Bench {
   const bench = new Bench();
   bench.append(10);
@@ -118,9 +118,9 @@ function benchWithoutAnyRoom(kind = 'write', code?: string): Bench {
   return bench;
 }
 
-describe('a disk that has no room where there was some', () => {
+describe('a disk that runs out of space in a preallocated segment', () => {
   for (const kind of ['write', 'sync'])
-    it(`keeps all that it is given until there is some: at a ${kind}`, () => {
+    it(`queues all writes until there is space, after a failed ${kind}`, () => {
       const bench = benchWithoutAnyRoom(kind);
       for (let i = 0; i < 3; i++) bench.append(10);
       bench.vote(7);
@@ -138,7 +138,7 @@ describe('a disk that has no room where there was some', () => {
       expect([recovered.currentTerm, recovered.entries.length]).toEqual([7, 4]);
     });
 
-  it('writes once more what a failed sync may have dropped', () => {
+  it('rewrites the data that a failed sync may have dropped', () => {
     const bench = benchWithoutAnyRoom('sync');
     bench.append(10);
     bench.run();
@@ -149,7 +149,7 @@ describe('a disk that has no room where there was some', () => {
     expect(bench.operations).toEqual([`write ${first}`, `sync ${first}`]);
   });
 
-  it('has no room, though a spare segment could be created meanwhile', () => {
+  it('is reported as full even if a spare segment was created meanwhile', () => {
     const bench = new Bench({ isSpareUnsynced: true });
     bench.fault = (_kind, file) => (file === first ? full() : undefined);
     bench.append(10);
@@ -157,7 +157,7 @@ describe('a disk that has no room where there was some', () => {
     expect(bench.told).toEqual(['no room']);
   });
 
-  it('is closed all the same, and opened again with what was promised', () => {
+  it('does not block closing, and reopens with the acknowledged writes', () => {
     for (const kind of ['write', 'sync']) {
       const bench = benchWithoutAnyRoom(kind);
       for (let i = 0; i < 2; i++) bench.append(10);
@@ -171,7 +171,7 @@ describe('a disk that has no room where there was some', () => {
     }
   });
 
-  it('stops the store if it fails otherwise when it is asked again', () => {
+  it('stops the store if the retry fails with another error', () => {
     const bench = benchWithoutAnyRoom();
     bench.append(10);
     bench.run();
@@ -188,7 +188,7 @@ describe('a disk that fails when a segment is created', () => {
     expect(bench.told).toEqual([1, 2, 'no space is left']);
   });
 
-  it('leaves nothing behind where the header cannot be written for lack of room', () => {
+  it('leaves no file behind if there is no space for the header', () => {
     const bench = new Bench();
     bench.append(3_300);
     bench.run();

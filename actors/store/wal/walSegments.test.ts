@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { Disk } from '../disk.js';
 import { Bench } from './walBench.fixture.js';
 
-/** About 1,700 bytes of the second segment are used, and the disk takes its time over the third. */
+/** About 1,700 bytes of the second segment are used, and creating the third never completes. */
 function creatingSpare() {
   const bench = new Bench();
   const create = vi.spyOn(bench.disk as Disk, 'create').mockImplementation(() => {});
@@ -13,8 +13,8 @@ function creatingSpare() {
   return { bench, hasTime: create.mock.lastCall![3]! };
 }
 
-describe('a spare segment that is being created', () => {
-  it('has time for as long as it is well ahead of the log', () => {
+describe('preallocation of the spare segment', () => {
+  it('is throttled while it is well ahead of the log', () => {
     const { bench, hasTime } = creatingSpare();
     expect([hasTime(2_000), hasTime(3_000)]).toEqual([false, true]);
     bench.append(500);
@@ -23,10 +23,10 @@ describe('a spare segment that is being created', () => {
   });
 
   it.each<[string, (bench: Bench) => void]>([
-    ['a batch has no other place', (bench) => bench.append(3_000)],
-    ['somebody asks for room', ({ store }) => store.findRoom()],
+    ['a batch is waiting for the spare', (bench) => bench.append(3_000)],
+    ['findRoom is called', ({ store }) => store.findRoom()],
     ['the store is closed', ({ store }) => store.close(() => {})],
-  ])('has none once %s', (_, happen) => {
+  ])('is no longer throttled once %s', (_, happen) => {
     const { bench, hasTime } = creatingSpare();
     happen(bench);
     bench.run();

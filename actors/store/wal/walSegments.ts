@@ -1,10 +1,8 @@
 /**
- * The files of the log: the segment that is being filled, behind it a spare one, and before it
- * those that are full.
+ * Manages the segment files: the full segments, the current one and a preallocated spare.
  *
- * The spare is created ahead of need. So going on to the next segment does not wait for a disk to
- * fill it with zeros; and when a disk has no room for a spare, that is known while there is still
- * a segment for term and vote.
+ * The spare is created in advance, so rotation does not wait for preallocation, and a full disk is
+ * detected while there is still space for term and vote.
  */
 import { type Disk, type DiskFile, type Done, type HasTime, isLackOfRoom } from '../disk.js';
 import type { Batch } from './walBatches.js';
@@ -17,28 +15,28 @@ import type { UsedSegment } from './walRecovery.js';
 export interface Segment {
   readonly number: number;
   readonly file: DiskFile;
-  /** Where the next batch goes. */
+  /** Offset of the next batch. */
   offset: number;
-  /** Bytes that are allocated. Only a batch that is larger than a whole segment goes beyond. */
+  /** Preallocated size, in bytes. Only a batch larger than a whole segment writes past it. */
   readonly capacity: number;
-  /** How many records it holds, but for its checkpoint. */
+  /** Number of records, excluding the checkpoint. */
   records: number;
-  /** The highest index of an entry or a base that was ever recorded in it; 0 without any. */
+  /** Highest entry or base index ever written to the segment; 0 if there is none. */
   indexMax: number;
 }
 
-/** What segments tell their store. */
+/** Notifications from the segments to the store. */
 export interface SegmentListener {
-  /** There is a spare, or none and no room for one. `isAsked`: `findRoom` wants to know. */
+  /** Reports whether there is space for a spare. `wasRequested` if `checkSpace` asked for it. */
   room(hasRoom: boolean, isAsked: boolean): void;
-  /** A spare could not be created, and not for lack of room. */
+  /** Creating the spare failed for a reason other than lack of space. */
   failed(error: Error): void;
 }
 
 export interface WalSegmentsOptions {
   readonly disk: Disk;
   readonly limits: WalLimits;
-  /** The first sector of the segment with a number. */
+  /** Encodes the header of the segment with the given number. */
   readonly header: (number: number) => Uint8Array;
   readonly full: readonly UsedSegment[];
   readonly current: Segment;
@@ -48,21 +46,21 @@ export interface WalSegmentsOptions {
 
 type SegmentDone = (error: Error | undefined, segment: Segment | undefined) => void;
 
-/** A spare is allocated so many times as fast as the current segment fills, at least. */
+/** Preallocation is throttled only while it leads the current segment's offset by this factor. */
 const spareLead = 1.5;
 
 export class WalSegments {
   readonly #options: WalSegmentsOptions;
-  /** Segments before the current one, the oldest first. */
+  /** Segments before the current one, oldest first. */
   readonly #full: UsedSegment[];
   #current: Segment;
   #spare: Segment | undefined;
-  /** Whether the current segment holds a durable batch, as all but the spare must. */
+  /** Whether the current segment has a durable batch. False only just after a rotation. */
   #isBegun = true;
   #isCreating = false;
-  /** Whether somebody waits for the spare. */
+  /** Whether an operation is blocked on the spare, which disables throttling. */
   #isAwaited = false;
-  /** Whether the last attempt to create a spare found no room: the next one waits to be asked. */
+  /** Whether creating the spare failed for lack of space. Only `retry` makes another attempt. */
   #lacksRoom = false;
   #isAsked = false;
   #whenCreated: (() => void) | undefined;
@@ -74,20 +72,19 @@ export class WalSegments {
     this.#spare = options.spare;
   }
 
-  /** Whether a spare is being created. */
   get isCreating(): boolean {
     return this.#isCreating;
   }
 
-  /** Whether a batch can be written now. */
+  /** Whether the batch can be written now, to the current segment or the spare. */
   hasPlaceFor(batch: Batch): boolean {
-    // It takes the commit index with it when it goes.
+    // A commit index record may be added when the batch is dequeued.
     return this.#fits(batch, commitRecordBytes) || this.#spare !== undefined;
   }
 
   /**
-   * Answers the segment to which a batch is then to be written, at its offset. There must be a
-   * place for it; a batch that is larger than a segment makes the spare grow.
+   * Calls back with the segment for the batch, rotating to the spare if necessary. Requires
+   * `canAccept(batch)`. A batch larger than a segment extends the file.
    */
   reserve(batch: Batch, done: (segment: Segment) => void): void {
     if (this.#fits(batch)) return done(this.#current);
@@ -102,7 +99,7 @@ export class WalSegments {
     });
   }
 
-  /** The last batch that was written is durable. Answers whether it was the first of a segment. */
+  /** Notes that the last batch is durable. Returns whether it was the first of its segment. */
   wrote(): boolean {
     const wasBegun = this.#isBegun;
     this.#isBegun = true;
@@ -110,8 +107,8 @@ export class WalSegments {
   }
 
   /**
-   * Begins to create the spare, if there is none and no lack of room is known. Not before the
-   * current segment holds a durable batch: to recovery, a later segment is the proof of that.
+   * Starts creating the spare, unless one exists or the disk is known to be full. Waits until the
+   * current segment has a durable batch, because recovery infers that from the spare's existence.
    */
   prepareSpare(): void {
     if (this.#spare !== undefined || this.#isCreating || this.#lacksRoom || !this.#isBegun) return;
@@ -128,43 +125,43 @@ export class WalSegments {
     createSegment(disk, number, limits.segmentBytes, header, created, this.#hasTime);
   }
 
-  /** The same, for a batch that has no other place. */
+  /** Like `prepareSpare`, but unthrottled, because a batch is waiting for the spare. */
   awaitSpare(): void {
     this.#isAwaited = true;
     this.prepareSpare();
   }
 
-  /** The spare stays ahead of the current segment, and nobody waits for it. */
+  /** Allows throttling while preallocation is well ahead and nothing is blocked on the spare. */
   readonly #hasTime: HasTime = (allocatedBytes) =>
     !this.#isAwaited && allocatedBytes > spareLead * this.#current.offset;
 
-  /** Tries to create the spare even if there was no room for it; the listener is told of it. */
+  /** Retries creating the spare, if necessary, and always notifies the listener. */
   findRoom(): void {
     this.#isAsked = true;
     if (this.#spare === undefined) this.retry();
     else this.#answerRoom(undefined);
   }
 
-  /** Something was removed: there may be room now. */
+  /** Retries creating the spare, for example after a deletion has freed space. */
   retry(): void {
     this.#isAwaited ||= this.#lacksRoom || this.#isAsked;
     this.#lacksRoom = false;
     this.prepareSpare();
   }
 
-  /** The oldest segment, if all that was ever recorded in it is covered up to `index`. */
+  /** Returns the oldest segment if no index ever written to it exceeds `index`. */
   droppable(index: number): UsedSegment | undefined {
     const [oldest] = this.#full;
-    // Only a segment with a durable checkpoint makes those before it superfluous.
+    // Older segments are obsolete only once the current segment's checkpoint is durable.
     return this.#isBegun && oldest !== undefined && oldest.indexMax <= index ? oldest : undefined;
   }
 
-  /** The oldest segment is gone. */
+  /** Forgets the oldest segment after its file was deleted. */
   dropped(): void {
     this.#full.shift();
   }
 
-  /** Answers when no file is open any more. */
+  /** Calls back once all segment files are closed. */
   close(done: () => void): void {
     if (this.#isCreating) {
       this.#isAwaited = true;
@@ -177,11 +174,11 @@ export class WalSegments {
     });
   }
 
-  /** Whether the current segment takes a batch. */
+  /** Whether the batch fits in the current segment. */
   #fits({ writer, records }: Batch, moreBytes = 0): boolean {
     const { offset, capacity, records: recordsBefore } = this.#current;
     if (offset + writer.length + moreBytes > capacity) return false;
-    // Where no other segment can be had, term and vote must be writable in what there is.
+    // On a full disk, ignore the record limit so that term and vote stay writable.
     return this.#lacksRoom || recordsBefore + records <= this.#options.limits.segmentRecordsMax;
   }
 
@@ -194,10 +191,7 @@ export class WalSegments {
   }
 }
 
-/**
- * Creates a segment, and answers when its header is durable. What could not be completed is removed
- * again.
- */
+/** Creates a segment and calls back once its header is durable. Removes the file on failure. */
 export function createSegment(
   disk: Disk,
   number: number,
@@ -219,7 +213,7 @@ export function createSegment(
   disk.create(name, segmentBytes, created, hasTime);
 }
 
-/** Writes, then syncs. */
+/** Writes `bytes` and then syncs the file. */
 export function writeDurably(
   file: DiskFile,
   offset: number,

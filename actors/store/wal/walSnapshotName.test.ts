@@ -11,7 +11,7 @@ const base = { index: 1_200, term: 7, stampMs: 1_700_000_000_000 };
 const name = 'snapshot-0-0000000000001200-7-1700000000000.snap';
 
 describe('the name of a snapshot', () => {
-  it('says what it covers', () => {
+  it('encodes the last included entry', () => {
     expect(snapshotName(0, base)).toBe(name);
     expect(snapshotBase(0, name)).toEqual(base);
     const largest = {
@@ -22,7 +22,7 @@ describe('the name of a snapshot', () => {
     expect(snapshotBase(4_294_967_295, snapshotName(4_294_967_295, largest))).toEqual(largest);
   });
 
-  it('is told from any other name, and from that of another group', () => {
+  it('is distinguished from other file names and other groups', () => {
     for (const other of [
       'identity',
       'snapshot-0-1200-7-1700000000000.snap',
@@ -35,7 +35,7 @@ describe('the name of a snapshot', () => {
       expect(snapshotBase(0, other), other).toBeUndefined();
   });
 
-  it('is another while it is being written, for each that is', () => {
+  it('has a distinct temporary form for each writer', () => {
     const parts = [1, 2].map((count) => snapshotPartName(0, base, count));
     expect(parts[0]).toBe('snapshot-0-0000000000001200-7-1700000000000.1.part');
     expect(parts[1]).not.toBe(parts[0]);
@@ -43,7 +43,7 @@ describe('the name of a snapshot', () => {
     expect([name, 'identity.part'].map(isSnapshotPart)).toEqual([false, false]);
   });
 
-  it('tells which is newer', () => {
+  it('is ordered by index, then by term', () => {
     expect(isNewer({ ...base, index: 1_201, term: 1 }, base)).toBe(true);
     expect(isNewer({ ...base, term: 8 }, base)).toBe(true);
     expect(isNewer(base, base)).toBe(false);

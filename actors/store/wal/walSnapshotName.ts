@@ -1,25 +1,24 @@
 /**
- * The name of a snapshot's file, which says all that a store knows of it: the group, and the last
- * entry that it covers, by index, term and log time. What is in the file means nothing to the
- * store.
+ * Snapshot file names. A name encodes all that the store knows about a snapshot: the group, and the
+ * index, term and log time of the last included entry. The file's content is opaque.
  */
 import type { LogBase } from '../../../machines/log.js';
 
 const pattern = /^snapshot-(\d+)-(\d{16})-(\d+)-(\d+)\.snap$/;
-/** What is being written, or never came to its end. */
+/** Matches the temporary file of a snapshot that is being written or was never committed. */
 const partPattern = /^snapshot-.*\.part$/;
 
-/** `snapshot-0-0000000000001200-7-1700000000000.snap`: sorted by name is sorted by index. */
+/** Names sort by index: `snapshot-0-0000000000001200-7-1700000000000.snap`. */
 export function snapshotName(group: number, { index, term, stampMs }: LogBase): string {
   return `snapshot-${group}-${String(index).padStart(16, '0')}-${term}-${stampMs}.snap`;
 }
 
-/** The name of the `count`th snapshot that a store has begun to write. */
+/** Returns the temporary name of a snapshot. `sequence` keeps concurrent writers apart. */
 export function snapshotPartName(group: number, base: LogBase, count: number): string {
   return snapshotName(group, base).replace(/snap$/, `${count}.part`);
 }
 
-/** The reverse of {@link snapshotName} for one group; undefined for any other file. */
+/** The inverse of {@link snapshotName}. Returns undefined for other files and other groups. */
 export function snapshotBase(group: number, name: string): LogBase | undefined {
   const fields = pattern.exec(name);
   if (fields === null) return undefined;
@@ -27,12 +26,12 @@ export function snapshotBase(group: number, name: string): LogBase | undefined {
   return snapshotName(group, base) === name ? base : undefined;
 }
 
-/** Whether a file is what is left of a snapshot that was never put in place. */
+/** Whether `name` is the temporary file of an uncommitted snapshot. */
 export function isSnapshotPart(name: string): boolean {
   return partPattern.test(name);
 }
 
-/** Whether `a` covers more than `b`. */
+/** Whether snapshot `a` is newer than `b`, by index and then by term. */
 export function isNewer(a: LogBase, b: LogBase): boolean {
   return a.index === b.index ? a.term > b.term : a.index > b.index;
 }

@@ -5,18 +5,19 @@
 import type { Done, GrowingFile } from '../disk.js';
 import type { SnapshotWriter } from '../logStore.js';
 
+/** Writes a snapshot to a temporary file and renames it on commit. Removes the file on failure. */
 export class WalSnapshotWriter implements SnapshotWriter {
-  /** Undefined once it is in place, or removed. */
+  /** Undefined once the file is committed or removed. */
   #file: GrowingFile | undefined;
   readonly #name: string;
-  /** Called once, when nothing is open any more; `isInPlace` if it was put in place. */
+  /** Called once, when the file is closed. */
   readonly #ended: (isInPlace: boolean) => void;
-  /** Whether an operation of the file is on its way. */
+  /** Whether a file operation is in flight. */
   #isBusy = false;
   #isAbandoned = false;
   #whenGone: (() => void)[] = [];
 
-  /** `name` is that under which it is put in place. */
+  /** `name` is the final name of the snapshot file. */
   constructor(file: GrowingFile, name: string, ended: (isInPlace: boolean) => void) {
     this.#file = file;
     this.#name = name;
@@ -38,7 +39,7 @@ export class WalSnapshotWriter implements SnapshotWriter {
     const file = this.#file;
     if (file === undefined || this.#isBusy) return done(this.#refusal());
     this.#isBusy = true;
-    // It is renamed whole or not at all: from here on nobody can abandon it.
+    // The rename is atomic, and cannot be abandoned once it has started.
     file.commit(this.#name, (error) => {
       this.#isBusy = false;
       this.#gone(error === undefined);
@@ -50,7 +51,7 @@ export class WalSnapshotWriter implements SnapshotWriter {
     this.end(() => {});
   }
 
-  /** Abandons it, and answers when nothing is open. */
+  /** Abandons the snapshot, and calls back once its file is closed. */
   end(done: () => void): void {
     const file = this.#file;
     if (file === undefined) return done();
@@ -77,7 +78,7 @@ export class WalSnapshotWriter implements SnapshotWriter {
   }
 
   #refusal(): Error {
-    const why = this.#isBusy ? 'one call at a time' : 'it is not being written any more';
+    const why = this.#isBusy ? 'calls must not overlap' : 'the snapshot writer is closed';
     return new Error(`${this.#name}: ${why}`);
   }
 }

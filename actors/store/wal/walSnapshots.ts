@@ -1,11 +1,11 @@
-/** The snapshots of a data folder: files of their own beside the segments of the log. */
+/** Creates, opens and deletes the snapshot files of a data folder. */
 import type { LogBase } from '../../../machines/log.js';
 import type { Disk, Done, ReadableFile } from '../disk.js';
 import type { SnapshotReader, SnapshotWriter } from '../logStore.js';
 import { isNewer, snapshotName, snapshotPartName } from './walSnapshotName.js';
 import { WalSnapshotWriter } from './walSnapshotWriter.js';
 
-/** What is open, and has to be closed with the store. */
+/** A reader, writer or pending open that must be ended when the store closes. */
 interface Open {
   end(done: () => void): void;
 }
@@ -16,7 +16,7 @@ const noReader = undefined as unknown as SnapshotReader;
 export class WalSnapshots {
   readonly #disk: Disk;
   readonly #group: number;
-  /** Those that are durable under their names, the newest first. */
+  /** The committed snapshots, newest first. */
   readonly #inPlace: LogBase[];
   readonly #open = new Set<Open>();
   #count = 0;
@@ -32,7 +32,7 @@ export class WalSnapshots {
     return this.#inPlace[0];
   }
 
-  /** A snapshot that is not the newest, if there is one; that can go. */
+  /** A snapshot other than the newest, which may be deleted; undefined if there is none. */
   get superfluous(): LogBase | undefined {
     return this.#inPlace[1];
   }
@@ -65,7 +65,7 @@ export class WalSnapshots {
     const base = this.#inPlace.find((one) => isSame(one, wanted));
     const name = snapshotName(this.#group, base ?? wanted);
     if (base === undefined)
-      return done(new Error(`${this.#disk.place}/${name} is not in place`), noReader);
+      return done(new Error(`${this.#disk.place}/${name} does not exist`), noReader);
     if (this.#isClosed) return done(this.#closed(), noReader);
     const opened = this.#opening();
     this.#disk.openToRead(name, (error, file) => {
@@ -81,12 +81,12 @@ export class WalSnapshots {
     });
   }
 
-  /** Removes that snapshot, for good when this answers. */
+  /** Durably deletes a snapshot. */
   remove(base: LogBase, done: (error: Error | undefined) => void): void {
     const position = this.#inPlace.indexOf(base);
     this.#inPlace.splice(position, 1);
     this.#disk.remove(snapshotName(this.#group, base), (error) => {
-      // Another one of the same base, overtaken too, may be put in place and removed meanwhile.
+      // ENOENT is harmless: a duplicate of this obsolete snapshot was already deleted.
       if (error === undefined || (error as { code?: unknown }).code === 'ENOENT')
         return done(undefined);
       this.#put(base);
@@ -94,7 +94,7 @@ export class WalSnapshots {
     });
   }
 
-  /** Abandons and closes whatever is open. */
+  /** Abandons all writers and closes all readers. */
   close(done: () => void): void {
     this.#isClosed = true;
     const [one] = this.#open;
@@ -105,7 +105,7 @@ export class WalSnapshots {
     });
   }
 
-  /** Something is being opened, for which `close` waits until the function is called. */
+  /** Registers a pending open. `close` waits until the returned function is called. */
   #opening(): () => void {
     let ended = (): void => {};
     const open: Open = {

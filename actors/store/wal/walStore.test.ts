@@ -54,7 +54,7 @@ describe('a store that was closed', () => {
 });
 
 describe('group commit', () => {
-  it('is one write and one sync for all that gathers while a sync is under way', () => {
+  it('uses one write and one sync for all writes queued during a sync', () => {
     const bench = new Bench();
     bench.append(10);
     for (let i = 0; i < 20; i++) bench.append(10);
@@ -65,7 +65,7 @@ describe('group commit', () => {
     expect(bench.told).toEqual([1, 21]);
   });
 
-  it('puts the disk to work again before it tells what is done', () => {
+  it('starts the next write before it notifies the listener', () => {
     const bench = new Bench();
     let operations = 0;
     bench.store.listen({
@@ -81,7 +81,7 @@ describe('group commit', () => {
     expect(operations).toBe(3);
   });
 
-  it('splits what would not fit into a segment, and an entry larger than one makes it grow', () => {
+  it('splits batches at the segment size, and extends a segment for a larger entry', () => {
     const bench = new Bench();
     bench.append(10);
     bench.append(...Array.from({ length: 40 }, () => 400));
@@ -98,7 +98,7 @@ describe('group commit', () => {
 });
 
 describe('a write larger than a segment', () => {
-  it('is told of although nothing is written after it', () => {
+  it('is reported as durable without a further write', () => {
     const bench = new Bench();
     bench.append(10);
     bench.append(3 * segmentBytes);
@@ -108,7 +108,7 @@ describe('a write larger than a segment', () => {
 });
 
 describe('segments', () => {
-  it('are created ahead of need, so that a full one costs no creation', () => {
+  it('are preallocated, so rotation does not wait for file creation', () => {
     const bench = new Bench();
     bench.append(3_300);
     bench.run();
@@ -126,7 +126,7 @@ describe('segments', () => {
 });
 
 describe('closing', () => {
-  it('closes files only when nothing is on its way to them', () => {
+  it('closes files only after the queued writes are durable', () => {
     const bench = new Bench();
     let isClosed = false;
     bench.append(10);
@@ -143,7 +143,7 @@ describe('closing', () => {
     expect(bench.told).toEqual([1, 2]);
   });
 
-  it('waits for the opening, and for a segment that is being created', () => {
+  it('waits for a pending open and for the creation of a segment', () => {
     const bench = new Bench({ isSpareUnsynced: true });
     let closed = 0;
     bench.store.close(() => closed++);

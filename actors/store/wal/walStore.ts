@@ -1,11 +1,9 @@
 /**
- * The log store on a disk: a write-ahead log in which term, vote and entries share one sync (group
- * commit).
+ * The disk-backed log store: a write-ahead log in which term, vote and entries share one sync
+ * (group commit). See `../logStore.ts` for an overview.
  *
- * Writes are encoded as they come, into the batch that gathers. One batch at a time is on its way
- * to the disk: one write, one sync; when it is durable, what gathered meanwhile goes next. Nothing
- * waits for a timer. `walFormat` has the layout, `walRecovery` what is made of it after a crash,
- * and docs/durability.md what survives what.
+ * Writes are encoded into the open batch as they arrive. At most one batch is in flight, with one
+ * write and one sync; when it is durable, the next batch follows at once. There are no timers.
  */
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
@@ -28,9 +26,8 @@ import type { Segment } from './walSegments.js';
 import type { WalStoreOptions } from './walStoreOptions.js';
 
 /**
- * A {@link LogStore} on the files of a disk: the one of production, over a disk of your own.
- * Nothing is touched before it is opened. Throws a RangeError for limits in which nothing would
- * fit.
+ * Creates the production {@link LogStore} on a disk of your choice. Does no I/O until `open`.
+ * Throws a RangeError for invalid limits.
  */
 export function walStore(options: WalStoreOptions): LogStore {
   return new WalStore(options);
@@ -41,12 +38,12 @@ class WalStore implements LogStore {
   readonly #group: number;
   readonly #limits: WalLimits;
   #release: Release | undefined;
-  /** Undefined before the folder is founded, and when the store is closed. */
+  /** Undefined until the folder is opened or bootstrapped, and after `close`. */
   #log: WalLog | undefined;
-  /** Whether `open` has found that there is nothing here which a founding could destroy. */
+  /** Whether `open` found the folder empty, so that a bootstrap cannot destroy data. */
   #isUnfounded = false;
   #batches: WalBatches;
-  /** Whether `open`, `found`, a batch or `close` is on its way. */
+  /** Whether `open`, `found`, a batch write or `close` is in flight. */
   #isBusy = false;
 
   #listener: StoreListener | undefined;
@@ -95,7 +92,7 @@ class WalStore implements LogStore {
     done: (error: Error | undefined) => void,
   ): void {
     if (!this.#isUnfounded) {
-      const why = this.#log === undefined ? 'not known to be empty' : 'founded already';
+      const why = this.#log === undefined ? 'not known to be empty' : 'already bootstrapped';
       return done(new Error(`${this.#disk.place} is ${why}; choose another folder`));
     }
     this.#isBusy = true;
@@ -123,7 +120,7 @@ class WalStore implements LogStore {
     this.#gather(() => {
       const batches = this.#batches;
       const { base, entries } = write;
-      // A write of nothing becomes a vote record: it has to become durable in its turn too.
+      // An empty write becomes a vote record, so that it is reported as durable in order.
       if (write.isVote || (base === undefined && entries.length === 0))
         batches.addVote(write.currentTerm, write.votedFor);
       if (base !== undefined) batches.addBase(base);
@@ -171,7 +168,7 @@ class WalStore implements LogStore {
     this.#finish();
   }
 
-  /** The same store may be opened again after it was closed, as after a founding. */
+  /** Resets the state so that a closed store can be reopened, for example after a bootstrap. */
   #beginAnew(): void {
     this.#batches = new WalBatches(this.#group, this.#limits);
     this.#durable = this.#told = 0;
@@ -180,7 +177,7 @@ class WalStore implements LogStore {
     this.#failure = this.#listener = undefined;
   }
 
-  /** Goes on with what was recovered, and answers it. */
+  /** Resumes writing after recovery, and returns the recovered state. */
   #goOn(folder: WalFolder, current: Segment, spare: Segment | undefined): Recovered {
     const { identity, log, snapshots } = folder;
     const { replay, connection, used, last } = log;
@@ -188,7 +185,7 @@ class WalStore implements LogStore {
     this.#batches.goOn({ currentTerm, votedFor, lastIndex, lastTerm, knownStores, commitIndex });
     this.#begin({ identity, last, full: used.slice(0, -1), current, spare, snapshots });
     const recovered = recoveredFrom(folder);
-    // What differs from the log on disk is written there before anything else.
+    // If the snapshot overrides the term or the log on disk, write that first.
     if (recovered.currentTerm !== currentTerm)
       this.#batches.addVote(recovered.currentTerm, undefined);
     if (connection.isNew) this.#batches.addBase(connection.base);
@@ -213,13 +210,13 @@ class WalStore implements LogStore {
     try {
       encode();
     } catch (error) {
-      // Half a record may stand in the batch now: nothing of it may be written.
+      // The batch may now contain a partial record, so it must never be written.
       return this.#fail(error as Error);
     }
     this.#pump();
   }
 
-  /** Sends the next batch on its way, unless one is, or there is no room for it yet. */
+  /** Starts writing the next batch, unless one is in flight or no segment can take it yet. */
   #pump(): void {
     const log = this.#log;
     const next = this.#batches.next;
@@ -238,11 +235,11 @@ class WalStore implements LogStore {
     this.#proceed();
   }
 
-  /** Puts the disk to work again, and only then tells what it has done. */
+  /** Starts the next disk operations before notifying the listener, to keep the disk busy. */
   #proceed(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
     this.#pump();
-    // A disk that answers at once has been through here for later batches meanwhile.
+    // With a synchronous disk, a nested call may already have reported later batches.
     if (this.#durable > this.#told && this.#failure === undefined) {
       this.#told = this.#durable;
       this.#listener?.persisted(this.#told);
@@ -254,7 +251,7 @@ class WalStore implements LogStore {
     const isNews = isAsked || hasRoom !== this.#hasRoom;
     this.#hasRoom = hasRoom;
     if (isNews && this.#failure === undefined && !this.#isClosed) this.#listener?.room(hasRoom);
-    // Without room for another segment, there is more in the one that is being filled.
+    // On a full disk the record limit is lifted, so a waiting batch may fit now.
     this.#proceed();
   }
 
@@ -268,11 +265,11 @@ class WalStore implements LogStore {
     this.#finish();
   }
 
-  /** Closes, if that was asked for and nothing is left to do. */
+  /** Completes a requested `close` once no work is left. */
   #finish(): void {
     if (!this.#isClosed || (this.#isBusy && this.#log?.isWaiting !== true)) return;
-    // What waits for a segment that is being created is still to be written; what waits for room
-    // is given up: it was promised to nobody.
+    // Wait for batches that only need the spare being created. Batches that are waiting for free
+    // space are dropped; they were never acknowledged.
     if (this.#batches.next !== undefined && this.#log?.segments.isCreating) return;
     const log = this.#log;
     this.#log = undefined;
@@ -286,7 +283,7 @@ class WalStore implements LogStore {
     else log.close(giveUp);
   }
 
-  /** Gives up the claim of the folder. */
+  /** Releases the folder lock. */
   #giveUp(done: () => void): void {
     const release = this.#release;
     this.#release = undefined;

@@ -3,7 +3,7 @@ import { Bench } from './walBench.fixture.js';
 
 describe('a disk that fails', () => {
   for (const kind of ['write', 'sync'] as const) {
-    it(`stops the store at a ${kind}, once and for all`, () => {
+    it(`stops the store permanently when a ${kind} fails`, () => {
       const bench = new Bench();
       bench.append(10);
       bench.run();
@@ -21,7 +21,7 @@ describe('a disk that fails', () => {
     });
   }
 
-  it('is told to whoever listens only later', () => {
+  it('is reported to a listener that is set later', () => {
     const bench = new Bench();
     bench.fault = () => new Error('the disk failed');
     bench.append(10);
@@ -32,7 +32,7 @@ describe('a disk that fails', () => {
     expect(told).toEqual(['the disk failed']);
   });
 
-  it('is closed all the same', () => {
+  it('does not block closing', () => {
     const bench = new Bench();
     bench.fault = () => new Error('the disk failed');
     bench.append(10);
@@ -46,8 +46,8 @@ describe('a disk that fails', () => {
   });
 });
 
-describe('an entry that cannot be written down', () => {
-  it('stops the store before anything of it is written', () => {
+describe('an entry that cannot be encoded', () => {
+  it('stops the store before any of its bytes are written', () => {
     const bench = new Bench();
     bench.append(10);
     bench.run();
@@ -59,7 +59,7 @@ describe('an entry that cannot be written down', () => {
     expect(bench.indexes).toEqual([1, 2]);
   });
 
-  it('is told once, also where the disk fails then', () => {
+  it('is reported once, even if the disk fails afterwards', () => {
     const bench = new Bench();
     bench.append(10);
     bench.appendBad();

@@ -1,21 +1,24 @@
-/** What the write-ahead log is told: its disk, and the limits of its segments. */
+/** Options of the write-ahead log. */
 import type { Disk } from '../disk.js';
 
-/** What a `walStore` is kept on, and how. */
+/** Options of `walStore`: the disk and the segment limits. */
 export interface WalStoreOptions {
-  /** Of its own: no other store may use it while this one is open. */
+  /** The disk that holds the log. No other store may use it while this one is open. */
   readonly disk: Disk;
-  /** The group whose log this is; 0 by default. */
+  /**
+   * A number stored in every record and snapshot name; 0 by default. A log can be opened only with
+   * the number that it was written with.
+   */
   readonly group?: number;
   /**
-   * Size of a segment, from 2 KiB to 2 GiB; 16 MiB by default. A batch is no larger than that,
-   * unless it is a single entry that is: that one makes its segment grow.
+   * Size of a segment, from 2 KiB to 2 GiB; 16 MiB by default. A single entry that is larger
+   * extends its segment.
    */
   readonly segmentBytes?: number;
   /**
-   * At most so many records (entries, votes, beginnings behind a snapshot, stores that were met) in
-   * a segment, from 1 on; as many as fit by default. Only a folder's founding is one batch whatever
-   * it holds; and where the disk has no room for another segment, the last one takes what fits.
+   * Maximum number of records (entries, votes, log resets, peer store ids) in a segment; at least
+   * 1, and unlimited by default. Does not apply to the bootstrap batch, or while the disk has no
+   * space for another segment.
    */
   readonly segmentRecordsMax?: number;
 }

@@ -1,16 +1,16 @@
-/** What is done to stores that are ended at every operation of their disk. */
+/** Workloads for the test that crashes a store at every disk operation. */
 import type { WalLimits } from './walLimits.js';
 
-/** What is done to a store, one after the other, each when the one before was answered. */
+/** One step of a workload. Each step starts when the previous one has completed. */
 export type Act =
   | { do: 'append'; from: number; to: number; term: number }
   | { do: 'snapshot'; index: number }
-  /** A snapshot that comes from a leader, and the log that begins anew behind it. */
+  /** Installs a snapshot from a leader and resets the log to it. */
   | { do: 'install'; index: number; term: number }
   | { do: 'meet' }
   | { do: 'compact'; index: number };
 
-/** What is done to a store with such segments. */
+/** A sequence of steps, and the segment limits to run it with. */
 export interface Story {
   readonly limits: WalLimits;
   readonly acts: readonly Act[];
@@ -19,26 +19,26 @@ export interface Story {
 const long: readonly Act[] = [
   { do: 'append', from: 1, to: 9, term: 1 },
   { do: 'meet' },
-  { do: 'append', from: 7, to: 12, term: 2 }, //   7 to 9 are replaced
+  { do: 'append', from: 7, to: 12, term: 2 }, // overwrites 7 to 9
   { do: 'snapshot', index: 8 },
-  { do: 'compact', index: 6 }, //                  what follows 6 is kept for others
+  { do: 'compact', index: 6 }, // keeps the entries after 6 for followers
   { do: 'append', from: 13, to: 18, term: 2 },
   { do: 'append', from: 16, to: 17, term: 3 },
-  { do: 'install', index: 30, term: 4 }, //        nothing of the log remains
+  { do: 'install', index: 30, term: 4 }, // discards the whole log
   { do: 'append', from: 31, to: 38, term: 4 },
   { do: 'compact', index: 30 },
   { do: 'snapshot', index: 36 },
   { do: 'append', from: 38, to: 45, term: 5 },
-  { do: 'compact', index: 36 }, //                 the second generation
+  { do: 'compact', index: 36 }, // compacts a second time
   { do: 'append', from: 44, to: 50, term: 6 },
-  { do: 'install', index: 47, term: 7 }, //        another 47 than in the log
+  { do: 'install', index: 47, term: 7 }, // conflicts with entry 47 of the log
   { do: 'append', from: 48, to: 56, term: 7 },
   { do: 'snapshot', index: 54 },
   { do: 'compact', index: 54 },
   { do: 'append', from: 57, to: 60, term: 7 },
 ];
 
-/** The same in short, for segments of which there are many. */
+/** A shorter workload, for limits that produce many segments. */
 const short: readonly Act[] = [
   { do: 'append', from: 1, to: 3, term: 1 },
   { do: 'meet' },
@@ -57,7 +57,7 @@ const short: readonly Act[] = [
   { do: 'append', from: 12, to: 12, term: 5 },
 ];
 
-/** By what the segments are. */
+/** The workloads, keyed by a description of their segments. */
 export const stories: Readonly<Record<string, Story>> = {
   'small segments': {
     limits: { segmentBytes: 2048, segmentRecordsMax: Number.POSITIVE_INFINITY },

@@ -1,4 +1,4 @@
-/** What recovery makes of the small log, in a word that compares with what it should make of it. */
+/** Runs recovery on variants of the sample log and summarizes the outcome as a string. */
 import { StoreDamaged } from '../logStore.js';
 import {
   type History,
@@ -16,7 +16,7 @@ export const lastBatch = batches.at(-1)!;
 export const complete = `${batches.length} batches`;
 export const folder = 'place';
 
-/** What recovery answers: how many batches and where it cuts, or that it refuses to go on. */
+/** Returns the number of recovered batches and the torn position, or `refused` for corruption. */
 export function outcome(images: readonly SegmentImage[], of: History = history): string {
   try {
     const log = recoverLog(folder, identity, 0, images);
@@ -54,10 +54,7 @@ export function withBytes(
   );
 }
 
-/**
- * Notes what is not as the law says, for thousands of cases whose `expect` would take longer than
- * they do.
- */
+/** Collects mismatches, for tests with thousands of cases in which `expect` would be too slow. */
 export class Verdict {
   readonly #wrong: string[] = [];
 
@@ -65,7 +62,7 @@ export class Verdict {
     if (found !== expected) this.#wrong.push(`${label}: ${found} instead of ${expected}`);
   }
 
-  /** The first of them. */
+  /** The first 20 mismatches. */
   get wrong(): readonly string[] {
     return this.#wrong.slice(0, 20);
   }
