@@ -119,9 +119,9 @@ export class StoreLocked extends Error {
 }
 
 /** Error codes for exhausted resources, which may become available again. */
-const lackOfRoom: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EMFILE', 'ENFILE'];
+const outOfSpaceCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EMFILE', 'ENFILE'];
 
 /** Whether an operation failed for lack of disk space or file descriptors. */
-export function isLackOfRoom(error: Error): boolean {
-  return lackOfRoom.includes((error as { code?: unknown }).code);
+export function isOutOfSpace(error: Error): boolean {
+  return outOfSpaceCodes.includes((error as { code?: unknown }).code);
 }

@@ -206,8 +206,8 @@ export class StoreDamaged extends Error {
   /** Byte offset at which the damage starts. */
   readonly offset: number;
   /** `problem` describes the damage. `remedy` is a sentence without its full stop. */
-  constructor(file: string, offset: number, what: string, remedy: string) {
-    super(`${file}, byte ${offset}: ${what}. ${remedy}`);
+  constructor(file: string, offset: number, problem: string, remedy: string) {
+    super(`${file}, byte ${offset}: ${problem}. ${remedy}`);
     this.name = 'StoreDamaged';
     this.file = file;
     this.offset = offset;

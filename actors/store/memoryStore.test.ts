@@ -14,15 +14,19 @@ describe('the memory store', () => {
   it('reports several writes once, asynchronously', () => {
     const deferred: (() => void)[] = [];
     const store = memoryStore({ defer: (run) => deferred.push(run) });
-    const told: number[] = [];
-    store.listen({ persisted: (number) => told.push(number), failed: () => {}, room: () => {} });
+    const persistedNumbers: number[] = [];
+    store.listen({
+      persisted: (number) => persistedNumbers.push(number),
+      failed: () => {},
+      room: () => {},
+    });
     const vote = { currentTerm: 1, votedFor: 's1', isVote: true, entries: [] };
     for (const number of [1, 2, 3]) store.append({ ...vote, number });
-    expect(told).toEqual([]);
+    expect(persistedNumbers).toEqual([]);
     for (const run of deferred.splice(0)) run();
-    expect(told).toEqual([3]);
+    expect(persistedNumbers).toEqual([3]);
     store.append({ ...vote, number: 4 });
     for (const run of deferred.splice(0)) run();
-    expect(told).toEqual([3, 4]);
+    expect(persistedNumbers).toEqual([3, 4]);
   });
 });

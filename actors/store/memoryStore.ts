@@ -43,10 +43,10 @@ class MemoryStore implements LogStore {
   readonly #knownStores = new Map<ServerId, string>();
   #listener: StoreListener | undefined;
   /** Numbers of the last write and of the last write reported to the listener. */
-  #written = 0;
-  #told = 0;
+  #lastWriteNumber = 0;
+  #lastReportedNumber = 0;
   /** Whether a `persisted` notification is scheduled. Writes made in the meantime share it. */
-  #isDeferred = false;
+  #isReportScheduled = false;
   #isClosed = false;
 
   constructor(defer: (run: () => void) => void) {
@@ -56,9 +56,9 @@ class MemoryStore implements LogStore {
 
   open(done: (error: Error | undefined, recovered: Recovered) => void): void {
     this.#isClosed = false;
-    this.#written = 0;
-    this.#told = 0;
-    this.#connect();
+    this.#lastWriteNumber = 0;
+    this.#lastReportedNumber = 0;
+    this.#reconcileWithSnapshot();
     done(undefined, {
       identity: this.#identity,
       currentTerm: this.#currentTerm,
@@ -80,7 +80,7 @@ class MemoryStore implements LogStore {
       return done(new Error('this memory store is already bootstrapped'));
     this.#identity = identity;
     this.#currentTerm = currentTerm;
-    this.#put(entries);
+    this.#putEntries(entries);
     done(undefined);
   }
 
@@ -94,14 +94,14 @@ class MemoryStore implements LogStore {
       this.#currentTerm = write.currentTerm;
       this.#votedFor = write.votedFor;
     }
-    if (write.base !== undefined) this.#beginAnew(write.base);
-    this.#put(write.entries);
-    this.#written = write.number;
-    if (this.#isDeferred) return;
-    this.#isDeferred = true;
+    if (write.base !== undefined) this.#resetLog(write.base);
+    this.#putEntries(write.entries);
+    this.#lastWriteNumber = write.number;
+    if (this.#isReportScheduled) return;
+    this.#isReportScheduled = true;
     this.#defer(() => {
-      this.#isDeferred = false;
-      this.#tell();
+      this.#isReportScheduled = false;
+      this.#reportPersisted();
     });
   }
 
@@ -118,10 +118,12 @@ class MemoryStore implements LogStore {
   }
 
   compact(index: number): void {
-    const last = Math.min(index, this.#snapshots.newest?.index ?? 0);
-    const dropped = this.#entries.splice(0, Math.max(0, last - this.#base.index)).at(-1);
-    if (dropped !== undefined) {
-      const { index, term, stampMs } = dropped;
+    const lastDroppable = Math.min(index, this.#snapshots.newest?.index ?? 0);
+    const lastDropped = this.#entries
+      .splice(0, Math.max(0, lastDroppable - this.#base.index))
+      .at(-1);
+    if (lastDropped !== undefined) {
+      const { index, term, stampMs } = lastDropped;
       this.#base = { index, term, stampMs };
     }
     this.#snapshots.dropOlder();
@@ -135,18 +137,18 @@ class MemoryStore implements LogStore {
   close(done: () => void): void {
     this.#isClosed = true;
     this.#defer(() => {
-      this.#tell();
+      this.#reportPersisted();
       done();
     });
   }
 
-  #tell(): void {
-    if (this.#told === this.#written) return;
-    this.#told = this.#written;
-    this.#listener?.persisted(this.#told);
+  #reportPersisted(): void {
+    if (this.#lastReportedNumber === this.#lastWriteNumber) return;
+    this.#lastReportedNumber = this.#lastWriteNumber;
+    this.#listener?.persisted(this.#lastReportedNumber);
   }
 
-  #put(entries: readonly Entry[]): void {
+  #putEntries(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
     this.#entries.length = first.index - 1 - this.#base.index;
@@ -156,17 +158,17 @@ class MemoryStore implements LogStore {
   /**
    * Resets the log if it does not contain the newest snapshot's last entry (Figure 13, 6 and 7).
    */
-  #connect(): void {
+  #reconcileWithSnapshot(): void {
     const { newest } = this.#snapshots;
     if (newest === undefined) return;
     const { index, term } = newest;
     const isBase = this.#base.index === index && this.#base.term === term;
     if (!isBase && this.#entries[index - this.#base.index - 1]?.term !== term)
-      this.#beginAnew(newest);
+      this.#resetLog(newest);
     if (term > this.#currentTerm) [this.#currentTerm, this.#votedFor] = [term, undefined];
   }
 
-  #beginAnew(base: LogBase): void {
+  #resetLog(base: LogBase): void {
     this.#base = base;
     this.#entries = [];
   }

@@ -13,7 +13,7 @@ const noReader = undefined as unknown as SnapshotReader;
 export class MemoryStoreSnapshots {
   readonly #defer: (run: () => void) => void;
   /** Committed snapshots, newest first. */
-  #inPlace: Snapshot[] = [];
+  #committed: Snapshot[] = [];
 
   /** All callbacks are scheduled through `defer`. */
   constructor(defer: (run: () => void) => void) {
@@ -21,31 +21,31 @@ export class MemoryStoreSnapshots {
   }
 
   get newest(): LogBase | undefined {
-    return this.#inPlace[0]?.base;
+    return this.#committed[0]?.base;
   }
 
   /** Deletes all snapshots but the newest. */
   dropOlder(): void {
-    this.#inPlace.length = Math.min(1, this.#inPlace.length);
+    this.#committed.length = Math.min(1, this.#committed.length);
   }
 
   create(base: LogBase, done: Done<SnapshotWriter>): void {
     const chunks: Uint8Array[] = [];
     let isOpen = true;
-    const ifOpen = (done: Done, run: () => void): void =>
+    const deferIfOpen = (done: Done, run: () => void): void =>
       this.#defer(() => {
         if (isOpen) run();
         done(isOpen ? undefined : new Error('this snapshot writer is closed'));
       });
     const writer: SnapshotWriter = {
-      write: (bytes, written) => ifOpen(written, () => chunks.push(bytes.slice())),
-      commit: (committed) =>
-        ifOpen(
+      write: (bytes, onWritten) => deferIfOpen(onWritten, () => chunks.push(bytes.slice())),
+      commit: (onCommitted) =>
+        deferIfOpen(
           (error) => {
             isOpen = false;
-            committed(error);
+            onCommitted(error);
           },
-          () => this.#put({ base, bytes: joined(chunks) }),
+          () => this.#add({ base, bytes: concatChunks(chunks) }),
         ),
       abandon: () => {
         isOpen = false;
@@ -57,13 +57,13 @@ export class MemoryStoreSnapshots {
   open({ index, term }: LogBase, done: Done<SnapshotReader>): void {
     this.#defer(() => {
       const isWanted = ({ base }: Snapshot): boolean => base.index === index && base.term === term;
-      const bytes = this.#inPlace.find(isWanted)?.bytes;
-      if (bytes !== undefined) return done(undefined, this.#readerOf(bytes));
+      const bytes = this.#committed.find(isWanted)?.bytes;
+      if (bytes !== undefined) return done(undefined, this.#createReader(bytes));
       done(new Error(`there is no snapshot up to entry ${index} of term ${term}`), noReader);
     });
   }
 
-  #readerOf(bytes: Uint8Array): SnapshotReader {
+  #createReader(bytes: Uint8Array): SnapshotReader {
     return {
       length: bytes.length,
       read: (offset, length, done) =>
@@ -72,19 +72,19 @@ export class MemoryStoreSnapshots {
     };
   }
 
-  #put(snapshot: Snapshot): void {
+  #add(snapshot: Snapshot): void {
     const { index, term } = snapshot.base;
-    const others = this.#inPlace.filter(({ base }) => base.index !== index || base.term !== term);
-    this.#inPlace = [...others, snapshot].sort((a, b) => b.base.index - a.base.index);
+    const others = this.#committed.filter(({ base }) => base.index !== index || base.term !== term);
+    this.#committed = [...others, snapshot].sort((a, b) => b.base.index - a.base.index);
   }
 }
 
-function joined(chunks: readonly Uint8Array[]): Uint8Array {
+function concatChunks(chunks: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
-  let at = 0;
+  let offset = 0;
   for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
+    bytes.set(chunk, offset);
+    offset += chunk.length;
   }
   return bytes;
 }

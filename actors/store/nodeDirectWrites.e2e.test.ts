@@ -10,11 +10,11 @@ import { NodeDiskFile } from './nodeDiskFile.js';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'raftchart-direct-'));
 const path = join(folder, 'log');
-const real = { read: fs.read, write: fs.write };
+const originalFs = { read: fs.read, write: fs.write };
 afterAll(() => fs.rmSync(folder, { recursive: true }));
-afterEach(() => replace(real));
+afterEach(() => patchFs(originalFs));
 
-function replace(functions: object): void {
+function patchFs(functions: object): void {
   Object.assign(fs, functions);
   syncBuiltinESMExports();
 }
@@ -23,7 +23,7 @@ const openDirect = (isBlank: boolean) =>
   new Promise<DirectWrites | undefined>((resolve) => openDirectWrites(path, isBlank, resolve));
 
 /** Falls back to a buffered descriptor if the file system does not support direct I/O. */
-async function fileOf(content: Buffer, isBlank: boolean) {
+async function createFile(content: Buffer, isBlank: boolean) {
   fs.writeFileSync(path, content);
   const direct =
     (await openDirect(isBlank)) ??
@@ -35,7 +35,7 @@ async function fileOf(content: Buffer, isBlank: boolean) {
   };
 }
 
-const write = fc.record({
+const writeArbitrary = fc.record({
   /** Distance from the end of the previous write. */
   skip: fc.constantFrom(0, 0, 0, 1, -1, -5_000, 9_000, -1_200_000, 300_000),
   length: fc.constantFrom(1, 100, 4_095, 4_096, 10_000, 300_000, 1_048_576, 1_100_000),
@@ -45,10 +45,10 @@ it('produces the same file as ordinary writes, for any offsets and prior content
   const property = fc.asyncProperty(
     fc.constantFrom(100, 8_192, 20_000, 3 * 2 ** 20),
     fc.boolean(),
-    fc.array(write, { maxLength: 12 }),
+    fc.array(writeArbitrary, { maxLength: 12 }),
     async (size, isBlank, writes) => {
       let expected = Buffer.alloc(size, isBlank ? 0 : 'what was there before');
-      const file = await fileOf(expected, isBlank);
+      const file = await createFile(expected, isBlank);
       let end = 0;
       for (const [number, { skip, length }] of writes.entries()) {
         const [offset, bytes] = [Math.max(0, end + skip), Buffer.alloc(length, `write ${number}`)];
@@ -66,11 +66,11 @@ it('produces the same file as ordinary writes, for any offsets and prior content
 
 /** Makes the next call do nothing and report the error `code`, or else a short count. */
 function failOnce(name: 'read' | 'write', code: string | undefined): void {
-  const fail = (...words: any[]) => {
-    replace(real);
-    words.at(-1)(code === undefined ? null : Object.assign(new Error(code), { code }), 512);
+  const fail = (...args: any[]) => {
+    patchFs(originalFs);
+    args.at(-1)(code === undefined ? null : Object.assign(new Error(code), { code }), 512);
   };
-  replace({ [name]: fail });
+  patchFs({ [name]: fail });
 }
 
 it.each([
@@ -79,7 +79,7 @@ it.each([
   ['rejects a direct read', 'read', 'EINVAL'],
   ['does a short read', 'read', undefined],
 ] as const)('falls back to buffered I/O if the system %s', async (_, name, code) => {
-  const file = await fileOf(Buffer.alloc(8_192, '.'), false);
+  const file = await createFile(Buffer.alloc(8_192, '.'), false);
   failOnce(name, code);
   await file.write(1, Buffer.from('ab'));
   await file.write(3, Buffer.from('c'));
@@ -90,7 +90,7 @@ it.each([
 it.each(['EIO', 'ENOSPC'])(
   'reports %s, and keeps the failed bytes out of later writes',
   async (code) => {
-    const file = await fileOf(Buffer.alloc(8_192, '.'), false);
+    const file = await createFile(Buffer.alloc(8_192, '.'), false);
     failOnce('write', code);
     await expect(file.write(1, Buffer.from('ab'))).rejects.toMatchObject({ code });
     await file.write(3, Buffer.from('c'));
@@ -100,9 +100,10 @@ it.each(['EIO', 'ENOSPC'])(
 );
 
 const ext4AndXfs = [0xef53, 0x58465342];
-const isFit = process.platform === 'linux' && ext4AndXfs.includes(fs.statfsSync(folder).type);
+const supportsDirectIo =
+  process.platform === 'linux' && ext4AndXfs.includes(fs.statfsSync(folder).type);
 
-it.runIf(isFit)('aligns memory and blocks as ext4 and XFS require', async () => {
+it.runIf(supportsDirectIo)('aligns memory and blocks as ext4 and XFS require', async () => {
   fs.writeFileSync(path, Buffer.alloc(16_384));
   const direct = (await openDirect(false))!;
   const outcome = await new Promise((resolve) => {

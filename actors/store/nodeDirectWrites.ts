@@ -14,10 +14,10 @@ const windowBytesMax = 1024 * 1024;
 const readAheadBytes = 256 * 1024;
 
 /** The `statfs` types of ext4 and XFS. Elsewhere direct I/O is slower or has other semantics. */
-const fitFileSystems = new Set([0xef53, 0x58465342]);
+const supportedFileSystems = new Set([0xef53, 0x58465342]);
 
 /** A resizable ArrayBuffer is page-aligned, and its pages are allocated on first use. */
-const Pages = ArrayBuffer as unknown as new (
+const ResizableArrayBuffer = ArrayBuffer as unknown as new (
   length: number,
   options: { readonly maxByteLength: number },
 ) => ArrayBuffer;
@@ -33,12 +33,12 @@ export function openDirectWrites(
 ): void {
   if (process.platform !== 'linux') return done(undefined);
   const { O_RDWR, O_DSYNC, O_DIRECT } = fs.constants;
-  fs.statfs(path, (unknown, system) => {
-    if (unknown !== null || !fitFileSystems.has(system.type)) return done(undefined);
-    fs.stat(path, (unseen, file) => {
-      if (unseen !== null) return done(undefined);
-      fs.open(path, O_RDWR | O_DSYNC | O_DIRECT, (unopened, descriptor) =>
-        done(unopened === null ? new DirectWrites(descriptor, file.size, isBlank) : undefined),
+  fs.statfs(path, (statfsError, fileSystem) => {
+    if (statfsError !== null || !supportedFileSystems.has(fileSystem.type)) return done(undefined);
+    fs.stat(path, (statError, stats) => {
+      if (statError !== null) return done(undefined);
+      fs.open(path, O_RDWR | O_DSYNC | O_DIRECT, (openError, descriptor) =>
+        done(openError === null ? new DirectWrites(descriptor, stats.size, isBlank) : undefined),
       );
     });
   });
@@ -48,77 +48,90 @@ export function openDirectWrites(
 export class DirectWrites {
   readonly #descriptor: number;
   /** File size at the time of opening, rounded down to whole blocks. */
-  readonly #size: number;
+  readonly #alignedSize: number;
   /** Cached file content from `#windowStart` to `#windowEnd`. */
   readonly #window = new Uint8Array(
-    new Pages(windowBytesMax, { maxByteLength: windowBytesMax }),
+    new ResizableArrayBuffer(windowBytesMax, { maxByteLength: windowBytesMax }),
     0,
     windowBytesMax,
   );
-  #start = 0;
-  #end = 0;
+  #windowStart = 0;
+  #windowEnd = 0;
   /** Offset from which the file is known to contain only zeros. */
   #blankFrom: number;
   /** Set after a direct read or write has failed. All later writes use the fallback. */
-  #isRefused = false;
+  #isDisabled = false;
 
   constructor(descriptor: number, size: number, isBlank: boolean) {
     this.#descriptor = descriptor;
-    this.#size = size - (size % blockBytes);
+    this.#alignedSize = size - (size % blockBytes);
     this.#blankFrom = isBlank ? 0 : size;
   }
 
   /** Writes durably and calls `done`, or else calls `fallback`, which must do the whole write. */
-  write(offset: number, bytes: Uint8Array, done: fs.NoParamCallback, otherwise: () => void): void {
+  write(offset: number, bytes: Uint8Array, done: fs.NoParamCallback, fallback: () => void): void {
     const start = offset - (offset % blockBytes);
     const end = Math.ceil((offset + bytes.length) / blockBytes) * blockBytes;
     const blankFrom = this.#blankFrom;
     this.#blankFrom = Math.max(blankFrom, end);
-    if (this.#isRefused || end > this.#size || end - start > windowBytesMax) {
-      this.#end = this.#start;
-      return otherwise();
+    if (this.#isDisabled || end > this.#alignedSize || end - start > windowBytesMax) {
+      this.#windowEnd = this.#windowStart;
+      return fallback();
     }
-    this.#show(start, end, blankFrom, (isShown) => {
-      if (!isShown) return this.#refuse(otherwise);
+    this.#moveWindow(start, end, blankFrom, (isLoaded) => {
+      if (!isLoaded) return this.#disable(fallback);
       const window = this.#window;
-      window.set(bytes, offset - this.#start);
+      window.set(bytes, offset - this.#windowStart);
       const length = end - start;
-      fs.write(this.#descriptor, window, start - this.#start, length, start, (error, written) => {
-        if (error === null && written === length) done(null);
-        else if (error === null || error.code === 'EINVAL') this.#refuse(otherwise);
-        // A failed write counts as a failed sync, so it must not be retried through the fallback.
-        else this.#refuse(() => done(error));
-      });
+      fs.write(
+        this.#descriptor,
+        window,
+        start - this.#windowStart,
+        length,
+        start,
+        (error, bytesWritten) => {
+          if (error === null && bytesWritten === length) done(null);
+          else if (error === null || error.code === 'EINVAL') this.#disable(fallback);
+          // A failed write counts as a failed sync, so it must not be retried through the fallback.
+          else this.#disable(() => done(error));
+        },
+      );
     });
   }
 
   close(done: () => void): void {
-    this.#isRefused = true;
+    this.#isDisabled = true;
     fs.close(this.#descriptor, () => done());
   }
 
   /** Moves the window over the blocks from `start` to `end`, and reports whether it succeeded. */
-  #show(start: number, end: number, blankFrom: number, done: (isShown: boolean) => void): void {
+  #moveWindow(
+    start: number,
+    end: number,
+    blankFrom: number,
+    done: (isLoaded: boolean) => void,
+  ): void {
     const window = this.#window;
-    const beginsWithin = this.#start <= start && start < this.#end;
-    if (beginsWithin && end <= this.#end) return done(true);
-    const kept = beginsWithin ? this.#end - start : 0;
-    if (beginsWithin) window.copyWithin(0, start - this.#start, this.#end - this.#start);
-    this.#start = start;
-    if (start + kept >= blankFrom) {
-      this.#end = end;
-      window.fill(0, kept, end - start);
+    const startsInWindow = this.#windowStart <= start && start < this.#windowEnd;
+    if (startsInWindow && end <= this.#windowEnd) return done(true);
+    const keptBytes = startsInWindow ? this.#windowEnd - start : 0;
+    if (startsInWindow)
+      window.copyWithin(0, start - this.#windowStart, this.#windowEnd - this.#windowStart);
+    this.#windowStart = start;
+    if (start + keptBytes >= blankFrom) {
+      this.#windowEnd = end;
+      window.fill(0, keptBytes, end - start);
       return done(true);
     }
-    this.#end = Math.min(this.#size, Math.max(end, start + readAheadBytes));
-    const length = this.#end - start - kept;
-    fs.read(this.#descriptor, window, kept, length, start + kept, (error, read) =>
-      done(error === null && read === length),
+    this.#windowEnd = Math.min(this.#alignedSize, Math.max(end, start + readAheadBytes));
+    const length = this.#windowEnd - start - keptBytes;
+    fs.read(this.#descriptor, window, keptBytes, length, start + keptBytes, (error, bytesRead) =>
+      done(error === null && bytesRead === length),
     );
   }
 
-  #refuse(then: () => void): void {
-    this.#isRefused = true;
-    then();
+  #disable(next: () => void): void {
+    this.#isDisabled = true;
+    next();
   }
 }

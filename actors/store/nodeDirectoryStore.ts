@@ -13,6 +13,6 @@ export function directoryStore(path: string, warn: Warn = emitWarning): LogStore
   return walStore({ disk: nodeDisk(path, warn) });
 }
 
-function emitWarning(line: string): void {
-  process.emitWarning(line);
+function emitWarning(message: string): void {
+  process.emitWarning(message);
 }

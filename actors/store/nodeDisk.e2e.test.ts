@@ -14,11 +14,11 @@ import { walStore } from './wal/walStore.js';
 const root = mkdtempSync(join(tmpdir(), 'raftchart-disk-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
-let folders = 0;
-const newFolder = () => join(root, `${++folders}`, 'deep', 'folder');
+let folderCount = 0;
+const newFolder = () => join(root, `${++folderCount}`, 'deep', 'folder');
 const runner = { describe, it };
 
-async function prepared(path: string): Promise<{ disk: Disk; release: Release }> {
+async function prepareDisk(path: string): Promise<{ disk: Disk; release: Release }> {
   const disk = nodeDisk(path);
   return { disk, release: await ask<Release>((done) => disk.prepare(done)) };
 }
@@ -26,10 +26,10 @@ async function prepared(path: string): Promise<{ disk: Disk; release: Release }>
 describe('nodeDisk', () => {
   diskContract(async () => {
     const path = newFolder();
-    let { disk, release } = await prepared(path);
+    let { disk, release } = await prepareDisk(path);
     const reopen = async (): Promise<Disk> => {
       await new Promise<void>((resolve) => release(resolve));
-      ({ disk, release } = await prepared(path));
+      ({ disk, release } = await prepareDisk(path));
       return disk;
     };
     return { disk, release, reopen };
@@ -37,18 +37,18 @@ describe('nodeDisk', () => {
 
   it('preallocates in small chunks while throttled, and in large chunks otherwise', async () => {
     const path = newFolder();
-    const { disk } = await prepared(path);
-    const askedKiB: number[] = [];
-    const hasTime = (bytes: number) => askedKiB.push(bytes / 1024) !== 3;
+    const { disk } = await prepareDisk(path);
+    const allocatedKiB: number[] = [];
+    const hasTime = (bytes: number) => allocatedKiB.push(bytes / 1024) !== 3;
     const file = await ask<DiskFile>((done) => disk.create('a', 2_000_000, done, hasTime));
     await ask((done) => file.close(done));
-    expect(askedKiB).toEqual([0, 256, 512, 1_536, 1_792]);
+    expect(allocatedKiB).toEqual([0, 256, 512, 1_536, 1_792]);
     expect(statSync(join(path, 'a')).size).toBe(2_000_000);
   });
 
   it('allocates blocks for the whole of a new file', async () => {
     const path = newFolder();
-    const { disk } = await prepared(path);
+    const { disk } = await prepareDisk(path);
     const file = await ask<DiskFile>((done) => disk.create('log', 3_000_000, done));
     const { size, blocks } = statSync(join(path, 'log'));
     expect(size).toBe(3_000_000);
@@ -58,12 +58,12 @@ describe('nodeDisk', () => {
 
   it('creates folders and files that only their owner can read', async () => {
     const path = newFolder();
-    const { disk } = await prepared(path);
+    const { disk } = await prepareDisk(path);
     const file = await ask<DiskFile>((done) => disk.create('log', 4_096, done));
     await ask((done) => file.close(done));
     await ask((done) => disk.replace('identity', new Uint8Array(1), done));
-    const grown = await ask<GrowingFile>((done) => disk.grow('snapshot.new', done));
-    await ask((done) => grown.commit('snapshot', done));
+    const growingFile = await ask<GrowingFile>((done) => disk.grow('snapshot.new', done));
+    await ask((done) => growingFile.commit('snapshot', done));
     const modes = ['.', 'log', 'identity', 'snapshot'].map(
       (name) => statSync(join(path, name)).mode,
     );
@@ -72,10 +72,10 @@ describe('nodeDisk', () => {
 
   it('names the operation, the folder and the reason in its errors', async () => {
     const path = newFolder();
-    await prepared(path);
+    await prepareDisk(path);
     writeFileSync(join(path, 'file'), '');
-    const below = nodeDisk(join(path, 'file', 'folder'));
-    await expect(ask<Release>((done) => below.prepare(done))).rejects.toThrow(
+    const diskUnderFile = nodeDisk(join(path, 'file', 'folder'));
+    await expect(ask<Release>((done) => diskUnderFile.prepare(done))).rejects.toThrow(
       `cannot make the folder in ${path}/file/folder: part of the path is not a folder; ` +
         'choose another folder with --data',
     );
@@ -104,18 +104,18 @@ describe('the write-ahead log on nodeDisk', () => {
   const segmentBytes = 4 * 1024;
   const close = (store: LogStore) => new Promise<void>((resolve) => store.close(resolve));
 
-  async function make(): Promise<LogStoreUnderTest> {
+  async function createStore(): Promise<LogStoreUnderTest> {
     const path = newFolder();
     let store = walStore({ disk: nodeDisk(path), segmentBytes });
-    const first = store;
+    const initialStore = store;
     const reopen = async () => {
       await close(store);
       store = walStore({ disk: nodeDisk(path), segmentBytes });
       return store;
     };
     const another = () => walStore({ disk: nodeDisk(path), segmentBytes });
-    return { store: first, reopen, another };
+    return { store: initialStore, reopen, another };
   }
 
-  logStoreContract(make, runner);
+  logStoreContract(createStore, runner);
 });

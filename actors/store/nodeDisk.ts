@@ -8,24 +8,24 @@ import { openDirectWrites } from './nodeDirectWrites.js';
 import { type NodeDiskError, nodeDiskError } from './nodeDiskError.js';
 import { NodeDiskFile, writeAll, writeThroughFlags } from './nodeDiskFile.js';
 import { NodeGrowingFile } from './nodeDiskGrowing.js';
-import { lockFolder, lockName } from './nodeDiskLock.js';
+import { lockFileName, lockFolder } from './nodeDiskLock.js';
 import { openToRead } from './nodeDiskReading.js';
 import { fillWithZeros } from './nodeDiskZeros.js';
-import { folderCaveat } from './nodeFolderCaveat.js';
+import { folderWarning } from './nodeFolderCaveat.js';
 import { makeFolder } from './nodeMakeFolder.js';
 
 const noBytes = new Uint8Array(0);
 /** File mode: readable and writable by the owner only. */
-const ownerOnly = 0o600;
+const ownerOnlyMode = 0o600;
 /** Placeholder results that accompany an error. */
 const noFile = undefined as unknown as DiskFile;
-const noGrowing = undefined as unknown as GrowingFile;
-const unclaimed: Release = (done) => done();
+const noGrowingFile = undefined as unknown as GrowingFile;
+const noRelease: Release = (done) => done();
 
-type Answer = (error: NodeDiskError | undefined) => void;
+type DiskCallback = (error: NodeDiskError | undefined) => void;
 
 /** Receives a one-line warning when a folder cannot guarantee locking or durability. */
-export type Warn = (line: string) => void;
+export type Warn = (warning: string) => void;
 
 /** Creates a {@link Disk} for the folder at `path`. `prepare` creates the folder if necessary. */
 export function nodeDisk(path: string, warn?: Warn): Disk {
@@ -38,34 +38,34 @@ class NodeDisk implements Disk {
   readonly place: string;
   readonly #warn: Warn | undefined;
 
-  constructor(place: string, warn: Warn | undefined) {
-    this.place = place;
+  constructor(folder: string, warn: Warn | undefined) {
+    this.place = folder;
     this.#warn = warn;
   }
 
   prepare(done: Done<Release>): void {
-    makeFolder(resolve(this.place), (error, firstMade) => {
+    makeFolder(resolve(this.place), (error, firstCreated) => {
       if (error !== null)
-        return done(nodeDiskError(error, 'make the folder', this.place), unclaimed);
+        return done(nodeDiskError(error, 'make the folder', this.place), noRelease);
       // Sync the parent of each new folder, so that the folder survives a power failure.
-      const above = firstMade === undefined ? [] : foldersAbove(this.place, firstMade);
-      this.#syncFolders(above, (unsynced) => {
-        if (unsynced !== undefined) return done(unsynced, unclaimed);
-        lockFolder(this.place, (taken, release, hasSign) => {
-          if (taken !== undefined || this.#warn === undefined) return done(taken, release);
-          this.#tellCaveat(hasSign, () => done(undefined, release));
+      const parents = firstCreated === undefined ? [] : ancestorFolders(this.place, firstCreated);
+      this.#syncFolders(parents, (syncError) => {
+        if (syncError !== undefined) return done(syncError, noRelease);
+        lockFolder(this.place, (lockError, release, hasLockSocket) => {
+          if (lockError !== undefined || this.#warn === undefined) return done(lockError, release);
+          this.#warnIfUnsafe(hasLockSocket, () => done(undefined, release));
         });
       });
     });
   }
 
-  #tellCaveat(hasSign: boolean, done: () => void): void {
+  #warnIfUnsafe(hasLockSocket: boolean, done: () => void): void {
     fs.statfs(this.place, (error, stats) => {
       // File system type numbers are stable only on Linux.
-      const isKnown = error === null && process.platform === 'linux';
-      const fileSystem = isKnown ? stats.type : undefined;
-      const line = folderCaveat({ place: this.place, fileSystem, hasSign });
-      if (line !== undefined) this.#warn?.(line);
+      const isTypeKnown = error === null && process.platform === 'linux';
+      const fileSystem = isTypeKnown ? stats.type : undefined;
+      const warning = folderWarning({ path: this.place, fileSystem, hasLockSocket });
+      if (warning !== undefined) this.#warn?.(warning);
       done();
     });
   }
@@ -73,7 +73,7 @@ class NodeDisk implements Disk {
   list(done: Done<readonly string[]>): void {
     fs.readdir(this.place, (error, names) => {
       const isLock = (name: string): boolean =>
-        name === lockName || name.startsWith(`${lockName}.`);
+        name === lockFileName || name.startsWith(`${lockFileName}.`);
       if (error === null) done(undefined, names.filter((name) => !isLock(name)).sort());
       else done(nodeDiskError(error, 'list the files', this.place), []);
     });
@@ -81,8 +81,8 @@ class NodeDisk implements Disk {
 
   read(name: string, done: Done<Uint8Array>): void {
     // One large read is faster than `fs.readFile`, which reads small chunks sequentially.
-    this.openToRead(name, (unopened, file) => {
-      if (unopened !== undefined) return done(unopened, noBytes);
+    this.openToRead(name, (openError, file) => {
+      if (openError !== undefined) return done(openError, noBytes);
       file.read(0, file.length, (error, bytes) => file.close(() => done(error, bytes)));
     });
   }
@@ -100,8 +100,8 @@ class NodeDisk implements Disk {
   }
 
   create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void {
-    const write = (descriptor: number, answer: fs.NoParamCallback): void =>
-      fillWithZeros(descriptor, size, hasTime, answer);
+    const write = (descriptor: number, callback: fs.NoParamCallback): void =>
+      fillWithZeros(descriptor, size, hasTime, callback);
     this.#writeNew(name, 'wx', write, (error) => {
       if (error === undefined) return this.#open(name, true, done);
       // Do not remove a file that existed before this call.
@@ -112,20 +112,20 @@ class NodeDisk implements Disk {
 
   grow(name: string, done: Done<GrowingFile>): void {
     const { place } = this;
-    fs.open(this.#path(name), 'wx', ownerOnly, (error, descriptor) => {
-      if (error !== null) return done(nodeDiskError(error, `write ${name}`, place), noGrowing);
-      const syncFolder = (synced: Answer): void => this.#syncFolders([place], synced);
-      done(undefined, new NodeGrowingFile({ place, name, descriptor, syncFolder }));
+    fs.open(this.#path(name), 'wx', ownerOnlyMode, (error, descriptor) => {
+      if (error !== null) return done(nodeDiskError(error, `write ${name}`, place), noGrowingFile);
+      const syncFolder = (onSynced: DiskCallback): void => this.#syncFolders([place], onSynced);
+      done(undefined, new NodeGrowingFile({ folder: place, name, descriptor, syncFolder }));
     });
   }
 
   replace(name: string, bytes: Uint8Array, done: Done): void {
-    const aside = `${name}.new`;
-    const write = (descriptor: number, answer: fs.NoParamCallback): void =>
-      writeAll(descriptor, 0, bytes, answer);
-    this.#writeNew(aside, 'w', write, (error) => {
+    const tempName = `${name}.new`;
+    const write = (descriptor: number, callback: fs.NoParamCallback): void =>
+      writeAll(descriptor, 0, bytes, callback);
+    this.#writeNew(tempName, 'w', write, (error) => {
       if (error !== undefined) return done(error);
-      fs.rename(this.#path(aside), this.#path(name), (failure) => {
+      fs.rename(this.#path(tempName), this.#path(name), (failure) => {
         if (failure === null) this.#syncFolders([this.place], done);
         else done(nodeDiskError(failure, `replace ${name}`, this.place));
       });
@@ -156,17 +156,17 @@ class NodeDisk implements Disk {
   #writeNew(
     name: string,
     flags: string,
-    write: (descriptor: number, answer: fs.NoParamCallback) => void,
-    done: Answer,
+    write: (descriptor: number, callback: fs.NoParamCallback) => void,
+    done: DiskCallback,
   ): void {
-    const explain = (error: NodeJS.ErrnoException): NodeDiskError =>
+    const toDiskError = (error: NodeJS.ErrnoException): NodeDiskError =>
       nodeDiskError(error, `write ${name}`, this.place);
-    fs.open(this.#path(name), flags, ownerOnly, (unopened, descriptor) => {
-      if (unopened !== null) return done(explain(unopened));
+    fs.open(this.#path(name), flags, ownerOnlyMode, (openError, descriptor) => {
+      if (openError !== null) return done(toDiskError(openError));
       const close = (failure: NodeJS.ErrnoException | null): void =>
-        fs.close(descriptor, (unclosed) => {
-          const error = failure ?? unclosed ?? undefined;
-          if (error !== undefined) done(explain(error));
+        fs.close(descriptor, (closeError) => {
+          const error = failure ?? closeError ?? undefined;
+          if (error !== undefined) done(toDiskError(error));
           else this.#syncFolders([this.place], done);
         });
       write(descriptor, (error) => {
@@ -176,18 +176,18 @@ class NodeDisk implements Disk {
     });
   }
 
-  #syncFolders(folders: readonly string[], done: Answer): void {
-    const [folder, ...others] = folders;
+  #syncFolders(folders: readonly string[], done: DiskCallback): void {
+    const [folder, ...remaining] = folders;
     // Windows cannot sync a folder; its file system journal makes renames durable.
     if (folder === undefined || process.platform === 'win32') return done(undefined);
     const fail = (error: NodeJS.ErrnoException): void =>
       done(nodeDiskError(error, 'sync the folder', folder));
-    fs.open(folder, 'r', (unopened, descriptor) => {
-      if (unopened !== null) return fail(unopened);
-      fs.fsync(descriptor, (unsynced) => {
+    fs.open(folder, 'r', (openError, descriptor) => {
+      if (openError !== null) return fail(openError);
+      fs.fsync(descriptor, (syncError) => {
         fs.close(descriptor, () => {
-          if (unsynced === null) this.#syncFolders(others, done);
-          else fail(unsynced);
+          if (syncError === null) this.#syncFolders(remaining, done);
+          else fail(syncError);
         });
       });
     });
@@ -195,8 +195,8 @@ class NodeDisk implements Disk {
 }
 
 /** Returns the ancestors of `path`, up to and including the parent of `firstCreated`. */
-function foldersAbove(path: string, firstMade: string): string[] {
-  const top = dirname(resolve(firstMade));
+function ancestorFolders(path: string, firstCreated: string): string[] {
+  const top = dirname(resolve(firstCreated));
   const folders: string[] = [];
   let folder = resolve(path);
   while (folder !== top && folder !== dirname(folder)) {

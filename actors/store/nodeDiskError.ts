@@ -1,19 +1,19 @@
 /** Turns file system errors into messages that name operation, folder, reason and remedy. */
 import { replacement } from './remedy.js';
 
-const anotherFolder = 'choose another folder with --data';
-const makeRoom = 'make room on that disk and start the server again';
+const chooseFolderRemedy = 'choose another folder with --data';
+const freeSpaceRemedy = 'make room on that disk and start the server again';
 
 /** Reason and remedy for each error code. */
 const explanations: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
-  EACCES: ['permission denied', anotherFolder],
-  EPERM: ['permission denied', anotherFolder],
-  EROFS: ['the file system is read-only', anotherFolder],
-  ENOTDIR: ['part of the path is not a folder', anotherFolder],
-  EEXIST: ['a file of that name already exists', anotherFolder],
+  EACCES: ['permission denied', chooseFolderRemedy],
+  EPERM: ['permission denied', chooseFolderRemedy],
+  EROFS: ['the file system is read-only', chooseFolderRemedy],
+  ENOTDIR: ['part of the path is not a folder', chooseFolderRemedy],
+  EEXIST: ['a file of that name already exists', chooseFolderRemedy],
   ENOENT: ['there is no such file or folder', 'check the folder given with --data'],
-  ENOSPC: ['no space is left', makeRoom],
-  EDQUOT: ['the quota is used up', makeRoom],
+  ENOSPC: ['no space is left', freeSpaceRemedy],
+  EDQUOT: ['the quota is used up', freeSpaceRemedy],
   EFBIG: ['the file would become too large', 'allow larger files (ulimit -f)'],
   EMFILE: ['too many files are open', 'raise the limit (ulimit -n)'],
   ENFILE: ['too many files are open', 'raise the system-wide limit'],
@@ -30,10 +30,10 @@ export type NodeDiskError = Error & { readonly code: string };
 export function nodeDiskError(
   cause: NodeJS.ErrnoException,
   action: string,
-  place: string,
+  folder: string,
 ): NodeDiskError {
   const { code = 'UNKNOWN', message } = cause;
   const [reason, remedy] = explanations[code] ?? [message, 'check that disk'];
-  const error = new Error(`cannot ${action} in ${place}: ${reason}; ${remedy}`, { cause });
+  const error = new Error(`cannot ${action} in ${folder}: ${reason}; ${remedy}`, { cause });
   return Object.assign(error, { code });
 }

@@ -24,37 +24,38 @@ export const writeThroughFlags = fs.constants.O_RDWR | (writesThrough ? fs.const
 
 export class NodeDiskFile implements DiskFile {
   readonly name: string;
-  readonly #place: string;
+  readonly #folder: string;
   readonly #descriptor: number;
-  readonly #direct: DirectWrites | undefined;
+  readonly #directWrites: DirectWrites | undefined;
 
-  constructor(place: string, name: string, descriptor: number, direct?: DirectWrites) {
-    this.#place = place;
+  constructor(folder: string, name: string, descriptor: number, directWrites?: DirectWrites) {
+    this.#folder = folder;
     this.name = name;
     this.#descriptor = descriptor;
-    this.#direct = direct;
+    this.#directWrites = directWrites;
   }
 
   write(offset: number, bytes: Uint8Array, done: Done): void {
-    const answer: fs.NoParamCallback = (error) => done(this.#explain(error, 'write'));
-    const throughCache = () => writeAll(this.#descriptor, offset, bytes, answer);
-    if (this.#direct === undefined) throughCache();
-    else this.#direct.write(offset, bytes, answer, throughCache);
+    const onWritten: fs.NoParamCallback = (error) => done(this.#toDiskError(error, 'write'));
+    const writeBuffered = () => writeAll(this.#descriptor, offset, bytes, onWritten);
+    if (this.#directWrites === undefined) writeBuffered();
+    else this.#directWrites.write(offset, bytes, onWritten, writeBuffered);
   }
 
   sync(done: Done): void {
     if (writesThrough) done(undefined);
-    else fs.fdatasync(this.#descriptor, (error) => done(this.#explain(error, 'sync')));
+    else fs.fdatasync(this.#descriptor, (error) => done(this.#toDiskError(error, 'sync')));
   }
 
   close(done: Done): void {
-    const close = () => fs.close(this.#descriptor, (error) => done(this.#explain(error, 'close')));
-    if (this.#direct === undefined) close();
-    else this.#direct.close(close);
+    const close = () =>
+      fs.close(this.#descriptor, (error) => done(this.#toDiskError(error, 'close')));
+    if (this.#directWrites === undefined) close();
+    else this.#directWrites.close(close);
   }
 
-  #explain(error: NodeJS.ErrnoException | null, verb: string): Error | undefined {
-    return error === null ? undefined : nodeDiskError(error, `${verb} ${this.name}`, this.#place);
+  #toDiskError(error: NodeJS.ErrnoException | null, verb: string): Error | undefined {
+    return error === null ? undefined : nodeDiskError(error, `${verb} ${this.name}`, this.#folder);
   }
 }
 
@@ -65,8 +66,8 @@ export function writeAll(
   bytes: Uint8Array,
   done: fs.NoParamCallback,
 ): void {
-  fs.write(descriptor, bytes, 0, bytes.length, offset, (error, written) => {
-    if (error !== null || written === bytes.length) done(error);
-    else writeAll(descriptor, offset + written, bytes.subarray(written), done);
+  fs.write(descriptor, bytes, 0, bytes.length, offset, (error, bytesWritten) => {
+    if (error !== null || bytesWritten === bytes.length) done(error);
+    else writeAll(descriptor, offset + bytesWritten, bytes.subarray(bytesWritten), done);
   });
 }

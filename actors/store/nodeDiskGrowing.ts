@@ -11,8 +11,8 @@ import { writeAll } from './nodeDiskFile.js';
  */
 const unsyncedBytesMax = 1024 * 1024;
 
-export interface GrowingOptions {
-  readonly place: string;
+export interface GrowingFileOptions {
+  readonly folder: string;
   readonly name: string;
   readonly descriptor: number;
   /** Syncs the folder, which makes a rename durable. */
@@ -20,39 +20,39 @@ export interface GrowingOptions {
 }
 
 export class NodeGrowingFile implements GrowingFile {
-  readonly #place: string;
+  readonly #folder: string;
   readonly #name: string;
   readonly #descriptor: number;
-  readonly #syncFolder: GrowingOptions['syncFolder'];
-  #end = 0;
-  #unsynced = 0;
+  readonly #syncFolder: GrowingFileOptions['syncFolder'];
+  #length = 0;
+  #unsyncedBytes = 0;
 
-  constructor({ place, name, descriptor, syncFolder }: GrowingOptions) {
-    this.#place = place;
+  constructor({ folder, name, descriptor, syncFolder }: GrowingFileOptions) {
+    this.#folder = folder;
     this.#name = name;
     this.#descriptor = descriptor;
     this.#syncFolder = syncFolder;
   }
 
   write(bytes: Uint8Array, done: Done): void {
-    writeAll(this.#descriptor, this.#end, bytes, (error) => {
-      if (error !== null) return done(this.#explain(error, this.#name));
-      this.#end += bytes.length;
-      this.#unsynced += bytes.length;
-      if (this.#unsynced < unsyncedBytesMax) return done(undefined);
-      this.#unsynced = 0;
+    writeAll(this.#descriptor, this.#length, bytes, (error) => {
+      if (error !== null) return done(this.#toDiskError(error, this.#name));
+      this.#length += bytes.length;
+      this.#unsyncedBytes += bytes.length;
+      if (this.#unsyncedBytes < unsyncedBytesMax) return done(undefined);
+      this.#unsyncedBytes = 0;
       fs.fdatasync(this.#descriptor, (failure) =>
-        done(failure === null ? undefined : this.#explain(failure, this.#name)),
+        done(failure === null ? undefined : this.#toDiskError(failure, this.#name)),
       );
     });
   }
 
   commit(name: string, done: Done): void {
     const fail = (error: NodeJS.ErrnoException): void =>
-      fs.unlink(this.#path(this.#name), () => done(this.#explain(error, name)));
-    fs.fsync(this.#descriptor, (unsynced) => {
-      fs.close(this.#descriptor, (unclosed) => {
-        const error = unsynced ?? unclosed ?? null;
+      fs.unlink(this.#path(this.#name), () => done(this.#toDiskError(error, name)));
+    fs.fsync(this.#descriptor, (syncError) => {
+      fs.close(this.#descriptor, (closeError) => {
+        const error = syncError ?? closeError ?? null;
         if (error !== null) return fail(error);
         fs.rename(this.#path(this.#name), this.#path(name), (failure) => {
           if (failure === null) this.#syncFolder(done);
@@ -67,10 +67,10 @@ export class NodeGrowingFile implements GrowingFile {
   }
 
   #path(name: string): string {
-    return join(this.#place, name);
+    return join(this.#folder, name);
   }
 
-  #explain(error: NodeJS.ErrnoException, name: string): Error {
-    return nodeDiskError(error, `write ${name}`, this.#place);
+  #toDiskError(error: NodeJS.ErrnoException, name: string): Error {
+    return nodeDiskError(error, `write ${name}`, this.#folder);
   }
 }

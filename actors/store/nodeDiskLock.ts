@@ -17,34 +17,34 @@ import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { type Done, type Release, StoreLocked } from './disk.js';
 import { nodeDiskError } from './nodeDiskError.js';
-import { putUpSign } from './nodeLockSocket.js';
+import { createLockSocket } from './nodeLockSocket.js';
 
-export const lockName = 'lock';
+export const lockFileName = 'lock';
 
 /** Placeholder result that accompanies an error. */
-const unclaimed: Release = (done) => done();
+const noRelease: Release = (done) => done();
 
 /** `hasLockSocket` is false if processes in other containers cannot see the lock. */
-type Claimed = (error: Error | undefined, release: Release, hasSign: boolean) => void;
+type LockCallback = (error: Error | undefined, release: Release, hasLockSocket: boolean) => void;
 
 /** Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked. */
-export function lockFolder(path: string, done: Claimed): void {
-  if (process.platform === 'linux') lockBySocket(path, done);
+export function lockFolder(path: string, done: LockCallback): void {
+  if (process.platform === 'linux') lockByAbstractSocket(path, done);
   else lockByFile(path, (error, release) => done(error, release, true));
 }
 
-function lockBySocket(path: string, done: Claimed): void {
+function lockByAbstractSocket(path: string, done: LockCallback): void {
   fs.stat(path, { bigint: true }, (error, stats) => {
-    const refuse = (refusal: Error): void => done(refusal, unclaimed, false);
-    if (error !== null) return refuse(nodeDiskError(error, 'inspect the folder', path));
+    const fail = (lockError: Error): void => done(lockError, noRelease, false);
+    if (error !== null) return fail(nodeDiskError(error, 'inspect the folder', path));
     const server = createServer((socket) => socket.destroy());
     server.once('error', (failure: NodeJS.ErrnoException) => {
       const isTaken = failure.code === 'EADDRINUSE';
-      refuse(isTaken ? new StoreLocked(path) : nodeDiskError(failure, 'take the lock', path));
+      fail(isTaken ? new StoreLocked(path) : nodeDiskError(failure, 'take the lock', path));
     });
     server.listen(`\0raftchart-${stats.dev}-${stats.ino}`, () => {
-      const release: Release = (released) => void server.close(() => released());
-      claimBySign(path, release, done);
+      const release: Release = (onReleased) => void server.close(() => onReleased());
+      addLockSocket(path, release, done);
     });
     // The lock must not keep the process alive.
     server.unref();
@@ -52,24 +52,24 @@ function lockBySocket(path: string, done: Claimed): void {
 }
 
 /** Adds the lock that other network namespaces can see. `release` frees the abstract socket. */
-function claimBySign(path: string, release: Release, done: Claimed): void {
-  putUpSign(path).then(
-    (takeDown) => {
-      if (takeDown === undefined)
-        return release(() => done(new StoreLocked(path), unclaimed, false));
-      let taken: Promise<void> | undefined;
-      const giveUp: Release = (released) => {
-        taken ??= takeDown().catch(() => {});
-        void taken.then(() => release(released));
+function addLockSocket(path: string, release: Release, done: LockCallback): void {
+  createLockSocket(path).then(
+    (removeSocket) => {
+      if (removeSocket === undefined)
+        return release(() => done(new StoreLocked(path), noRelease, false));
+      let removal: Promise<void> | undefined;
+      const releaseBoth: Release = (onReleased) => {
+        removal ??= removeSocket().catch(() => {});
+        void removal.then(() => release(onReleased));
       };
-      done(undefined, giveUp, true);
+      done(undefined, releaseBoth, true);
     },
     () => done(undefined, release, false),
   );
 }
 
 /** Folders that this process has locked by PID file. Any other file with this PID is stale. */
-const claimed = new Set<string>();
+const lockedFolders = new Set<string>();
 
 /** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */
 export function lockByFile(path: string, done: Done<Release>): void {
@@ -77,33 +77,34 @@ export function lockByFile(path: string, done: Done<Release>): void {
   let isHeld = false;
   try {
     isHeld =
-      !claimed.has(folder) && (writeLock(folder) || (clearStale(folder) && writeLock(folder)));
+      !lockedFolders.has(folder) &&
+      (createLockFile(folder) || (removeStaleLock(folder) && createLockFile(folder)));
   } catch (error) {
-    return done(nodeDiskError(error as NodeJS.ErrnoException, 'take the lock', path), unclaimed);
+    return done(nodeDiskError(error as NodeJS.ErrnoException, 'take the lock', path), noRelease);
   }
-  if (!isHeld) return done(new StoreLocked(path), unclaimed);
-  claimed.add(folder);
-  done(undefined, (released) => {
-    if (!isHeld) return released();
+  if (!isHeld) return done(new StoreLocked(path), noRelease);
+  lockedFolders.add(folder);
+  done(undefined, (onReleased) => {
+    if (!isHeld) return onReleased();
     isHeld = false;
-    claimed.delete(folder);
-    fs.unlink(join(folder, lockName), () => released());
+    lockedFolders.delete(folder);
+    fs.unlink(join(folder, lockFileName), () => onReleased());
   });
 }
 
 /** Creates the lock file. Returns false if it already exists. */
-function writeLock(folder: string): boolean {
+function createLockFile(folder: string): boolean {
   // Write a temporary file and link it, so that the lock file is never seen without a PID.
-  const aside = join(folder, `${lockName}.${process.pid}`);
-  fs.writeFileSync(aside, `${process.pid}\n`);
+  const tempPath = join(folder, `${lockFileName}.${process.pid}`);
+  fs.writeFileSync(tempPath, `${process.pid}\n`);
   try {
-    fs.linkSync(aside, join(folder, lockName));
+    fs.linkSync(tempPath, join(folder, lockFileName));
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
     throw error;
   } finally {
-    fs.unlinkSync(aside);
+    fs.unlinkSync(tempPath);
   }
 }
 
@@ -112,19 +113,19 @@ function writeLock(folder: string): boolean {
  * checked again first: if two processes race, the slower one must not remove the lock that the
  * faster one has just created.
  */
-function clearStale(folder: string): boolean {
-  const lock = join(folder, lockName);
-  if (isAlive(ownerOf(lock))) return false;
-  const aside = `${lock}.${process.pid}.stale`;
-  fs.renameSync(lock, aside);
-  const isStale = !isAlive(ownerOf(aside));
-  if (!isStale) fs.linkSync(aside, lock);
-  fs.unlinkSync(aside);
+function removeStaleLock(folder: string): boolean {
+  const lockPath = join(folder, lockFileName);
+  if (isAlive(readOwnerPid(lockPath))) return false;
+  const tempPath = `${lockPath}.${process.pid}.stale`;
+  fs.renameSync(lockPath, tempPath);
+  const isStale = !isAlive(readOwnerPid(tempPath));
+  if (!isStale) fs.linkSync(tempPath, lockPath);
+  fs.unlinkSync(tempPath);
   return isStale;
 }
 
 /** Returns the PID in a lock file, or 0 if the file is missing or holds no PID. */
-function ownerOf(file: string): number {
+function readOwnerPid(file: string): number {
   try {
     return Number.parseInt(fs.readFileSync(file, 'utf8'), 10) || 0;
   } catch {
@@ -133,10 +134,10 @@ function ownerOf(file: string): number {
 }
 
 /** This process's own PID counts as dead: it was left by an earlier process with the same PID. */
-function isAlive(owner: number): boolean {
-  if (owner <= 0 || owner === process.pid) return false;
+function isAlive(pid: number): boolean {
+  if (pid <= 0 || pid === process.pid) return false;
   try {
-    process.kill(owner, 0);
+    process.kill(pid, 0);
     return true;
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EPERM';

@@ -10,9 +10,9 @@ import * as fs from 'node:fs';
 import type { HasTime } from './disk.js';
 import { writeAll } from './nodeDiskFile.js';
 
-const zeros = new Uint8Array(1024 * 1024);
-const fewZeros = zeros.subarray(0, 256 * 1024);
-const pauseMs = 10;
+const largeZeroChunk = new Uint8Array(1024 * 1024);
+const smallZeroChunk = largeZeroChunk.subarray(0, 256 * 1024);
+const throttlePauseMs = 10;
 
 /**
  * Preallocates a new file by writing zeros. Merely reserving the space would add a metadata update
@@ -28,18 +28,18 @@ export function fillWithZeros(
   hasTime: HasTime | undefined,
   done: fs.NoParamCallback,
 ): void {
-  const write = (from: number, piece: Uint8Array): void =>
-    writeAll(descriptor, from, piece.subarray(0, size - from), (unwritten) => {
-      if (unwritten !== null) return done(unwritten);
-      fs.fdatasync(descriptor, (unsynced) => {
-        if (unsynced === null) goOn(from + piece.length);
-        else done(unsynced);
+  const write = (offset: number, chunk: Uint8Array): void =>
+    writeAll(descriptor, offset, chunk.subarray(0, size - offset), (writeError) => {
+      if (writeError !== null) return done(writeError);
+      fs.fdatasync(descriptor, (syncError) => {
+        if (syncError === null) fillFrom(offset + chunk.length);
+        else done(syncError);
       });
     });
-  const goOn = (from: number): void => {
-    if (from >= size) done(null);
-    else if (hasTime?.(from) === true) setTimeout(write, pauseMs, from, fewZeros);
-    else write(from, zeros);
+  const fillFrom = (offset: number): void => {
+    if (offset >= size) done(null);
+    else if (hasTime?.(offset) === true) setTimeout(write, throttlePauseMs, offset, smallZeroChunk);
+    else write(offset, largeZeroChunk);
   };
-  goOn(0);
+  fillFrom(0);
 }

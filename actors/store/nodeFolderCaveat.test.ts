@@ -1,29 +1,30 @@
 import { describe, expect, it } from 'vitest';
-import { folderCaveat } from './nodeFolderCaveat.js';
+import { folderWarning } from './nodeFolderCaveat.js';
 
-const caveat = (fileSystem: number | undefined, hasSign = true) =>
-  folderCaveat({ place: 'data/s1', fileSystem, hasSign });
+const warningFor = (fileSystem: number | undefined, hasLockSocket = true) =>
+  folderWarning({ path: 'data/s1', fileSystem, hasLockSocket });
 
 describe('folderWarning', () => {
   it('does not warn about local or unknown file systems', () => {
     const types = { ext4: 0xef53, xfs: 0x58465342, btrfs: 0x9123683e, zfs: 0x2fc12fc1 };
-    for (const type of [...Object.values(types), undefined]) expect(caveat(type)).toBe(undefined);
+    for (const type of [...Object.values(types), undefined])
+      expect(warningFor(type)).toBe(undefined);
   });
 
   it('warns about a file system that other machines may share', () => {
-    expect(caveat(0x6969)).toBe(
+    expect(warningFor(0x6969)).toBe(
       'data/s1 is on NFS: a server on another machine could use it unnoticed, and a sync ' +
         'may not reach the disk; make sure that none does, or choose a folder on a local ' +
         'disk with --data',
     );
-    expect(caveat(0x65735546)).toContain('is on FUSE:');
+    expect(warningFor(0x65735546)).toContain('is on FUSE:');
   });
 
   it('recognizes the negative type numbers of 32-bit systems', () => {
-    expect(caveat(0xff534d42 | 0)).toContain('is on SMB:');
+    expect(warningFor(0xff534d42 | 0)).toContain('is on SMB:');
   });
 
   it('warns if other containers cannot see the lock', () => {
-    expect(caveat(0xef53, false)).toMatch(/without sockets: a server in another container/);
+    expect(warningFor(0xef53, false)).toMatch(/without sockets: a server in another container/);
   });
 });

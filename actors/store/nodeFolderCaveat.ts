@@ -1,7 +1,7 @@
 /** Warns the operator about data folders whose file system cannot guarantee locking or fsync. */
 
 /** File systems that other machines may share, by their Linux `statfs` type. */
-const shared: ReadonlyMap<number, string> = new Map([
+const sharedFileSystems: ReadonlyMap<number, string> = new Map([
   [0x6969, 'NFS'],
   [0x517b, 'SMB'],
   [0xff534d42, 'SMB'],
@@ -19,26 +19,26 @@ const shared: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Facts about a folder, collected when it was locked. */
-export interface ClaimedFolder {
+export interface LockedFolder {
   /** Path of the folder, for the message. */
-  readonly place: string;
+  readonly path: string;
   /** The Linux `statfs` type; undefined on other platforms. */
   readonly fileSystem: number | undefined;
   /** Whether the folder contains a lock socket, which other containers can see. */
-  readonly hasSign: boolean;
+  readonly hasLockSocket: boolean;
 }
 
 /** Returns a one-line warning with a remedy, or undefined if the folder is safe. */
-export function folderCaveat(folder: ClaimedFolder): string | undefined {
-  const { place, fileSystem, hasSign } = folder;
+export function folderWarning(folder: LockedFolder): string | undefined {
+  const { path, fileSystem, hasLockSocket } = folder;
   // On 32-bit systems the type may be negative.
-  const name = fileSystem === undefined ? undefined : shared.get(fileSystem >>> 0);
+  const sharedName = fileSystem === undefined ? undefined : sharedFileSystems.get(fileSystem >>> 0);
   const remedy = 'make sure that none does, or choose a folder on a local disk with --data';
-  if (name !== undefined) {
-    const who = 'a server on another machine could use it unnoticed';
-    return `${place} is on ${name}: ${who}, and a sync may not reach the disk; ${remedy}`;
+  if (sharedName !== undefined) {
+    const risk = 'a server on another machine could use it unnoticed';
+    return `${path} is on ${sharedName}: ${risk}, and a sync may not reach the disk; ${remedy}`;
   }
-  if (hasSign) return undefined;
-  const who = 'a server in another container could use it unnoticed';
-  return `${place} is on a file system without sockets: ${who}; ${remedy}`;
+  if (hasLockSocket) return undefined;
+  const risk = 'a server in another container could use it unnoticed';
+  return `${path} is on a file system without sockets: ${risk}; ${remedy}`;
 }

@@ -12,47 +12,47 @@ import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
 /** State of another lock socket: its owner holds the lock, is contending for it, or is gone. */
-type Answer = 'held' | 'wanted' | 'silent';
+type SocketState = 'held' | 'wanted' | 'silent';
 
 /** Removes the lock socket, which releases the lock. */
-export type TakeDown = () => Promise<void>;
+export type RemoveLockSocket = () => Promise<void>;
 
-const prefix = 'lock.';
-const isSign = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name);
+const socketPrefix = 'lock.';
+const isLockSocket = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name);
 /** Probe timeout, in ms. A paused process accepts connections but never responds. */
-const answerMs = 2_000;
-const lookAgainMs = 20;
+const probeTimeoutMs = 2_000;
+const retryIntervalMs = 20;
 
 /**
  * Locks the folder at `path`. Resolves to undefined if another process holds the lock, and rejects
  * if the file system does not support sockets.
  */
-export async function putUpSign(path: string): Promise<TakeDown | undefined> {
-  const own = prefix + randomBytes(8).toString('hex');
+export async function createLockSocket(path: string): Promise<RemoveLockSocket | undefined> {
+  const ownName = socketPrefix + randomBytes(8).toString('hex');
   // Node truncates socket paths over 107 bytes, so reach the folder through its descriptor.
   const folder = await fs.open(path, 'r');
-  const short = (name: string): string => `/proc/self/fd/${folder.fd}/${name}`;
+  const shortPath = (name: string): string => `/proc/self/fd/${folder.fd}/${name}`;
   let isHeld = false;
   const server = createServer((socket) => {
     socket.on('error', () => {});
     socket.end(isHeld ? 'held' : 'wanted', () => socket.destroy());
   });
-  const takeDown = async (): Promise<void> => {
-    for (const name of [own, `${own}.new`]) await fs.rm(join(path, name), { force: true });
+  const removeSocket = async (): Promise<void> => {
+    for (const name of [ownName, `${ownName}.new`]) await fs.rm(join(path, name), { force: true });
     await new Promise((resolve) => server.close(resolve));
     await folder.close();
   };
   try {
     // Listen before renaming: a visible socket that refuses connections would be taken as stale.
-    await listen(server, short(`${own}.new`));
-    await fs.rename(join(path, `${own}.new`), join(path, own));
-    isHeld = await isAlone(path, own, (name) => ask(short(name)));
+    await listen(server, shortPath(`${ownName}.new`));
+    await fs.rename(join(path, `${ownName}.new`), join(path, ownName));
+    isHeld = await contendForLock(path, ownName, (name) => probe(shortPath(name)));
   } catch (error) {
-    await takeDown();
+    await removeSocket();
     throw error;
   }
-  if (isHeld) return takeDown;
-  await takeDown();
+  if (isHeld) return removeSocket;
+  await removeSocket();
   return undefined;
 }
 
@@ -65,43 +65,45 @@ function listen(server: Server, path: string): Promise<void> {
 }
 
 /** Resolves to whether this contender wins the lock. The winner removes the stale sockets. */
-async function isAlone(
+async function contendForLock(
   path: string,
-  own: string,
-  answerOf: (name: string) => Promise<Answer>,
+  ownName: string,
+  probeByName: (name: string) => Promise<SocketState>,
 ): Promise<boolean> {
   for (;;) {
-    const others = (await fs.readdir(path)).filter((name) => isSign(name) && name !== own);
-    const answers = await Promise.all(others.map(answerOf));
-    if (answers.includes('held')) return false;
-    const rivals = others.filter((_, i) => answers[i] === 'wanted');
-    if (rivals.some((name) => name < own)) return false;
-    if (rivals.length === 0) {
-      for (const name of others) await fs.rm(join(path, name), { force: true });
+    const otherNames = (await fs.readdir(path)).filter(
+      (name) => isLockSocket(name) && name !== ownName,
+    );
+    const states = await Promise.all(otherNames.map(probeByName));
+    if (states.includes('held')) return false;
+    const contenders = otherNames.filter((_, i) => states[i] === 'wanted');
+    if (contenders.some((name) => name < ownName)) return false;
+    if (contenders.length === 0) {
+      for (const name of otherNames) await fs.rm(join(path, name), { force: true });
       return true;
     }
-    await new Promise((resolve) => setTimeout(resolve, lookAgainMs));
+    await new Promise((resolve) => setTimeout(resolve, retryIntervalMs));
   }
 }
 
 /** Probes another lock socket. An owner that accepts the connection counts as alive. */
-function ask(path: string): Promise<Answer> {
+function probe(path: string): Promise<SocketState> {
   return new Promise((resolve) => {
     const socket = connect(path);
-    let text = '';
-    const end = (answer: Answer): void => {
-      resolve(answer);
+    let response = '';
+    const finish = (state: SocketState): void => {
+      resolve(state);
       socket.destroy();
     };
-    socket.setTimeout(answerMs, () => end('held'));
+    socket.setTimeout(probeTimeoutMs, () => finish('held'));
     socket.on('data', (bytes) => {
-      text += bytes.toString();
+      response += bytes.toString();
     });
-    socket.on('end', () => end(text === 'held' ? 'held' : 'wanted'));
+    socket.on('end', () => finish(response === 'held' ? 'held' : 'wanted'));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => {
-      const isSilent = code === 'ECONNREFUSED' || code === 'ENOENT';
+      const isStale = code === 'ECONNREFUSED' || code === 'ENOENT';
       // A reset means that the owner is closing its socket; probe it again later.
-      end(isSilent ? 'silent' : code === 'ECONNRESET' ? 'wanted' : 'held');
+      finish(isStale ? 'silent' : code === 'ECONNRESET' ? 'wanted' : 'held');
     });
   });
 }

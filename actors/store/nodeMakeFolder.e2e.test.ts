@@ -4,33 +4,33 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { makeFolder } from './nodeMakeFolder.js';
 
-let place: string;
+let root: string;
 
 beforeEach(() => {
-  place = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
+  root = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
 });
 
-afterEach(() => rmSync(place, { recursive: true }));
+afterEach(() => rmSync(root, { recursive: true }));
 
-const make = (folder: string) =>
+const tryMakeFolder = (folder: string) =>
   new Promise((resolve) => {
-    makeFolder(folder, (error, first) => resolve(error?.code ?? first));
+    makeFolder(folder, (error, firstCreated) => resolve(error?.code ?? firstCreated));
   });
 
 it('creates the missing folders and reports the topmost one', async () => {
-  const deep = path.join(place, 'a', 'b', 'c');
-  expect(await make(deep)).toBe(path.join(place, 'a'));
+  const deep = path.join(root, 'a', 'b', 'c');
+  expect(await tryMakeFolder(deep)).toBe(path.join(root, 'a'));
   expect(existsSync(deep)).toBe(true);
-  expect(await make(deep)).toBeUndefined();
+  expect(await tryMakeFolder(deep)).toBeUndefined();
 });
 
 it('fails if the path or its parent is a file', async () => {
-  const file = path.join(place, 'file');
+  const file = path.join(root, 'file');
   writeFileSync(file, '');
-  expect(await make(file)).toBe('EEXIST');
-  expect(await make(path.join(file, 'inner'))).toBe('ENOTDIR');
+  expect(await tryMakeFolder(file)).toBe('EEXIST');
+  expect(await tryMakeFolder(path.join(file, 'inner'))).toBe('ENOTDIR');
 });
 
 it.runIf(process.platform === 'linux')('fails instead of hanging under /proc', async () => {
-  expect(await make('/proc/raftchart/data')).toBe('ENOENT');
+  expect(await tryMakeFolder('/proc/raftchart/data')).toBe('ENOENT');
 });

@@ -11,17 +11,19 @@ const ownerOnly = { mode: 0o700 } as const;
  */
 export function makeFolder(
   folder: string,
-  done: (error: NodeJS.ErrnoException | null, firstMade?: string) => void,
+  done: (error: NodeJS.ErrnoException | null, firstCreated?: string) => void,
 ): void {
   fs.mkdir(folder, ownerOnly, (error) => {
     if (error === null) return done(null, folder);
     if (error.code === 'EEXIST') return assertFolder(folder, error, done);
-    const above = path.dirname(folder);
-    if (error.code !== 'ENOENT' || above === folder) return done(error);
-    makeFolder(above, (failure, firstMade) => {
-      if (failure !== null) return done(failure);
-      fs.mkdir(folder, ownerOnly, (again) =>
-        again === null || again.code === 'EEXIST' ? done(null, firstMade ?? folder) : done(again),
+    const parent = path.dirname(folder);
+    if (error.code !== 'ENOENT' || parent === folder) return done(error);
+    makeFolder(parent, (parentError, firstCreated) => {
+      if (parentError !== null) return done(parentError);
+      fs.mkdir(folder, ownerOnly, (retryError) =>
+        retryError === null || retryError.code === 'EEXIST'
+          ? done(null, firstCreated ?? folder)
+          : done(retryError),
       );
     });
   });
@@ -33,5 +35,5 @@ function assertFolder(
   error: NodeJS.ErrnoException,
   done: (error: NodeJS.ErrnoException | null) => void,
 ): void {
-  fs.stat(folder, (unknown, stats) => done(unknown ?? (stats.isDirectory() ? null : error)));
+  fs.stat(folder, (statError, stats) => done(statError ?? (stats.isDirectory() ? null : error)));
 }

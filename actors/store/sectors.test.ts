@@ -1,29 +1,29 @@
 import { describe, expect, it } from 'vitest';
-import { isZero, sectorEnd, zeroSectors } from './sectors.js';
+import { countZeroSectors, isZero, sectorEnd } from './sectors.js';
 
 describe('sector arithmetic', () => {
   it('counts zero sectors by file offset, including partial sectors at both ends', () => {
     const bytes = new Uint8Array(2_000);
-    expect(zeroSectors(bytes, 0, 2_000, 0)).toBe(4);
-    expect(zeroSectors(bytes, 0, 2_000, 511)).toBe(5);
-    expect(zeroSectors(bytes, 100, 613, 0)).toBe(2);
-    expect(zeroSectors(bytes, 5, 5, 0)).toBe(0);
+    expect(countZeroSectors(bytes, 0, 2_000, 0)).toBe(4);
+    expect(countZeroSectors(bytes, 0, 2_000, 511)).toBe(5);
+    expect(countZeroSectors(bytes, 100, 613, 0)).toBe(2);
+    expect(countZeroSectors(bytes, 5, 5, 0)).toBe(0);
     bytes[600] = 1;
-    expect(zeroSectors(bytes, 0, 2_000, 0)).toBe(3);
+    expect(countZeroSectors(bytes, 0, 2_000, 0)).toBe(3);
   });
 
   it('counts the same zero sectors as a naive scan, at any alignment', () => {
     const bytes = new Uint8Array(6_000);
-    for (const at of [700, 1_030, 1_031, 2_559, 2_560, 4_000]) bytes[at] = 1;
+    for (const index of [700, 1_030, 1_031, 2_559, 2_560, 4_000]) bytes[index] = 1;
     for (const start of [0, 1, 5, 511]) {
       for (const offset of [0, 3, 508, 511]) {
         let count = 0;
-        for (let at = start; at < 5_900; ) {
-          const next = Math.min(5_900, at + 512 - ((offset + at - start) % 512));
-          if (bytes.subarray(at, next).every((byte) => byte === 0)) count++;
-          at = next;
+        for (let index = start; index < 5_900; ) {
+          const next = Math.min(5_900, index + 512 - ((offset + index - start) % 512));
+          if (bytes.subarray(index, next).every((byte) => byte === 0)) count++;
+          index = next;
         }
-        expect(zeroSectors(bytes, start, 5_900, offset)).toBe(count);
+        expect(countZeroSectors(bytes, start, 5_900, offset)).toBe(count);
       }
     }
   });
@@ -50,10 +50,10 @@ describe('sector arithmetic', () => {
         // Bytes just outside the range must be ignored.
         bytes.fill(1, start - 4, start).fill(1, end, end + 4);
         expect(isZero(bytes, start, end)).toBe(true);
-        for (const at of [start, start + 1, start + 4, 2_500, end - 5, end - 2, end - 1]) {
-          bytes[at] = 1;
+        for (const index of [start, start + 1, start + 4, 2_500, end - 5, end - 2, end - 1]) {
+          bytes[index] = 1;
           expect(isZero(bytes, start, end)).toBe(false);
-          bytes[at] = 0;
+          bytes[index] = 0;
         }
         bytes.fill(0);
       }

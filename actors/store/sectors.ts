@@ -12,45 +12,50 @@ export function sectorEnd(offset: number): number {
  * Counts the sectors whose part of `bytes[start..end)` is all zero. `offset` is the file offset of
  * `bytes[start]`.
  */
-export function zeroSectors(bytes: Uint8Array, start: number, end: number, offset: number): number {
-  const sectorEndOf = (at: number): number =>
-    Math.min(end, start - offset + sectorEnd(offset + at - start));
+export function countZeroSectors(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  offset: number,
+): number {
+  const sectorEndOf = (index: number): number =>
+    Math.min(end, start - offset + sectorEnd(offset + index - start));
   let count = 0;
-  let at = start;
-  while (at < end) {
-    const other = zerosEnd(bytes, at, end);
-    while (at < other && sectorEndOf(at) <= other) {
+  let index = start;
+  while (index < end) {
+    const nonZeroIndex = findNonZero(bytes, index, end);
+    while (index < nonZeroIndex && sectorEndOf(index) <= nonZeroIndex) {
       count++;
-      at = sectorEndOf(at);
+      index = sectorEndOf(index);
     }
-    if (at < end) at = sectorEndOf(at);
+    if (index < end) index = sectorEndOf(index);
   }
   return count;
 }
 
 /** Whether every byte from `start` up to `end` is zero. */
 export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
-  return zerosEnd(bytes, start, end) === end;
+  return findNonZero(bytes, start, end) === end;
 }
 
 const wordBytes = Int32Array.BYTES_PER_ELEMENT;
 /** Bytes checked one by one before the word-wise scan; most nonzero data shows up within them. */
-const glanceBytes = 16;
+const bytewiseScanBytes = 16;
 
 /**
  * Returns the index of the first nonzero byte in `bytes[start..end)`, or `end` if there is none.
  */
-function zerosEnd(bytes: Uint8Array, start: number, end: number): number {
+function findNonZero(bytes: Uint8Array, start: number, end: number): number {
   const { buffer, byteOffset } = bytes;
-  const wordsStart = Math.ceil((byteOffset + start + glanceBytes) / wordBytes) * wordBytes;
-  const glanced = Math.min(end, wordsStart - byteOffset);
-  let at = start;
-  while (at < glanced && bytes[at] === 0) at++;
-  if (at < glanced || at === end) return at;
-  const words = new Int32Array(buffer, wordsStart, Math.floor((end - at) / wordBytes));
-  let zeros = 0;
-  while (zeros < words.length && words[zeros] === 0) zeros++;
-  at += zeros * wordBytes;
-  while (at < end && bytes[at] === 0) at++;
-  return at;
+  const wordsStart = Math.ceil((byteOffset + start + bytewiseScanBytes) / wordBytes) * wordBytes;
+  const bytewiseEnd = Math.min(end, wordsStart - byteOffset);
+  let index = start;
+  while (index < bytewiseEnd && bytes[index] === 0) index++;
+  if (index < bytewiseEnd || index === end) return index;
+  const words = new Int32Array(buffer, wordsStart, Math.floor((end - index) / wordBytes));
+  let zeroWords = 0;
+  while (zeroWords < words.length && words[zeroWords] === 0) zeroWords++;
+  index += zeroWords * wordBytes;
+  while (index < end && bytes[index] === 0) index++;
+  return index;
 }

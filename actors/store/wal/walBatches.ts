@@ -16,7 +16,7 @@ import {
   writeCheckpointRecord,
   writeCommitRecord,
   writeEntryRecord,
-  writeStoreMetRecord,
+  writeKnownStoreRecord,
   writeVoteRecord,
 } from './walRecords.js';
 
@@ -24,19 +24,19 @@ import {
 export interface Batch {
   readonly writer: ByteWriter;
   /** Number of records in the batch. */
-  records: number;
+  recordCount: number;
   /** Number of the last write that this batch completes; 0 if it completes none. */
-  lastNumber: number;
+  lastWriteNumber: number;
   /** Highest entry or base index in the batch; 0 if there is none. */
   indexMax: number;
   /** Log state before this batch. Written as the checkpoint if the batch starts a segment. */
-  readonly before: Checkpoint;
+  readonly stateBefore: Checkpoint;
 }
 
 /** Maximum size of a vote in a checkpoint: a length prefix and an id of 64 characters. */
 const votedForBytesMax = 4 + 4 * 64;
 const blankHeader = new Uint8Array(batchHeaderBytes);
-const newLog: Checkpoint = {
+const emptyLogState: Checkpoint = {
   currentTerm: 0,
   votedFor: undefined,
   lastIndex: 0,
@@ -47,7 +47,13 @@ const newLog: Checkpoint = {
 function emptyBatch(): Batch {
   const writer = new ByteWriter(16 * 1024);
   writer.bytes(blankHeader);
-  return { writer, records: 0, lastNumber: 0, indexMax: 0, before: { ...newLog } };
+  return {
+    writer,
+    recordCount: 0,
+    lastWriteNumber: 0,
+    indexMax: 0,
+    stateBefore: { ...emptyLogState },
+  };
 }
 
 export class WalBatches {
@@ -56,87 +62,97 @@ export class WalBatches {
   readonly #bytesMax: number;
   readonly #recordsMax: number;
   /** Log state after all records, including the queued ones. */
-  readonly state: Checkpoint = { ...newLog };
+  readonly state: Checkpoint = { ...emptyLogState };
   /** The commit index last reported by the server. */
-  #committed = 0;
+  #commitIndex = 0;
   #checkpointBytes = 0;
   /** Never empty. Records are added to the last batch; the earlier ones are full. */
-  #waiting: Batch[] = [emptyBatch()];
-  #unused: Batch | undefined;
+  #queue: Batch[] = [emptyBatch()];
+  #recycled: Batch | undefined;
 
   /** Each batch fits in a segment with its checkpoint, unless a single record is too large. */
   constructor(group: number, { segmentBytes, segmentRecordsMax }: WalLimits) {
     this.#group = group;
     this.#bytesMax = segmentBytes - segmentHeaderBytes;
     this.#recordsMax = segmentRecordsMax;
-    this.goOn(newLog);
+    this.resumeFrom(emptyLogState);
   }
 
   /** Sets the log state that further records build on, such as the recovered state. */
-  goOn(state: Checkpoint): void {
+  resumeFrom(state: Checkpoint): void {
     Object.assign(this.state, state);
     this.#checkpointBytes = votedForBytesMax + encodeCheckpoint(this.#group, state).length;
   }
 
   addVote(currentTerm: number, votedFor: ServerId | undefined): void {
-    writeVoteRecord(this.#for(smallRecordBytesMax).writer, this.#group, currentTerm, votedFor);
+    writeVoteRecord(
+      this.#batchForRecord(smallRecordBytesMax).writer,
+      this.#group,
+      currentTerm,
+      votedFor,
+    );
     this.state.currentTerm = currentTerm;
     this.state.votedFor = votedFor;
   }
 
   addEntry(entry: Entry): void {
-    const batch = this.#for(entryRecordBytes(entry));
+    const batch = this.#batchForRecord(entryRecordBytes(entry));
     writeEntryRecord(batch.writer, this.#group, entry);
-    this.#end(batch, entry.index, entry.term);
+    this.#setLastEntry(batch, entry.index, entry.term);
   }
 
   addBase(base: LogBase): void {
-    const batch = this.#for(smallRecordBytesMax);
+    const batch = this.#batchForRecord(smallRecordBytesMax);
     writeBaseRecord(batch.writer, this.#group, base);
-    this.#end(batch, base.index, base.term);
+    this.#setLastEntry(batch, base.index, base.term);
   }
 
   addStoreMet(serverId: ServerId, storeId: string): void {
-    writeStoreMetRecord(this.#for(smallRecordBytesMax).writer, this.#group, serverId, storeId);
+    writeKnownStoreRecord(
+      this.#batchForRecord(smallRecordBytesMax).writer,
+      this.#group,
+      serverId,
+      storeId,
+    );
     // Copy the map: the checkpoints of queued batches refer to the old one.
     const knownStores = new Map(this.state.knownStores).set(serverId, storeId);
-    this.goOn({ ...this.state, knownStores });
+    this.resumeFrom({ ...this.state, knownStores });
   }
 
   /** Notes the commit index, which is written with the next batch. */
   commit(index: number): void {
-    if (index > this.#committed) this.#committed = index;
+    if (index > this.#commitIndex) this.#commitIndex = index;
   }
 
   /** Forces another batch if the commit index is ahead of the persisted one. */
-  addCommitted(): void {
+  flushCommitIndex(): void {
     const { currentTerm, votedFor, lastIndex, commitIndex = 0 } = this.state;
     // Repeating the current vote is a harmless way to make the batch non-empty.
-    if (Math.min(this.#committed, lastIndex) > commitIndex) this.addVote(currentTerm, votedFor);
+    if (Math.min(this.#commitIndex, lastIndex) > commitIndex) this.addVote(currentTerm, votedFor);
   }
 
   /** Marks the most recently added record as the end of write `number`. */
-  complete(number: number): void {
-    this.#waiting.at(-1)!.lastNumber = number;
+  endWrite(number: number): void {
+    this.#queue.at(-1)!.lastWriteNumber = number;
   }
 
   /** The next batch to write, or undefined if it is empty. It may still receive records. */
   get next(): Batch | undefined {
-    const batch = this.#waiting[0]!;
+    const batch = this.#queue[0]!;
     return isEmpty(batch) ? undefined : batch;
   }
 
   /** Dequeues the next batch, which then receives no more records. */
   take(): Batch {
-    const batch = this.#waiting.shift()!;
+    const batch = this.#queue.shift()!;
     // Cap the commit index at this batch's last entry: a crash can still lose later batches.
-    const { lastIndex } = this.#waiting[0]?.before ?? this.state;
-    const commitIndex = Math.min(this.#committed, lastIndex);
+    const { lastIndex } = this.#queue[0]?.stateBefore ?? this.state;
+    const commitIndex = Math.min(this.#commitIndex, lastIndex);
     if (commitIndex > (this.state.commitIndex ?? 0)) {
       writeCommitRecord(batch.writer, this.#group, commitIndex);
       this.state.commitIndex = commitIndex;
     }
-    if (this.#waiting.length === 0) this.#waiting.push(this.#newBatch());
+    if (this.#queue.length === 0) this.#queue.push(this.#newBatch());
     return batch;
   }
 
@@ -144,56 +160,56 @@ export class WalBatches {
   recycle(batch: Batch): void {
     batch.writer.reset();
     batch.writer.bytes(blankHeader);
-    batch.records = 0;
-    batch.lastNumber = 0;
+    batch.recordCount = 0;
+    batch.lastWriteNumber = 0;
     batch.indexMax = 0;
-    this.#unused = batch;
+    this.#recycled = batch;
   }
 
   /** Drops all queued batches. */
   clear(): void {
-    this.#waiting = [emptyBatch()];
+    this.#queue = [emptyBatch()];
   }
 
   /** Returns the batch for one more record of up to `length` bytes, and counts the record. */
-  #for(length: number): Batch {
-    let batch = this.#waiting.at(-1)!;
+  #batchForRecord(length: number): Batch {
+    let batch = this.#queue.at(-1)!;
     if (!isEmpty(batch) && this.#isFull(batch, length)) {
       batch = this.#newBatch();
-      this.#waiting.push(batch);
+      this.#queue.push(batch);
     }
-    if (isEmpty(batch)) Object.assign(batch.before, this.state);
-    batch.records++;
+    if (isEmpty(batch)) Object.assign(batch.stateBefore, this.state);
+    batch.recordCount++;
     return batch;
   }
 
   /** Whether another record of up to `length` bytes would exceed the limits of a batch. */
-  #isFull({ writer, records }: Batch, length: number): boolean {
+  #isFull({ writer, recordCount }: Batch, length: number): boolean {
     const bytesMax = this.#bytesMax - this.#checkpointBytes - 2 * commitRecordBytes;
-    return records >= this.#recordsMax || writer.length + length > bytesMax;
+    return recordCount >= this.#recordsMax || writer.length + length > bytesMax;
   }
 
   /** Records the new last index and term of the log. */
-  #end(batch: Batch, index: number, term: number): void {
+  #setLastEntry(batch: Batch, index: number, term: number): void {
     this.state.lastIndex = index;
     this.state.lastTerm = term;
     if (index > batch.indexMax) batch.indexMax = index;
   }
 
   #newBatch(): Batch {
-    const batch = this.#unused ?? emptyBatch();
-    this.#unused = undefined;
+    const batch = this.#recycled ?? emptyBatch();
+    this.#recycled = undefined;
     return batch;
   }
 }
 
-function isEmpty({ records }: Batch): boolean {
-  return records === 0;
+function isEmpty({ recordCount }: Batch): boolean {
+  return recordCount === 0;
 }
 
 /** Encodes the checkpoint record for a batch that starts a segment. */
 export function checkpointOf(group: number, batch: Batch): Uint8Array {
-  return encodeCheckpoint(group, batch.before);
+  return encodeCheckpoint(group, batch.stateBefore);
 }
 
 function encodeCheckpoint(group: number, checkpoint: Checkpoint): Uint8Array {

@@ -2,7 +2,7 @@
  * Log compaction: deletes the segments that the newest snapshot covers, oldest first, and then the
  * older snapshots. Each deletion is durable before the next starts, so a crash leaves no gap.
  */
-import { type Disk, isLackOfRoom } from '../disk.js';
+import { type Disk, isOutOfSpace } from '../disk.js';
 import { segmentName } from './walFormat.js';
 import type { WalSegments } from './walSegments.js';
 import type { WalSnapshots } from './walSnapshots.js';
@@ -13,10 +13,10 @@ export class WalCompaction {
   readonly #snapshots: WalSnapshots;
   readonly #fail: (error: Error) => void;
   /** Entries up to this index may be deleted, provided that the newest snapshot covers them. */
-  #index = 0;
+  #compactIndex = 0;
   #isRemoving = false;
   #isStopped = false;
-  #whenIdle: (() => void) | undefined;
+  #onIdle: (() => void) | undefined;
 
   constructor(
     disk: Disk,
@@ -32,40 +32,40 @@ export class WalCompaction {
 
   /** See `LogStore.compact`. */
   compact(index: number): void {
-    if (index > this.#index) this.#index = index;
-    this.proceed();
+    if (index > this.#compactIndex) this.#compactIndex = index;
+    this.removeNext();
   }
 
   /** Starts the next deletion, unless one is in flight. */
-  proceed(): void {
-    if (this.#isRemoving || this.#isStopped || this.#index === 0) return;
-    const covered = Math.min(this.#index, this.#snapshots.newest?.index ?? 0);
-    const segment = this.#segments.droppable(covered);
-    const older = this.#snapshots.superfluous;
-    if (segment === undefined && older === undefined) return;
+  removeNext(): void {
+    if (this.#isRemoving || this.#isStopped || this.#compactIndex === 0) return;
+    const coveredIndex = Math.min(this.#compactIndex, this.#snapshots.newest?.index ?? 0);
+    const segment = this.#segments.oldestCoveredBy(coveredIndex);
+    const oldSnapshot = this.#snapshots.obsolete;
+    if (segment === undefined && oldSnapshot === undefined) return;
     this.#isRemoving = true;
     if (segment === undefined)
-      return this.#snapshots.remove(older!, (error) => this.#removed(error));
+      return this.#snapshots.remove(oldSnapshot!, (error) => this.#onRemoved(error));
     this.#disk.remove(segmentName(segment.number), (error) => {
-      if (error === undefined) this.#segments.dropped();
-      this.#removed(error);
+      if (error === undefined) this.#segments.forgetOldest();
+      this.#onRemoved(error);
     });
   }
 
   /** Stops compaction, and calls back once no deletion is in flight. */
   stop(done: () => void): void {
     this.#isStopped = true;
-    if (this.#isRemoving) this.#whenIdle = done;
+    if (this.#isRemoving) this.#onIdle = done;
     else done();
   }
 
-  #removed(error: Error | undefined): void {
+  #onRemoved(error: Error | undefined): void {
     this.#isRemoving = false;
-    if (this.#isStopped) return this.#whenIdle?.();
+    if (this.#isStopped) return this.#onIdle?.();
     // Some file systems need free space even to delete a file. The next compaction retries.
-    if (error !== undefined && isLackOfRoom(error)) return;
+    if (error !== undefined && isOutOfSpace(error)) return;
     if (error !== undefined) return this.#fail(error);
     this.#segments.retry();
-    this.proceed();
+    this.removeNext();
   }
 }

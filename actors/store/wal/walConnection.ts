@@ -3,12 +3,12 @@ import type { Entry } from '../../../machines/entry.js';
 import { type LogBase, logStart } from '../../../machines/log.js';
 import type { WalReplay } from './walReplay.js';
 
-export interface Connection {
+export interface ReconciledLog {
   /** The entry just before `entries`, at or before the end of the snapshot. */
   readonly base: LogBase;
   readonly entries: readonly Entry[];
   /** Whether the log on disk does not reach or match the snapshot, and must be reset to `base`. */
-  readonly isNew: boolean;
+  readonly needsReset: boolean;
 }
 
 /**
@@ -17,21 +17,24 @@ export interface Connection {
  * snapshot's last entry, and discarded otherwise (Figure 13, 6 and 7). Returns undefined if entries
  * are missing that the snapshot does not cover.
  */
-export function connect(replay: WalReplay, snapshot: LogBase | undefined): Connection | undefined {
+export function reconcileWithSnapshot(
+  replay: WalReplay,
+  snapshot: LogBase | undefined,
+): ReconciledLog | undefined {
   const { base, entries, baseIndex } = replay;
   if (baseIndex > (snapshot?.index ?? 0)) return undefined;
-  if (snapshot === undefined) return { base: base ?? logStart, entries, isNew: false };
+  if (snapshot === undefined) return { base: base ?? logStart, entries, needsReset: false };
   const term = replay.termAt(snapshot.index);
   // The snapshot ends before the known entries, so compaction relied on a newer, lost snapshot.
   if (term === undefined && snapshot.index < replay.lastIndex) return undefined;
-  if (term !== snapshot.term) return { base: snapshot, entries: [], isNew: true };
-  if (base !== undefined) return { base, entries, isNew: false };
+  if (term !== snapshot.term) return { base: snapshot, entries: [], needsReset: true };
+  if (base !== undefined) return { base, entries, needsReset: false };
   const [first] = entries;
   if (first === undefined || first.index > snapshot.index)
-    return { base: snapshot, entries, isNew: false };
+    return { base: snapshot, entries, needsReset: false };
   // The original base was compacted away, so the first entry becomes the base. This keeps the
   // entries before the snapshot available for lagging followers.
-  return { base: baseOf(first), entries: entries.slice(1), isNew: false };
+  return { base: baseOf(first), entries: entries.slice(1), needsReset: false };
 }
 
 function baseOf({ index, term, stampMs }: Entry): LogBase {

@@ -5,7 +5,7 @@ import type { LogBase } from '../../../machines/log.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { LogStore, Recovered, Write } from '../logStore.js';
 import { type Command, commands } from './walCommands.fixture.js';
-import { entry, filled, identity } from './walHistory.fixture.js';
+import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import { walStore } from './walStore.js';
 
 /** Model state of the log, including the entries that a snapshot covers. */
@@ -15,38 +15,38 @@ interface State {
   readonly entries: readonly Entry[];
 }
 
-const nothing: State = { currentTerm: 0, votedFor: undefined, entries: [] };
+const emptyState: State = { currentTerm: 0, votedFor: undefined, entries: [] };
 
 /**
  * Runs commands against a store, and checks on every open that no durable write is lost and no data
  * is invented.
  */
-class Ordeal {
+class CrashTest {
   readonly #segmentRecordsMax: readonly number[];
   readonly counts = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, begunAnew: 0 };
-  #held: (() => void)[] = [];
-  readonly #disk = new SectorDisk((_kind, _file, run) => this.#held.push(run));
+  #pendingOperations: (() => void)[] = [];
+  readonly #disk = new SectorDisk((_kind, _file, run) => this.#pendingOperations.push(run));
   #store: LogStore | undefined;
   /**
    * The model state after each record since the last open. Recovery may return the durable state or
    * any later one.
    */
-  #states: State[] = [nothing];
+  #states: State[] = [emptyState];
   /** For each write number, the index in `#states` of the resulting state. */
-  #positions: number[] = [0];
-  #durable = 0;
+  #stateIndexByWrite: number[] = [0];
+  #durableStateIndex = 0;
   /** The entries that each snapshot covers, keyed by index and term. */
   readonly #snapshots = new Map<string, readonly Entry[]>();
-  #inPlace = 0;
+  #snapshotIndex = 0;
   /** Entries up to this index are committed and never overwritten. */
-  #committed = 0;
+  #commitIndex = 0;
   /** Whether a snapshot is being received. Nothing else may be committed in the meantime. */
   #isReceiving = false;
 
   /** Successive stores cycle through the limits in `segmentRecordsMax`. */
   constructor(segmentRecordsMax: readonly number[]) {
     this.#segmentRecordsMax = segmentRecordsMax;
-    const store = this.#make();
+    const store = this.#createStore();
     store.open(throwIfError);
     this.#runAll();
     store.found(identity, 0, [], throwIfError);
@@ -61,7 +61,7 @@ class Ordeal {
     else if (command.do === 'snapshot') this.#snapshot(command.back);
     else if (command.do === 'receive') this.#receive(command.ahead);
     else if (command.do === 'compact')
-      this.#store?.compact(Math.max(0, this.#committed - command.back));
+      this.#store?.compact(Math.max(0, this.#commitIndex - command.back));
     else if (command.do === 'run') for (const pick of command.picks) this.#step(pick);
     else this.#crash(command.keeps);
   }
@@ -77,32 +77,36 @@ class Ordeal {
     const store = this.#store;
     if (store === undefined) return;
     let { currentTerm, votedFor, entries } = this.#states.at(-1)!;
-    const from = Math.max(this.#committed + 1, entries.length + 1 - back);
+    const from = Math.max(this.#commitIndex + 1, entries.length + 1 - back);
     // An overwriting entry needs a new term.
     const isVote = isNewTerm || from <= entries.length;
     if (isVote) [currentTerm, votedFor] = [currentTerm + 1, `s${currentTerm % 3}`];
     if (isVote || lengths.length === 0) this.#states.push({ currentTerm, votedFor, entries });
     const added = lengths.map((length, i) =>
-      entry(from + i, currentTerm, isZero ? new Uint8Array(length) : filled(length, currentTerm)),
+      entry(
+        from + i,
+        currentTerm,
+        isZero ? new Uint8Array(length) : nonZeroBytes(length, currentTerm),
+      ),
     );
-    for (const one of added) {
-      entries = [...entries.slice(0, one.index - 1), one];
+    for (const addedEntry of added) {
+      entries = [...entries.slice(0, addedEntry.index - 1), addedEntry];
       this.#states.push({ currentTerm, votedFor, entries });
     }
     this.#write(store, { currentTerm, votedFor, isVote, entries: added });
   }
 
   #write(store: LogStore, write: Omit<Write, 'number'>): void {
-    const number = this.#positions.length;
-    this.#positions.push(this.#states.length - 1);
+    const number = this.#stateIndexByWrite.length;
+    this.#stateIndexByWrite.push(this.#states.length - 1);
     store.append({ number, ...write });
   }
 
   #snapshot(back: number): void {
     const { entries } = this.#states.at(-1)!;
-    const covered = entries.slice(0, Math.max(this.#committed, entries.length - back));
+    const covered = entries.slice(0, Math.max(this.#commitIndex, entries.length - back));
     if (covered.length === 0 || this.#isReceiving) return;
-    this.#committed = covered.length;
+    this.#commitIndex = covered.length;
     this.#writeSnapshot(covered, () => {});
   }
 
@@ -114,19 +118,19 @@ class Ordeal {
     const vote = { do: 'append', back: 0, isZero: false, isVote: true } as const;
     this.#append({ ...vote, lengths: [] });
     const { currentTerm, entries } = this.#states.at(-1)!;
-    const known = entries.slice(0, this.#committed);
+    const prefix = entries.slice(0, this.#commitIndex);
     // Entries appended during the transfer must not share the snapshot's term.
     this.#append({ ...vote, lengths: [] });
-    const news = Array.from({ length: ahead + 1 }, (_, i) =>
-      entry(known.length + 1 + i, currentTerm, filled(20, currentTerm)),
+    const newEntries = Array.from({ length: ahead + 1 }, (_, i) =>
+      entry(prefix.length + 1 + i, currentTerm, nonZeroBytes(20, currentTerm)),
     );
-    const covered = [...known, ...news];
+    const covered = [...prefix, ...newEntries];
     this.#writeSnapshot(covered, (base) => {
       const before = this.#states.at(-1)!;
       // Entries appended afterwards must not share the term of the discarded ones.
       const next = { currentTerm: before.currentTerm + 1, votedFor: undefined };
       this.#isReceiving = false;
-      this.#committed = covered.length;
+      this.#commitIndex = covered.length;
       this.#states.push({ ...next, entries: before.entries }, { ...next, entries: covered });
       this.#write(store, { ...next, isVote: true, base, entries: [] });
       this.counts.begunAnew++;
@@ -139,11 +143,11 @@ class Ordeal {
     this.#snapshots.set(`${index} ${term}`, covered);
     this.#store?.createSnapshot(base, (error, writer) => {
       throwIfError(error);
-      writer.write(filled(700), (unwritten) => {
-        throwIfError(unwritten);
+      writer.write(nonZeroBytes(700), (writeError) => {
+        throwIfError(writeError);
         writer.commit((failure) => {
           throwIfError(failure);
-          this.#inPlace = Math.max(this.#inPlace, index);
+          this.#snapshotIndex = Math.max(this.#snapshotIndex, index);
           this.counts.inPlace++;
           done(base);
         });
@@ -152,23 +156,23 @@ class Ordeal {
   }
 
   #step(pick: number): void {
-    const [run] = this.#held.splice(pick % (this.#held.length || 1), 1);
+    const [run] = this.#pendingOperations.splice(pick % (this.#pendingOperations.length || 1), 1);
     run?.();
   }
 
   #runAll(): void {
-    while (this.#held.length > 0) this.#step(0);
+    while (this.#pendingOperations.length > 0) this.#step(0);
   }
 
-  #crash(keeps: number | undefined): void {
-    this.#held = [];
+  #crash(sectorSeed: number | undefined): void {
+    this.#pendingOperations = [];
     this.#store = undefined;
     this.#isReceiving = false;
-    if (keeps === undefined) this.#disk.kill();
+    if (sectorSeed === undefined) this.#disk.kill();
     else {
       const seen = new Set<boolean>();
       this.#disk.crash((_file, sector, write) => {
-        const isKept = Math.imul(sector * 31 + write * 7 + 1, keeps | 1) % 3 !== 0;
+        const isKept = Math.imul(sector * 31 + write * 7 + 1, sectorSeed | 1) % 3 !== 0;
         seen.add(isKept);
         return isKept;
       });
@@ -178,7 +182,7 @@ class Ordeal {
   }
 
   #open(): void {
-    const store = this.#make();
+    const store = this.#createStore();
     store.open((error, recovered) => {
       throwIfError(error);
       this.#check(recovered);
@@ -186,7 +190,7 @@ class Ordeal {
       this.counts.opened++;
       store.listen({
         persisted: (number) => {
-          this.#durable = this.#positions[number]!;
+          this.#durableStateIndex = this.#stateIndexByWrite[number]!;
           this.counts.durable++;
         },
         failed: throwIfError,
@@ -197,27 +201,27 @@ class Ordeal {
 
   #check(recovered: Recovered): void {
     const { snapshot, base } = recovered;
-    expect(snapshot?.index ?? 0).toBeGreaterThanOrEqual(this.#inPlace);
+    expect(snapshot?.index ?? 0).toBeGreaterThanOrEqual(this.#snapshotIndex);
     expect(base.index).toBeLessThanOrEqual(snapshot?.index ?? 0);
     if (base.index > 0) this.counts.dropped++;
     const covered = snapshot && this.#snapshots.get(`${snapshot.index} ${snapshot.term}`)!;
-    const known = covered?.slice(0, base.index) ?? [];
-    const entries = [...known, ...recovered.entries];
+    const prefix = covered?.slice(0, base.index) ?? [];
+    const entries = [...prefix, ...recovered.entries];
     const text = stateText({ ...recovered, entries });
     const position = this.#states.findLastIndex(
       (state) => stateText(withSnapshot(state, covered)) === text,
     );
-    expect(position, `recovered ${text}`).toBeGreaterThanOrEqual(this.#durable);
+    expect(position, `recovered ${text}`).toBeGreaterThanOrEqual(this.#durableStateIndex);
     this.#states = [{ ...recovered, entries }];
-    this.#positions = [0];
-    this.#durable = 0;
-    this.#inPlace = snapshot?.index ?? 0;
-    this.#committed = this.#inPlace;
+    this.#stateIndexByWrite = [0];
+    this.#durableStateIndex = 0;
+    this.#snapshotIndex = snapshot?.index ?? 0;
+    this.#commitIndex = this.#snapshotIndex;
   }
 
-  #make(): LogStore {
-    const inTurn = this.counts.opened % this.#segmentRecordsMax.length;
-    const segmentRecordsMax = this.#segmentRecordsMax[inTurn]!;
+  #createStore(): LogStore {
+    const limitIndex = this.counts.opened % this.#segmentRecordsMax.length;
+    const segmentRecordsMax = this.#segmentRecordsMax[limitIndex]!;
     return walStore({ disk: this.#disk, segmentBytes: 2048, segmentRecordsMax });
   }
 }
@@ -245,30 +249,30 @@ function throwIfError(error: Error | undefined): void {
 const unlimited = Number.POSITIVE_INFINITY;
 
 describe('a store that crashes repeatedly', () => {
-  const ordeals: readonly [how: string, segmentRecordsMax: readonly number[], runs: number][] = [
+  const variants: readonly [how: string, segmentRecordsMax: readonly number[], runs: number][] = [
     ['small segments', [unlimited], 600],
     ['one-record segments', [1], 200],
     ['varying record limits', [1, unlimited, 2], 200],
   ];
-  for (const [how, segmentRecordsMax, runs] of ordeals)
-    it(`neither loses durable writes nor invents data: ${how}`, () => {
-      const sums = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, begunAnew: 0 };
+  for (const [variant, segmentRecordsMax, runs] of variants)
+    it(`neither loses durable writes nor invents data: ${variant}`, () => {
+      const totals = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, begunAnew: 0 };
       fc.assert(
-        fc.property(commands, (all) => {
-          const ordeal = new Ordeal(segmentRecordsMax);
-          for (const command of all) ordeal.perform(command);
-          ordeal.end();
-          for (const [key, count] of Object.entries(ordeal.counts))
-            sums[key as keyof typeof sums] += count;
+        fc.property(commands, (sequence) => {
+          const crashTest = new CrashTest(segmentRecordsMax);
+          for (const command of sequence) crashTest.perform(command);
+          crashTest.end();
+          for (const [key, count] of Object.entries(crashTest.counts))
+            totals[key as keyof typeof totals] += count;
         }),
         { seed: 1, numRuns: runs },
       );
       // The test is vacuous unless the runs included torn, durable and compacted writes.
-      expect(sums.opened).toBeGreaterThan((runs * 5) / 6);
-      expect(sums.torn).toBeGreaterThan(runs / 12);
-      expect(sums.durable).toBeGreaterThan(runs / 2);
-      expect(sums.inPlace).toBeGreaterThan(runs / 3);
-      expect(sums.dropped).toBeGreaterThan(runs / 6);
-      expect(sums.begunAnew).toBeGreaterThan(runs / 12);
+      expect(totals.opened).toBeGreaterThan((runs * 5) / 6);
+      expect(totals.torn).toBeGreaterThan(runs / 12);
+      expect(totals.durable).toBeGreaterThan(runs / 2);
+      expect(totals.inPlace).toBeGreaterThan(runs / 3);
+      expect(totals.dropped).toBeGreaterThan(runs / 6);
+      expect(totals.begunAnew).toBeGreaterThan(runs / 12);
     });
 });

@@ -10,11 +10,11 @@ import { type LogBase, logStart } from '../../../machines/log.js';
 import type { Disk, DiskFile, Done } from '../disk.js';
 import { type Identity, type Recovered, StoreDamaged } from '../logStore.js';
 import { segmentHeaderBytes, segmentName, segmentNumber } from './walFormat.js';
-import { isUnfinishedFounding } from './walFounding.js';
+import { isInterruptedBootstrap } from './walFounding.js';
 import { decodeIdentity, identityName, identityRemedy } from './walIdentity.js';
 import { type RecoveredLog, recoverLog, type SegmentImage } from './walRecovery.js';
 import { type Segment, writeDurably } from './walSegments.js';
-import { isNewer, isSnapshotPart, snapshotBase } from './walSnapshotName.js';
+import { isNewerSnapshot, isSnapshotPart, snapshotBase } from './walSnapshotName.js';
 
 /** The contents of a data folder. */
 export interface WalFolder {
@@ -25,7 +25,7 @@ export interface WalFolder {
   readonly snapshots: readonly LogBase[];
   readonly newest: LogBase | undefined;
   /** Names of leftover temporary files of uncommitted snapshots. */
-  readonly parts: readonly string[];
+  readonly partialSnapshots: readonly string[];
 }
 
 /** The recovered state of a folder that has not been bootstrapped. */
@@ -41,16 +41,16 @@ export const unfounded: Recovered = {
 
 /** Reads a folder. Calls back with undefined if it has not been completely bootstrapped. */
 export function readFolder(disk: Disk, group: number, done: Done<WalFolder | undefined>): void {
-  disk.list((unlisted, names) => {
-    if (unlisted !== undefined) return done(unlisted, undefined);
-    const wanted = names.filter(
+  disk.list((listError, names) => {
+    if (listError !== undefined) return done(listError, undefined);
+    const logFileNames = names.filter(
       (name) => name === identityName || segmentNumber(name) !== undefined,
     );
-    readFiles(disk, wanted, (unread, files) => {
-      if (unread !== undefined) return done(unread, undefined);
+    readFiles(disk, logFileNames, (readError, files) => {
+      if (readError !== undefined) return done(readError, undefined);
       let folder: WalFolder | undefined;
       try {
-        folder = interpret(disk.place, group, names, files);
+        folder = parseFolder(disk.place, group, names, files);
       } catch (error) {
         return done(error as Error, undefined);
       }
@@ -65,20 +65,20 @@ function readFiles(
   done: Done<ReadonlyMap<string, Uint8Array>>,
 ): void {
   const files = new Map<string, Uint8Array>();
-  const next = (position: number): void => {
+  const readFrom = (position: number): void => {
     const name = names[position];
     if (name === undefined) return done(undefined, files);
     disk.read(name, (error, bytes) => {
       if (error !== undefined) return done(error, files);
       files.set(name, bytes);
-      next(position + 1);
+      readFrom(position + 1);
     });
   };
-  next(0);
+  readFrom(0);
 }
 
-function interpret(
-  place: string,
+function parseFolder(
+  folderPath: string,
   group: number,
   names: readonly string[],
   files: ReadonlyMap<string, Uint8Array>,
@@ -87,22 +87,29 @@ function interpret(
     .map((name) => snapshotBase(group, name))
     .filter((base) => base !== undefined);
   const newest = snapshots.reduce<LogBase | undefined>(
-    (best, base) => (best === undefined || isNewer(base, best) ? base : best),
+    (best, base) => (best === undefined || isNewerSnapshot(base, best) ? base : best),
     undefined,
   );
   const segments = [...files]
     .filter(([name]) => name !== identityName)
     .map(([name, bytes]) => ({ number: segmentNumber(name)!, bytes }))
     .sort((a, b) => a.number - b.number);
-  const file = files.get(identityName);
-  if (file !== undefined) {
-    const identity = decodeIdentity(`${place}/${identityName}`, file);
-    const log = recoverLog(place, identity, group, segments, newest);
-    return { identity, log, segments, snapshots, newest, parts: names.filter(isSnapshotPart) };
+  const identityBytes = files.get(identityName);
+  if (identityBytes !== undefined) {
+    const identity = decodeIdentity(`${folderPath}/${identityName}`, identityBytes);
+    const log = recoverLog(folderPath, identity, group, segments, newest);
+    return {
+      identity,
+      log,
+      segments,
+      snapshots,
+      newest,
+      partialSnapshots: names.filter(isSnapshotPart),
+    };
   }
-  if (newest === undefined && isUnfinishedFounding(place, segments)) return undefined;
+  if (newest === undefined && isInterruptedBootstrap(folderPath, segments)) return undefined;
   throw new StoreDamaged(
-    `${place}/${identityName}`,
+    `${folderPath}/${identityName}`,
     0,
     `the file is missing, although there is a ${newest === undefined ? 'log' : 'snapshot'}`,
     identityRemedy,
@@ -111,14 +118,14 @@ function interpret(
 
 /** Returns the state that the store reports to its server for a folder. */
 export function recoveredFrom({ identity, log, newest }: WalFolder): Recovered {
-  const { replay, connection } = log;
-  const { base, entries } = connection;
+  const { replay, reconciled } = log;
+  const { base, entries } = reconciled;
   // A snapshot can become durable before its term does. No vote was sent in that term then.
-  const isOfLaterTerm = newest !== undefined && newest.term > replay.currentTerm;
+  const isSnapshotTermNewer = newest !== undefined && newest.term > replay.currentTerm;
   return {
     identity,
-    currentTerm: isOfLaterTerm ? newest.term : replay.currentTerm,
-    votedFor: isOfLaterTerm ? undefined : replay.votedFor,
+    currentTerm: isSnapshotTermNewer ? newest.term : replay.currentTerm,
+    votedFor: isSnapshotTermNewer ? undefined : replay.votedFor,
     snapshot: newest,
     base,
     entries,
@@ -128,15 +135,15 @@ export function recoveredFrom({ identity, log, newest }: WalFolder): Recovered {
   };
 }
 
-type SettledDone = (error: Error | undefined, current?: Segment, spare?: Segment) => void;
+type RepairCallback = (error: Error | undefined, current?: Segment, spare?: Segment) => void;
 
 /**
  * Makes the recovered state durable, and opens the current and spare segments. Leaves no file open
  * on failure.
  */
-export function settleFolder(disk: Disk, folder: WalFolder, done: SettledDone): void {
-  removeAll(disk, folder.parts, (error) => {
-    if (error === undefined) settleLog(disk, folder, done);
+export function repairFolder(disk: Disk, folder: WalFolder, done: RepairCallback): void {
+  removeAll(disk, folder.partialSnapshots, (error) => {
+    if (error === undefined) repairLog(disk, folder, done);
     else done(error);
   });
 }
@@ -146,25 +153,25 @@ function removeAll(
   names: readonly string[],
   done: (error: Error | undefined) => void,
 ): void {
-  const [name, ...others] = names;
+  const [name, ...remaining] = names;
   if (name === undefined) return done(undefined);
   disk.remove(name, (error) => {
-    if (error === undefined) removeAll(disk, others, done);
+    if (error === undefined) removeAll(disk, remaining, done);
     else done(error);
   });
 }
 
-function settleLog(disk: Disk, folder: WalFolder, done: SettledDone): void {
-  const { last, lastStart, tear } = folder.log;
-  const image = imageOf(folder, last.segment);
-  const end = tear?.segment === last.segment ? tear.to : last.end;
+function repairLog(disk: Disk, folder: WalFolder, done: RepairCallback): void {
+  const { lastBatch: last, lastBatchStart: lastStart, tornRange } = folder.log;
+  const content = segmentContent(folder, last.segment);
+  const end = tornRange?.segment === last.segment ? tornRange.to : last.end;
   const bytes = new Uint8Array(end - lastStart);
-  bytes.set(image.subarray(lastStart, last.end));
+  bytes.set(content.subarray(lastStart, last.end));
   openAndWrite(disk, last.segment, lastStart, bytes, (error, file) => {
     if (error !== undefined) return done(error);
-    const capacity = image.length;
-    const current = { ...folder.log.used.at(-1)!, file, offset: last.end, capacity };
-    settleSpare(disk, folder, (failure, spare) => {
+    const capacity = content.length;
+    const current = { ...folder.log.usedSegments.at(-1)!, file, offset: last.end, capacity };
+    repairSpare(disk, folder, (failure, spare) => {
       if (failure === undefined) done(undefined, current, spare);
       else file.close(() => done(failure));
     });
@@ -172,23 +179,23 @@ function settleLog(disk: Disk, folder: WalFolder, done: SettledDone): void {
 }
 
 /** Opens the spare segment and zeroes any torn batch in it, or removes it if it has no header. */
-function settleSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
-  const { spare, tear } = folder.log;
+function repairSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
+  const { spare, tornRange } = folder.log;
   if (spare === undefined) return done(undefined, undefined);
   const { number } = spare;
-  if (!spare.isReady) return disk.remove(segmentName(number), (error) => done(error, undefined));
-  const image = imageOf(folder, number);
+  if (!spare.hasHeader) return disk.remove(segmentName(number), (error) => done(error, undefined));
+  const content = segmentContent(folder, number);
   const offset = segmentHeaderBytes;
-  const bytes = new Uint8Array(tear?.segment === number ? tear.to : offset);
-  bytes.set(image.subarray(0, offset));
+  const bytes = new Uint8Array(tornRange?.segment === number ? tornRange.to : offset);
+  bytes.set(content.subarray(0, offset));
   openAndWrite(disk, number, 0, bytes, (error, file) => {
-    const capacity = image.length;
+    const capacity = content.length;
     if (error !== undefined) return done(error, undefined);
-    done(undefined, { number, file, offset, capacity, records: 0, indexMax: 0 });
+    done(undefined, { number, file, offset, capacity, recordCount: 0, indexMax: 0 });
   });
 }
 
-function imageOf({ segments }: WalFolder, number: number): Uint8Array {
+function segmentContent({ segments }: WalFolder, number: number): Uint8Array {
   return segments.find((segment) => segment.number === number)!.bytes;
 }
 

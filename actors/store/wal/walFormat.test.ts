@@ -3,6 +3,7 @@ import { storeU32 } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
 import {
   batchHeaderBytes,
+  checksumSeed,
   decodeSegmentHeader,
   encodeSegmentHeader,
   FormatTooNew,
@@ -13,13 +14,12 @@ import {
   segmentHeaderBytes,
   segmentName,
   segmentNumber,
-  storeSeed,
 } from './walFormat.js';
 
 const header = { number: 3, clusterId: 'cluster', storeId: 'store' };
-const seed = storeSeed('cluster', 'store');
+const seed = checksumSeed('cluster', 'store');
 
-function batch(payload: Uint8Array): Uint8Array {
+function batchWithPayload(payload: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(batchHeaderBytes + payload.length);
   bytes.set(payload, batchHeaderBytes);
   return bytes;
@@ -48,8 +48,8 @@ describe('the header of a segment', () => {
 
   it('is rejected if any bit is flipped', () => {
     for (let bit = 0; bit < segmentHeaderBytes * 8; bit++) {
-      const at = bit >> 3;
-      const flipped = sector.with(at, sector[at]! ^ (1 << (bit & 7)));
+      const offset = bit >> 3;
+      const flipped = sector.with(offset, sector[offset]! ^ (1 << (bit & 7)));
       expect(decodeSegmentHeader('file', flipped), `bit ${bit}`).toBeUndefined();
     }
   });
@@ -67,46 +67,46 @@ describe('the header of a segment', () => {
 
 describe('a batch', () => {
   it('records its predecessor and its payload in its header', () => {
-    const bytes = batch(new Uint8Array([1, 2, 3]));
-    const before = { number: 2 ** 33, segment: 7, end: 1_000, crc: 0xfedcba98 };
-    const crc = sealBatch(bytes, before, 512, seed);
+    const bytes = batchWithPayload(new Uint8Array([1, 2, 3]));
+    const previous = { number: 2 ** 33, segment: 7, end: 1_000, crc: 0xfedcba98 };
+    const crc = sealBatch(bytes, previous, 512, seed);
     expect(readBatchHeader(bytes, 0, seed)).toEqual({
       payloadBytes: 3,
       number: 2 ** 33 + 1,
       before: { segment: 7, end: 1_000, crc: 0xfedcba98 },
-      zeroSectors: 0,
+      zeroSectorCount: 0,
       payloadCrc: crc32(new Uint8Array([1, 2, 3])),
       crc,
     });
   });
 
   it('is not recognized with the seed of another store', () => {
-    const bytes = batch(new Uint8Array([1]));
+    const bytes = batchWithPayload(new Uint8Array([1]));
     sealBatch(bytes, noBatch, 512, seed);
-    for (const other of [storeSeed('cluster', 'other'), storeSeed('other', 'store'), 0])
-      expect(readBatchHeader(bytes, 0, other)).toBeUndefined();
+    for (const otherSeed of [checksumSeed('cluster', 'other'), checksumSeed('other', 'store'), 0])
+      expect(readBatchHeader(bytes, 0, otherSeed)).toBeUndefined();
   });
 
   it('counts its zero sectors relative to its file offset', () => {
-    const bytes = batch(new Uint8Array([1, ...new Uint8Array(1_200), 2]));
+    const bytes = batchWithPayload(new Uint8Array([1, ...new Uint8Array(1_200), 2]));
     for (const [offset, count] of [
       [512, 1],
       [1_023 - batchHeaderBytes, 2],
       [1_000, 1],
     ] as const) {
       sealBatch(bytes, noBatch, offset, seed);
-      expect(readBatchHeader(bytes, 0, seed)!.zeroSectors, `at ${offset}`).toBe(count);
+      expect(readBatchHeader(bytes, 0, seed)!.zeroSectorCount, `at ${offset}`).toBe(count);
     }
   });
 
   it('is found at any byte offset', () => {
-    const bytes = batch(new Uint8Array([9, 9]));
+    const bytes = batchWithPayload(new Uint8Array([9, 9]));
     sealBatch(bytes, { ...noBatch, number: 4 }, 0, seed);
-    for (let at = 0; at < 100; at++) {
+    for (let offset = 0; offset < 100; offset++) {
       const file = new Uint8Array(200).fill(bytes[0]!);
-      file.set(bytes, at);
-      expect(findBatch(file, 0, 5, seed)).toBe(at);
-      expect(findBatch(file, at + 1, 5, seed)).toBeUndefined();
+      file.set(bytes, offset);
+      expect(findBatch(file, 0, 5, seed)).toBe(offset);
+      expect(findBatch(file, offset + 1, 5, seed)).toBeUndefined();
       expect(findBatch(file, 0, 6, seed)).toBeUndefined();
     }
   });

@@ -22,7 +22,7 @@
  */
 import { ByteReader, ByteWriter, loadU32, storeU32 } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
-import { sectorBytes, zeroSectors } from '../sectors.js';
+import { countZeroSectors, sectorBytes } from '../sectors.js';
 
 /** The segment format that this release writes, and the newest that it reads. */
 const formatVersion = 1;
@@ -35,8 +35,8 @@ const segmentMagic = new TextEncoder().encode('raftwal\n');
 /** The first byte on disk, C1, never occurs in UTF-8, so `findBatch` has few false matches. */
 const batchMagic = 0x5e_7a_b7_c1;
 const batchMagicFirstByte = batchMagic & 0xff;
-const segmentCrcAt = segmentHeaderBytes - 4;
-const batchCrcAt = batchHeaderBytes - 4;
+const segmentCrcOffset = segmentHeaderBytes - 4;
+const batchCrcOffset = batchHeaderBytes - 4;
 
 /** The fields of a segment header. */
 export interface SegmentHeader {
@@ -61,8 +61,8 @@ export const noBatch: BatchEnd = { number: 0, segment: 0, end: 0, crc: 0 };
 export interface BatchHeader {
   readonly payloadBytes: number;
   readonly number: number;
-  readonly before: Omit<BatchEnd, 'number'>;
-  readonly zeroSectors: number;
+  readonly previous: Omit<BatchEnd, 'number'>;
+  readonly zeroSectorCount: number;
   readonly payloadCrc: number;
   readonly crc: number;
 }
@@ -71,10 +71,10 @@ export interface BatchHeader {
 export class FormatTooNew extends Error {
   readonly code = 'RAFT_VERSION';
   /** `supportedVersion` is the newest version of this kind of file that this release reads. */
-  constructor(file: string, version: number, known: number) {
+  constructor(file: string, version: number, supportedVersion: number) {
     super(
       `${file}: format version ${version}, but this release knows versions up to ` +
-        `${known}. Start it with the release that wrote it, or a newer one`,
+        `${supportedVersion}. Start it with the release that wrote it, or a newer one`,
     );
     this.name = 'FormatTooNew';
   }
@@ -91,7 +91,7 @@ export function segmentNumber(name: string): number | undefined {
 }
 
 /** Returns the seed for the batch header checksums of a store. */
-export function storeSeed(clusterId: string, storeId: string): number {
+export function checksumSeed(clusterId: string, storeId: string): number {
   return crc32(new TextEncoder().encode(JSON.stringify([clusterId, storeId])));
 }
 
@@ -102,10 +102,10 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   writer.u32(header.number);
   writer.text(header.clusterId);
   writer.text(header.storeId);
-  if (writer.length > segmentCrcAt) throw new RangeError('cluster id or store id is too long');
+  if (writer.length > segmentCrcOffset) throw new RangeError('cluster id or store id is too long');
   const sector = new Uint8Array(segmentHeaderBytes);
   sector.set(writer.finish());
-  storeU32(sector, segmentCrcAt, crc32(sector, 0, segmentCrcAt));
+  storeU32(sector, segmentCrcOffset, crc32(sector, 0, segmentCrcOffset));
   return sector;
 }
 
@@ -116,8 +116,8 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
 export function decodeSegmentHeader(file: string, bytes: Uint8Array): SegmentHeader | undefined {
   if (bytes.length < segmentHeaderBytes) return undefined;
   if (segmentMagic.some((byte, i) => byte !== bytes[i])) return undefined;
-  if (loadU32(bytes, segmentCrcAt) !== crc32(bytes, 0, segmentCrcAt)) return undefined;
-  const reader = new ByteReader(bytes, segmentMagic.length, segmentCrcAt);
+  if (loadU32(bytes, segmentCrcOffset) !== crc32(bytes, 0, segmentCrcOffset)) return undefined;
+  const reader = new ByteReader(bytes, segmentMagic.length, segmentCrcOffset);
   const version = reader.u32();
   if (version > formatVersion) throw new FormatTooNew(file, version, formatVersion);
   return { number: reader.u32(), clusterId: reader.text(), storeId: reader.text() };
@@ -129,40 +129,41 @@ export function decodeSegmentHeader(file: string, bytes: Uint8Array): SegmentHea
  */
 export function sealBatch(
   batch: Uint8Array,
-  before: BatchEnd,
+  previous: BatchEnd,
   offset: number,
   seed: number,
 ): number {
-  const number = before.number + 1;
+  const number = previous.number + 1;
   storeU32(batch, 0, batchMagic);
   storeU32(batch, 4, batch.length - batchHeaderBytes);
   storeU32(batch, 8, number);
   storeU32(batch, 12, Math.floor(number / 2 ** 32));
-  storeU32(batch, 16, before.segment);
-  storeU32(batch, 20, before.end);
-  storeU32(batch, 24, before.crc);
-  storeU32(batch, 28, zeroSectors(batch, 0, batch.length, offset));
+  storeU32(batch, 16, previous.segment);
+  storeU32(batch, 20, previous.end);
+  storeU32(batch, 24, previous.crc);
+  storeU32(batch, 28, countZeroSectors(batch, 0, batch.length, offset));
   storeU32(batch, 32, crc32(batch, batchHeaderBytes));
-  const crc = crc32(batch, 0, batchCrcAt, seed);
-  storeU32(batch, batchCrcAt, crc);
+  const crc = crc32(batch, 0, batchCrcOffset, seed);
+  storeU32(batch, batchCrcOffset, crc);
   return crc;
 }
 
 /** Reads the batch header at `offset`. Returns undefined if there is no intact header. */
 export function readBatchHeader(
   bytes: Uint8Array,
-  at: number,
+  offset: number,
   seed: number,
 ): BatchHeader | undefined {
-  if (at + batchHeaderBytes > bytes.length || loadU32(bytes, at) !== batchMagic) return undefined;
-  const crc = crc32(bytes, at, at + batchCrcAt, seed);
-  if (crc !== loadU32(bytes, at + batchCrcAt)) return undefined;
-  const reader = new ByteReader(bytes, at + 4);
+  if (offset + batchHeaderBytes > bytes.length || loadU32(bytes, offset) !== batchMagic)
+    return undefined;
+  const crc = crc32(bytes, offset, offset + batchCrcOffset, seed);
+  if (crc !== loadU32(bytes, offset + batchCrcOffset)) return undefined;
+  const reader = new ByteReader(bytes, offset + 4);
   return {
     payloadBytes: reader.u32(),
     number: reader.u53(),
-    before: { segment: reader.u32(), end: reader.u32(), crc: reader.u32() },
-    zeroSectors: reader.u32(),
+    previous: { segment: reader.u32(), end: reader.u32(), crc: reader.u32() },
+    zeroSectorCount: reader.u32(),
     payloadCrc: reader.u32(),
     crc,
   };
@@ -174,15 +175,15 @@ export function readBatchHeader(
  */
 export function findBatch(
   bytes: Uint8Array,
-  from: number,
+  startOffset: number,
   numberMin: number,
   seed: number,
 ): number | undefined {
-  let at = bytes.indexOf(batchMagicFirstByte, from);
-  while (at >= 0) {
-    const header = readBatchHeader(bytes, at, seed);
-    if (header !== undefined && header.number >= numberMin) return at;
-    at = bytes.indexOf(batchMagicFirstByte, at + 1);
+  let offset = bytes.indexOf(batchMagicFirstByte, startOffset);
+  while (offset >= 0) {
+    const header = readBatchHeader(bytes, offset, seed);
+    if (header !== undefined && header.number >= numberMin) return offset;
+    offset = bytes.indexOf(batchMagicFirstByte, offset + 1);
   }
   return undefined;
 }

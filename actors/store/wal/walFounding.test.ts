@@ -3,12 +3,12 @@ import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { Identity, Recovered } from '../logStore.js';
 import { StoreDamaged } from '../logStore.js';
 import { segmentName } from './walFormat.js';
-import { entry, filled, identity } from './walHistory.fixture.js';
+import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import { encodeIdentity } from './walIdentity.js';
 import { walStore } from './walStore.js';
 
 const segmentBytes = 2048;
-const first = [entry(1, 1, filled(600))];
+const initialEntries = [entry(1, 1, nonZeroBytes(600))];
 
 /** Returns a disk that runs `count` operations and then hangs. */
 function limitedDisk(count: number) {
@@ -19,21 +19,26 @@ function limitedDisk(count: number) {
   return { disk, limit };
 }
 
-function opened(disk: SectorDisk): Recovered | Error {
-  let answer: Recovered | Error | undefined;
+function openStore(disk: SectorDisk): Recovered | Error {
+  let result: Recovered | Error | undefined;
   disk.kill();
   walStore({ disk, segmentBytes }).open((error, recovered) => {
-    answer = error ?? recovered;
+    result = error ?? recovered;
   });
-  return answer!;
+  return result!;
 }
 
-function found(disk: SectorDisk, of: Identity = identity): 'founded' | Error | undefined {
-  let answer: 'founded' | Error | undefined;
+function bootstrap(
+  disk: SectorDisk,
+  storeIdentity: Identity = identity,
+): 'founded' | Error | undefined {
+  let result: 'founded' | Error | undefined;
   disk.kill();
   const store = walStore({ disk, segmentBytes });
-  store.open(() => store.found(of, 1, first, (error) => (answer = error ?? 'founded')));
-  return answer;
+  store.open(() =>
+    store.found(storeIdentity, 1, initialEntries, (error) => (result = error ?? 'founded')),
+  );
+  return result;
 }
 
 describe('bootstrap', () => {
@@ -42,19 +47,19 @@ describe('bootstrap', () => {
     for (let count = 0; count < 20; count++) {
       for (const keep of [() => false, () => true, (_: string, sector: number) => sector > 1]) {
         const { disk, limit } = limitedDisk(count);
-        const answer = found(disk);
+        const result = bootstrap(disk);
         disk.crash(keep);
         limit.left = 1_000;
-        const recovered = opened(disk) as Recovered;
-        const { identity: who, entries, currentTerm } = recovered;
-        seen.add(String(who?.storeId));
-        if (who === undefined) {
-          expect(answer).toBeUndefined();
-          const another = { ...identity, storeId: 'store-2' };
-          expect(found(disk, another)).toBe('founded');
-          expect((opened(disk) as Recovered).identity).toEqual(another);
+        const recovered = openStore(disk) as Recovered;
+        const { identity: recoveredIdentity, entries, currentTerm } = recovered;
+        seen.add(String(recoveredIdentity?.storeId));
+        if (recoveredIdentity === undefined) {
+          expect(result).toBeUndefined();
+          const otherIdentity = { ...identity, storeId: 'store-2' };
+          expect(bootstrap(disk, otherIdentity)).toBe('founded');
+          expect((openStore(disk) as Recovered).identity).toEqual(otherIdentity);
         } else {
-          expect([who, currentTerm, entries]).toEqual([identity, 1, first]);
+          expect([recoveredIdentity, currentTerm, entries]).toEqual([identity, 1, initialEntries]);
         }
       }
     }
@@ -62,7 +67,7 @@ describe('bootstrap', () => {
   });
 
   it('reports a failure of any operation, and can be retried', () => {
-    const answers: string[] = [];
+    const results: string[] = [];
     for (let failing = 0; failing < 20; failing++) {
       let count = 0;
       const disk = new SectorDisk(
@@ -70,37 +75,37 @@ describe('bootstrap', () => {
         'disk',
         () => (count++ === failing ? new Error('full') : undefined),
       );
-      const answer = found(disk);
-      answers.push(String(answer));
+      const result = bootstrap(disk);
+      results.push(String(result));
       count = 100;
-      if (answer instanceof Error) expect(found(disk)).toBe('founded');
-      expect((opened(disk) as Recovered).entries).toEqual(first);
+      if (result instanceof Error) expect(bootstrap(disk)).toBe('founded');
+      expect((openStore(disk) as Recovered).entries).toEqual(initialEntries);
     }
-    const failures = answers.indexOf('founded');
+    const failures = results.indexOf('founded');
     expect(failures).toBeGreaterThan(3);
-    expect(answers.slice(0, failures)).toEqual(Array(failures).fill('Error: full'));
-    expect(answers.slice(failures)).toEqual(Array(20 - failures).fill('founded'));
+    expect(results.slice(0, failures)).toEqual(Array(failures).fill('Error: full'));
+    expect(results.slice(failures)).toEqual(Array(20 - failures).fill('founded'));
   });
 
   it('rejects ids that are too long for the segment header', () => {
     const { disk } = limitedDisk(1_000);
-    const answer = found(disk, { ...identity, clusterId: 'ä'.repeat(101) });
-    expect(String(answer)).toMatch(/at most 200 bytes; choose shorter ones/);
+    const result = bootstrap(disk, { ...identity, clusterId: 'ä'.repeat(101) });
+    expect(String(result)).toMatch(/at most 200 bytes; choose shorter ones/);
     const longest = { ...identity, clusterId: 'ä'.repeat(100), storeId: 'x'.repeat(200) };
-    expect(found(disk, longest)).toBe('founded');
-    expect((opened(disk) as Recovered).identity?.clusterId).toBe('ä'.repeat(100));
+    expect(bootstrap(disk, longest)).toBe('founded');
+    expect((openStore(disk) as Recovered).identity?.clusterId).toBe('ä'.repeat(100));
   });
 
   it('does not mistake a log that lost its identity for an empty folder', () => {
     const { disk } = limitedDisk(1_000);
-    found(disk);
+    bootstrap(disk);
     disk.kill();
     const store = walStore({ disk, segmentBytes });
     store.open(() => {});
     const vote = { currentTerm: 2, votedFor: 's1', isVote: true, entries: [] };
     store.append({ number: 1, ...vote });
     disk.remove('identity', () => {});
-    const error = opened(disk);
+    const error = openStore(disk);
     expect(error).toBeInstanceOf(StoreDamaged);
     expect((error as Error).message).toContain(
       'simulated disk/identity, byte 0: the file is missing',
@@ -109,28 +114,28 @@ describe('bootstrap', () => {
 
   it('does not mistake a damaged log without identity for an interrupted bootstrap', () => {
     const { disk } = limitedDisk(1_000);
-    found(disk);
+    bootstrap(disk);
     disk.remove('identity', () => {});
     disk.read(segmentName(1), (_error, bytes) => {
       disk.replace(segmentName(1), bytes.with(100, 1), () => {});
     });
-    expect(opened(disk)).toBeInstanceOf(StoreDamaged);
+    expect(openStore(disk)).toBeInstanceOf(StoreDamaged);
   });
 
   it('destroys nothing if the folder was not opened, or failed to open', () => {
     const { disk } = limitedDisk(1_000);
-    found(disk);
+    bootstrap(disk);
     disk.remove(segmentName(2), () => {});
     disk.read(segmentName(1), (_error, before) => {
       disk.kill();
       const store = walStore({ disk, segmentBytes });
-      const answers: (Error | undefined)[] = [];
-      store.found(identity, 1, first, (error) => answers.push(error));
+      const results: (Error | undefined)[] = [];
+      store.found(identity, 1, initialEntries, (error) => results.push(error));
       disk.replace('identity', new Uint8Array(9), () => {});
-      store.open((error) => answers.push(error));
-      store.found(identity, 1, first, (error) => answers.push(error));
-      expect(answers).toEqual([expect.any(Error), expect.any(StoreDamaged), expect.any(Error)]);
-      expect(answers[0]?.message).toContain('is not known to be empty; choose another folder');
+      store.open((error) => results.push(error));
+      store.found(identity, 1, initialEntries, (error) => results.push(error));
+      expect(results).toEqual([expect.any(Error), expect.any(StoreDamaged), expect.any(Error)]);
+      expect(results[0]?.message).toContain('is not known to be empty; choose another folder');
       disk.read(segmentName(1), (_failure, after) => expect(after).toEqual(before));
     });
     expect.assertions(3);
@@ -138,13 +143,13 @@ describe('bootstrap', () => {
 
   it('leaves a log that is rejected with the identity of another store', () => {
     const { disk } = limitedDisk(1_000);
-    found(disk);
+    bootstrap(disk);
     disk.replace('identity', encodeIdentity({ ...identity, storeId: 'other' }), () => {});
-    expect((opened(disk) as Error).message).toMatch(
+    expect((openStore(disk) as Error).message).toMatch(
       /belongs to store store-1 of proof, the folder to other/,
     );
     for (const name of [segmentName(1), segmentName(2)]) disk.remove(name, () => {});
-    expect((opened(disk) as Error).message).toContain(
+    expect((openStore(disk) as Error).message).toContain(
       `${segmentName(1)}, byte 0: the bootstrap batch`,
     );
   });

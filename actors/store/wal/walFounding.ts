@@ -10,6 +10,7 @@ import { isZero } from '../sectors.js';
 import { WalBatches } from './walBatches.js';
 import {
   type BatchEnd,
+  checksumSeed,
   decodeSegmentHeader,
   encodeSegmentHeader,
   findBatch,
@@ -19,7 +20,6 @@ import {
   segmentHeaderBytes,
   segmentName,
   segmentNumber,
-  storeSeed,
 } from './walFormat.js';
 import { encodeIdentity, identityName } from './walIdentity.js';
 import type { WalLimits } from './walLimits.js';
@@ -27,7 +27,7 @@ import type { Checkpoint } from './walRecords.js';
 import type { SegmentImage } from './walRecovery.js';
 import { createSegment, type Segment, writeDurably } from './walSegments.js';
 
-export interface FoundingOptions {
+export interface WalBootstrapOptions {
   readonly disk: Disk;
   readonly group: number;
   readonly segmentBytes: number;
@@ -37,9 +37,9 @@ export interface FoundingOptions {
 }
 
 /** The write position and log state of a folder after bootstrap. */
-export interface Founded {
+export interface BootstrappedLog {
   readonly current: Segment;
-  readonly last: BatchEnd;
+  readonly lastBatch: BatchEnd;
   readonly state: Checkpoint;
 }
 
@@ -49,28 +49,31 @@ const noLimits: WalLimits = {
   segmentRecordsMax: Number.POSITIVE_INFINITY,
 };
 
-type FoundDone = (error: Error | undefined, founded?: Founded) => void;
+type BootstrapCallback = (error: Error | undefined, log?: BootstrappedLog) => void;
 
 /** Returns a function that encodes the header of a given segment for the store `identity`. */
-export function segmentHeaderOf({ clusterId, storeId }: Identity): (number: number) => Uint8Array {
+export function segmentHeaderEncoder({
+  clusterId,
+  storeId,
+}: Identity): (number: number) => Uint8Array {
   return (number) => encodeSegmentHeader({ number, clusterId, storeId });
 }
 
 /** Bootstraps a folder with a single batch. Leaves no file open on failure. */
-export function foundFolder(options: FoundingOptions, done: FoundDone): void {
+export function bootstrapWal(options: WalBootstrapOptions, done: BootstrapCallback): void {
   const { disk, identity, segmentBytes } = options;
-  const refusal = refusalOf(identity);
-  if (refusal !== undefined) return done(new Error(`${disk.place}: ${refusal}`));
-  removeLeftovers(disk, (left) => {
-    if (left !== undefined) return done(left);
-    createSegment(disk, 1, segmentBytes, segmentHeaderOf(identity), (error, segment) => {
-      if (error === undefined) writeFounding(options, segment!, done);
+  const validationError = validateIdentity(identity);
+  if (validationError !== undefined) return done(new Error(`${disk.place}: ${validationError}`));
+  removeLeftovers(disk, (removeError) => {
+    if (removeError !== undefined) return done(removeError);
+    createSegment(disk, 1, segmentBytes, segmentHeaderEncoder(identity), (error, segment) => {
+      if (error === undefined) writeFirstBatch(options, segment!, done);
       else done(error);
     });
   });
 }
 
-function refusalOf({ clusterId, storeId }: Identity): string | undefined {
+function validateIdentity({ clusterId, storeId }: Identity): string | undefined {
   const encoder = new TextEncoder();
   const isTooLong = [clusterId, storeId].some((id) => encoder.encode(id).length > idBytesMax);
   return isTooLong
@@ -83,24 +86,28 @@ function removeLeftovers(disk: Disk, done: (error: Error | undefined) => void): 
   disk.list((error, names) => {
     if (error !== undefined) return done(error);
     const leftovers = names.filter((name) => segmentNumber(name) !== undefined);
-    const next = (failure: Error | undefined): void => {
+    const removeNext = (failure: Error | undefined): void => {
       const name = failure === undefined ? leftovers.pop() : undefined;
       if (name === undefined) done(failure);
-      else disk.remove(name, next);
+      else disk.remove(name, removeNext);
     };
-    next(undefined);
+    removeNext(undefined);
   });
 }
 
-function writeFounding(options: FoundingOptions, segment: Segment, done: FoundDone): void {
+function writeFirstBatch(
+  options: WalBootstrapOptions,
+  segment: Segment,
+  done: BootstrapCallback,
+): void {
   const { disk, group, identity, currentTerm, entries } = options;
-  const founding = new WalBatches(group, noLimits);
-  founding.addVote(currentTerm, undefined);
-  for (const entry of entries) founding.addEntry(entry);
-  const { writer, records, indexMax } = founding.take();
+  const batches = new WalBatches(group, noLimits);
+  batches.addVote(currentTerm, undefined);
+  for (const entry of entries) batches.addEntry(entry);
+  const { writer, recordCount, indexMax } = batches.take();
   const batch = writer.finish();
   const fail = (error: Error): void => segment.file.close(() => done(error));
-  const seed = storeSeed(identity.clusterId, identity.storeId);
+  const seed = checksumSeed(identity.clusterId, identity.storeId);
   const { number, file, offset } = segment;
   const crc = sealBatch(batch, noBatch, offset, seed);
   writeDurably(file, offset, batch, (error) => {
@@ -108,11 +115,11 @@ function writeFounding(options: FoundingOptions, segment: Segment, done: FoundDo
     disk.replace(identityName, encodeIdentity(identity), (failure) => {
       if (failure !== undefined) return fail(failure);
       const end = offset + batch.length;
-      const last = { number: 1, segment: number, end, crc };
+      const lastBatch = { number: 1, segment: number, end, crc };
       done(undefined, {
-        current: { ...segment, offset: end, records, indexMax },
-        last,
-        state: founding.state,
+        current: { ...segment, offset: end, recordCount, indexMax },
+        lastBatch,
+        state: batches.state,
       });
     });
   });
@@ -122,12 +129,12 @@ function writeFounding(options: FoundingOptions, segment: Segment, done: FoundDo
  * Whether segments without an identity file could be left over from an interrupted bootstrap, which
  * writes only one batch before the identity.
  */
-export function isUnfinishedFounding(folder: string, segments: readonly SegmentImage[]): boolean {
+export function isInterruptedBootstrap(folder: string, segments: readonly SegmentImage[]): boolean {
   return segments.every(({ number, bytes }) => {
     const header = decodeSegmentHeader(`${folder}/${segmentName(number)}`, bytes);
     if (header === undefined)
       return bytes.length < segmentHeaderBytes || isZero(bytes, 0, bytes.length);
-    const seed = storeSeed(header.clusterId, header.storeId);
+    const seed = checksumSeed(header.clusterId, header.storeId);
     return findBatch(bytes, segmentHeaderBytes, 2, seed) === undefined;
   });
 }

@@ -33,7 +33,7 @@ export interface History {
 export interface Step {
   readonly entries?: readonly Entry[];
   readonly vote?: readonly [term: number, votedFor: string | undefined];
-  readonly met?: readonly [serverId: string, storeId: string];
+  readonly knownStore?: readonly [serverId: string, storeId: string];
 }
 
 export function entry(index: number, term: number, bytes: Uint8Array): Entry {
@@ -41,7 +41,7 @@ export function entry(index: number, term: number, bytes: Uint8Array): Entry {
 }
 
 /** Returns `length` nonzero bytes. */
-export function filled(length: number, first = 1): Uint8Array {
+export function nonZeroBytes(length: number, first = 1): Uint8Array {
   return new Uint8Array(length).map((_, i) => 1 + ((first + i * 7) % 255));
 }
 
@@ -51,34 +51,40 @@ export function filled(length: number, first = 1): Uint8Array {
  */
 export const smallLog: readonly Step[] = [
   { vote: [1, 's1'] },
-  { entries: [entry(1, 1, filled(40)), entry(2, 1, filled(100)), entry(3, 1, filled(11))] },
+  {
+    entries: [
+      entry(1, 1, nonZeroBytes(40)),
+      entry(2, 1, nonZeroBytes(100)),
+      entry(3, 1, nonZeroBytes(11)),
+    ],
+  },
   { entries: [entry(4, 1, new Uint8Array(0))] },
   { entries: [entry(5, 1, new Uint8Array(1024))] },
-  { met: ['s2', 'store-2'] },
-  { vote: [2, 's3'], entries: [entry(3, 2, filled(150)), entry(4, 2, filled(1))] },
-  { entries: [entry(5, 2, filled(700, 9))] },
-  { entries: [entry(6, 2, filled(90))] },
-  { entries: [entry(7, 2, filled(20))] },
-  { entries: [entry(8, 2, new Uint8Array(700)), entry(9, 2, filled(600))] },
+  { knownStore: ['s2', 'store-2'] },
+  { vote: [2, 's3'], entries: [entry(3, 2, nonZeroBytes(150)), entry(4, 2, nonZeroBytes(1))] },
+  { entries: [entry(5, 2, nonZeroBytes(700, 9))] },
+  { entries: [entry(6, 2, nonZeroBytes(90))] },
+  { entries: [entry(7, 2, nonZeroBytes(20))] },
+  { entries: [entry(8, 2, new Uint8Array(700)), entry(9, 2, nonZeroBytes(600))] },
   { vote: [3, undefined] },
-  { entries: [entry(10, 3, filled(600, 5)), entry(11, 3, new Uint8Array(1_100))] },
+  { entries: [entry(10, 3, nonZeroBytes(600, 5)), entry(11, 3, new Uint8Array(1_100))] },
 ];
 
 /** Applies `steps` to a store, one batch each, and records the batches and expected states. */
-export function historyOf(steps: readonly Step[], segmentBytes: number): History {
+export function recordHistory(steps: readonly Step[], segmentBytes: number): History {
   const disk = new SectorDisk((_kind, _file, run) => run());
   const batches: WrittenBatch[] = [];
   let state = '';
-  const note = (name: string, start: number, written: Uint8Array): void => {
+  const onWrite = (name: string, start: number, written: Uint8Array): void => {
     const segment = segmentNumber(name)!;
     if (start < segmentHeaderBytes) return;
     const bytes = written.slice();
     batches.push({ segment, start, end: start + bytes.length, bytes, state });
   };
   const model = newModel();
-  const store = walStore({ disk: noting(disk, note), segmentBytes });
+  const store = walStore({ disk: spyOnWrites(disk, onWrite), segmentBytes });
   open(store);
-  const first = entry(1, 0, filled(20));
+  const first = entry(1, 0, nonZeroBytes(20));
   state = stateText(model([{ entries: [first] }]));
   store.found(identity, 0, [first], throwIfError);
   for (const [position, step] of steps.entries()) {
@@ -86,11 +92,11 @@ export function historyOf(steps: readonly Step[], segmentBytes: number): History
     perform(store, position + 1, step);
   }
   store.close(() => {});
-  return { segmentBytes, batches, segments: segmentsOn(disk) };
+  return { segmentBytes, batches, segments: readSegments(disk) };
 }
 
-function perform(store: LogStore, number: number, { entries = [], vote, met }: Step): void {
-  if (met !== undefined) store.remember(...met);
+function perform(store: LogStore, number: number, { entries = [], vote, knownStore }: Step): void {
+  if (knownStore !== undefined) store.remember(...knownStore);
   else {
     const [currentTerm, votedFor] = vote ?? [0, undefined];
     store.append({ number, currentTerm, votedFor, isVote: vote !== undefined, entries });
@@ -101,7 +107,7 @@ interface State {
   readonly currentTerm: number;
   readonly votedFor: string | undefined;
   readonly entries: readonly Entry[];
-  readonly met: readonly (readonly [string, string])[];
+  readonly knownStores: readonly (readonly [string, string])[];
 }
 
 /** Returns a reference model that computes the expected state independently of the store. */
@@ -109,23 +115,24 @@ function newModel(): (steps: readonly Step[]) => State {
   let currentTerm = 0;
   let votedFor: string | undefined;
   let entries: readonly Entry[] = [];
-  let met: readonly (readonly [string, string])[] = [];
+  let knownStores: readonly (readonly [string, string])[] = [];
   return (steps) => {
     for (const step of steps) {
       if (step.vote !== undefined) [currentTerm, votedFor] = step.vote;
-      if (step.met !== undefined) met = [...met, step.met];
+      if (step.knownStore !== undefined) knownStores = [...knownStores, step.knownStore];
       const from = step.entries?.[0]?.index ?? Number.POSITIVE_INFINITY;
       entries = [...entries.filter(({ index }) => index < from), ...(step.entries ?? [])];
     }
-    return { currentTerm, votedFor, entries, met };
+    return { currentTerm, votedFor, entries, knownStores };
   };
 }
 
-function stateText({ currentTerm, votedFor, entries, met }: State): string {
+function stateText({ currentTerm, votedFor, entries, knownStores }: State): string {
   const texts = entries.map(
-    (e) => `${e.index} ${e.term} ${e.kind} ${e.stampMs} ${digest(e.bytes)}`,
+    ({ index, term, kind, stampMs, bytes }) =>
+      `${index} ${term} ${kind} ${stampMs} ${digest(bytes)}`,
   );
-  return JSON.stringify([currentTerm, votedFor, met, texts]);
+  return JSON.stringify([currentTerm, votedFor, knownStores, texts]);
 }
 
 /** A hash that is independent of the CRC under test. */
@@ -138,10 +145,10 @@ function digest(bytes: Uint8Array): string {
 /** Formats the recovered state for comparison with {@link WrittenBatch.state}. */
 export function recoveredText({ replay }: Pick<RecoveredLog, 'replay'>): string {
   const { currentTerm, votedFor, entries, knownStores } = replay;
-  return stateText({ currentTerm, votedFor, entries, met: [...knownStores] });
+  return stateText({ currentTerm, votedFor, entries, knownStores: [...knownStores] });
 }
 
-export function segmentsOn(disk: Disk): SegmentImage[] {
+export function readSegments(disk: Disk): SegmentImage[] {
   const segments: SegmentImage[] = [];
   disk.list((_error, names) => {
     for (const name of names) {
@@ -154,11 +161,14 @@ export function segmentsOn(disk: Disk): SegmentImage[] {
 }
 
 /** Wraps a disk so that every file write is reported to `onWrite`. */
-function noting(disk: Disk, note: (name: string, offset: number, bytes: Uint8Array) => void): Disk {
-  const noted = (file: DiskFile): DiskFile => ({
+function spyOnWrites(
+  disk: Disk,
+  onWrite: (name: string, offset: number, bytes: Uint8Array) => void,
+): Disk {
+  const spyOnFile = (file: DiskFile): DiskFile => ({
     name: file.name,
     write(offset, bytes, done) {
-      note(file.name, offset, bytes);
+      onWrite(file.name, offset, bytes);
       file.write(offset, bytes, done);
     },
     sync: (done) => file.sync(done),
@@ -169,9 +179,9 @@ function noting(disk: Disk, note: (name: string, offset: number, bytes: Uint8Arr
     prepare: (done) => disk.prepare(done),
     list: (done) => disk.list(done),
     read: (name, done) => disk.read(name, done),
-    open: (name, done) => disk.open(name, (error, file) => done(error, file && noted(file))),
+    open: (name, done) => disk.open(name, (error, file) => done(error, file && spyOnFile(file))),
     create: (name, size, done) =>
-      disk.create(name, size, (error, file) => done(error, file && noted(file))),
+      disk.create(name, size, (error, file) => done(error, file && spyOnFile(file))),
     openToRead: (name, done) => disk.openToRead(name, done),
     grow: (name, done) => disk.grow(name, done),
     replace: (name, bytes, done) => disk.replace(name, bytes, done),

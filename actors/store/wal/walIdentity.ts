@@ -7,7 +7,7 @@
  * log.
  */
 import { crc32 } from '../../wire/crc32.js';
-import { type Disk, isLackOfRoom } from '../disk.js';
+import { type Disk, isOutOfSpace } from '../disk.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
 import { replacement } from '../remedy.js';
 import { FormatTooNew } from './walFormat.js';
@@ -28,20 +28,20 @@ export function encodeIdentity(identity: Identity): Uint8Array {
 
 /** The inverse of {@link encodeIdentity}. Throws {@link StoreDamaged} or {@link FormatTooNew}. */
 export function decodeIdentity(file: string, bytes: Uint8Array): Identity {
-  const [line = '', sum] = new TextDecoder().decode(bytes).split('\n');
-  if (sum !== checksum(line)) {
+  const [line = '', storedChecksum] = new TextDecoder().decode(bytes).split('\n');
+  if (storedChecksum !== checksum(line)) {
     throw new StoreDamaged(file, 0, 'checksum mismatch', identityRemedy);
   }
   const fields = JSON.parse(line) as Identity & { formatVersion: number };
   const { formatVersion, clusterId, serverId, storeId, founding } = fields;
-  const newest = formatVersions.membersChanged;
-  if (formatVersion > newest) throw new FormatTooNew(file, formatVersion, newest);
+  const newestVersion = formatVersions.membersChanged;
+  if (formatVersion > newestVersion) throw new FormatTooNew(file, formatVersion, newestVersion);
   return {
     clusterId,
     serverId,
     storeId,
     ...(founding === undefined ? {} : { founding }),
-    ...(formatVersion === newest ? { membersChanged: true } : {}),
+    ...(formatVersion === newestVersion ? { membersChanged: true } : {}),
   };
 }
 
@@ -55,7 +55,7 @@ export class IdentityFile {
   readonly #fail: (error: Error) => void;
   #identity: Identity;
   #isWriting = false;
-  #whenIdle: (() => void) | undefined;
+  #onIdle: (() => void) | undefined;
 
   constructor(disk: Disk, identity: Identity, fail: (error: Error) => void) {
     this.#disk = disk;
@@ -67,18 +67,18 @@ export class IdentityFile {
   membersChanged(): void {
     if (this.#isWriting || this.#identity.membersChanged === true) return;
     this.#isWriting = true;
-    const changed: Identity = { ...this.#identity, membersChanged: true };
-    this.#disk.replace(identityName, encodeIdentity(changed), (error) => {
+    const updatedIdentity: Identity = { ...this.#identity, membersChanged: true };
+    this.#disk.replace(identityName, encodeIdentity(updatedIdentity), (error) => {
       this.#isWriting = false;
-      if (error === undefined) this.#identity = changed;
-      else if (!isLackOfRoom(error)) this.#fail(error);
-      this.#whenIdle?.();
+      if (error === undefined) this.#identity = updatedIdentity;
+      else if (!isOutOfSpace(error)) this.#fail(error);
+      this.#onIdle?.();
     });
   }
 
   /** Calls back once no write is in flight. */
   close(done: () => void): void {
-    if (this.#isWriting) this.#whenIdle = done;
+    if (this.#isWriting) this.#onIdle = done;
     else done();
   }
 }

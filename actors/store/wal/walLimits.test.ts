@@ -1,37 +1,37 @@
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../../wire/bytes.js';
-import { Bench } from './walBench.fixture.js';
+import { WalHarness } from './walBench.fixture.js';
 import { batchHeaderBytes, segmentHeaderBytes, segmentName } from './walFormat.js';
 import { walLimits } from './walLimits.js';
 import { writeCheckpointRecord, writeVoteRecord } from './walRecords.js';
 
-const noRoom = Object.assign(new Error('no space is left'), { code: 'ENOSPC' });
+const noSpaceError = Object.assign(new Error('no space is left'), { code: 'ENOSPC' });
 
 /** Returns the names of all segments, including the spare. */
-function segmentsOf(bench: Bench): string[] {
+function segmentNames(harness: WalHarness): string[] {
   let files: readonly string[] = [];
-  bench.disk.list((_error, names) => {
+  harness.disk.list((_error, names) => {
     files = names;
   });
-  bench.run();
+  harness.run();
   return files.filter((name) => name.startsWith('wal-'));
 }
 
 /** Returns a harness with `count` short entries, each in its own batch. */
-function benchWith(count: number, segmentRecordsMax: number): Bench {
-  const bench = new Bench({ segmentRecordsMax });
+function harnessWith(count: number, segmentRecordsMax: number): WalHarness {
+  const harness = new WalHarness({ segmentRecordsMax });
   for (let i = 0; i < count; i++) {
-    bench.append(10);
-    bench.run();
+    harness.append(10);
+    harness.run();
   }
-  return bench;
+  return harness;
 }
 
 describe('the limits of a segment', () => {
   it('default to 16 MiB and unlimited records', () => {
-    const usual = { segmentBytes: 16_777_216, segmentRecordsMax: Number.POSITIVE_INFINITY };
-    expect(walLimits({})).toEqual(usual);
-    expect(walLimits({ segmentRecordsMax: 1 })).toEqual({ ...usual, segmentRecordsMax: 1 });
+    const defaults = { segmentBytes: 16_777_216, segmentRecordsMax: Number.POSITIVE_INFINITY };
+    expect(walLimits({})).toEqual(defaults);
+    expect(walLimits({ segmentRecordsMax: 1 })).toEqual({ ...defaults, segmentRecordsMax: 1 });
   });
 
   it('fit a vote and a checkpoint of twelve servers in the smallest segment', () => {
@@ -61,111 +61,111 @@ describe('the limits of a segment', () => {
 
 describe('a segment with a record limit', () => {
   it('is rotated after every record if the limit is 1', () => {
-    const bench = benchWith(3, 1);
+    const harness = harnessWith(3, 1);
     // The bootstrap segment, three entries, and a spare.
-    expect(segmentsOf(bench)).toEqual([1, 2, 3, 4, 5].map(segmentName));
-    expect(bench.told).toEqual([1, 2, 3]);
-    bench.crash();
-    expect(bench.indexes).toEqual([1, 2, 3]);
+    expect(segmentNames(harness)).toEqual([1, 2, 3, 4, 5].map(segmentName));
+    expect(harness.events).toEqual([1, 2, 3]);
+    harness.crash();
+    expect(harness.recoveredIndexes).toEqual([1, 2, 3]);
   });
 
   it('splits queued records across segments, in order', () => {
-    const bench = new Bench({ segmentRecordsMax: 2 });
-    bench.append(10, 10, 10, 10, 10);
-    bench.vote(2);
-    bench.run();
+    const harness = new WalHarness({ segmentRecordsMax: 2 });
+    harness.append(10, 10, 10, 10, 10);
+    harness.vote(2);
+    harness.run();
     // The bootstrap segment has one record, three segments have two each, and one is the spare.
-    expect(segmentsOf(bench)).toEqual([1, 2, 3, 4, 5].map(segmentName));
-    expect(bench.told.at(-1)).toBe(2);
-    bench.crash();
-    expect(bench.indexes).toEqual([1, 2, 3, 4, 5]);
+    expect(segmentNames(harness)).toEqual([1, 2, 3, 4, 5].map(segmentName));
+    expect(harness.events.at(-1)).toBe(2);
+    harness.crash();
+    expect(harness.recoveredIndexes).toEqual([1, 2, 3, 4, 5]);
   });
 
   it('keeps its record count across a restart', () => {
-    const bench = benchWith(3, 2);
-    const before = segmentsOf(bench);
+    const harness = harnessWith(3, 2);
+    const before = segmentNames(harness);
     expect(before).toEqual([1, 2, 3].map(segmentName));
-    bench.reopen();
-    bench.append(10);
-    bench.run();
-    expect(segmentsOf(bench)).toEqual([1, 2, 3, 4].map(segmentName));
-    bench.reopen();
-    bench.append(10);
-    bench.run();
-    expect(segmentsOf(bench)).toEqual([1, 2, 3, 4].map(segmentName));
+    harness.reopen();
+    harness.append(10);
+    harness.run();
+    expect(segmentNames(harness)).toEqual([1, 2, 3, 4].map(segmentName));
+    harness.reopen();
+    harness.append(10);
+    harness.run();
+    expect(segmentNames(harness)).toEqual([1, 2, 3, 4].map(segmentName));
   });
 
   it('follows the new limit after a restart, whether lower or higher', () => {
-    const bench = benchWith(3, Number.POSITIVE_INFINITY);
-    bench.segmentRecordsMax = 2;
-    bench.reopen();
-    bench.append(10);
-    bench.run();
-    expect(segmentsOf(bench)).toEqual([1, 2, 3].map(segmentName));
-    bench.segmentRecordsMax = 3;
-    bench.reopen();
-    bench.append(10, 10);
-    bench.run();
-    expect(segmentsOf(bench)).toEqual([1, 2, 3].map(segmentName));
-    expect(bench.indexes).toEqual([1, 2, 3, 4, 5, 6]);
+    const harness = harnessWith(3, Number.POSITIVE_INFINITY);
+    harness.segmentRecordsMax = 2;
+    harness.reopen();
+    harness.append(10);
+    harness.run();
+    expect(segmentNames(harness)).toEqual([1, 2, 3].map(segmentName));
+    harness.segmentRecordsMax = 3;
+    harness.reopen();
+    harness.append(10, 10);
+    harness.run();
+    expect(segmentNames(harness)).toEqual([1, 2, 3].map(segmentName));
+    expect(harness.recoveredIndexes).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
   it('is preallocated at full size', () => {
-    const bench = benchWith(4, 1);
-    expect(new Set(bench.sizes().slice(1))).toEqual(new Set([4096]));
+    const harness = harnessWith(4, 1);
+    expect(new Set(harness.fileSizes().slice(1))).toEqual(new Set([4096]));
   });
 });
 
 describe('a record limit on a disk without space for another segment', () => {
   it('keeps term and vote writable', () => {
-    const bench = benchWith(1, 1);
-    bench.fault = (_kind, file) => (file > segmentName(3) ? noRoom : undefined);
-    bench.append(10);
-    bench.run();
-    expect(bench.told).toEqual([1, 2, 'no room']);
-    for (const term of [2, 3, 4]) bench.vote(term);
-    bench.run();
-    expect(bench.told.slice(3)).toEqual([3, 4, 5]);
-    bench.crash();
-    bench.fault = () => undefined;
-    expect(bench.reopen()).toMatchObject({ currentTerm: 4, votedFor: 's2' });
+    const harness = harnessWith(1, 1);
+    harness.fault = (_kind, file) => (file > segmentName(3) ? noSpaceError : undefined);
+    harness.append(10);
+    harness.run();
+    expect(harness.events).toEqual([1, 2, 'no room']);
+    for (const term of [2, 3, 4]) harness.vote(term);
+    harness.run();
+    expect(harness.events.slice(3)).toEqual([3, 4, 5]);
+    harness.crash();
+    harness.fault = () => undefined;
+    expect(harness.reopen()).toMatchObject({ currentTerm: 4, votedFor: 's2' });
   });
 
   it('reports the lack of space, then writes the queued records to the current segment', () => {
-    const bench = new Bench({ segmentRecordsMax: 1 });
-    bench.fault = (_kind, file) => (file > segmentName(2) ? noRoom : undefined);
-    bench.append(10);
-    bench.vote(2);
-    bench.append(10);
-    bench.run();
-    expect(bench.told).toEqual([1, 'no room', 2, 3]);
-    bench.fault = () => undefined;
-    expect(bench.indexes).toEqual([1, 2]);
+    const harness = new WalHarness({ segmentRecordsMax: 1 });
+    harness.fault = (_kind, file) => (file > segmentName(2) ? noSpaceError : undefined);
+    harness.append(10);
+    harness.vote(2);
+    harness.append(10);
+    harness.run();
+    expect(harness.events).toEqual([1, 'no room', 2, 3]);
+    harness.fault = () => undefined;
+    expect(harness.recoveredIndexes).toEqual([1, 2]);
   });
 
   it('resumes segment rotation once there is space', () => {
-    const bench = benchWith(1, 1);
-    bench.fault = (_kind, file) => (file > segmentName(3) ? noRoom : undefined);
-    for (let i = 0; i < 3; i++) bench.append(10);
-    bench.run();
-    expect(segmentsOf(bench)).toEqual([1, 2, 3].map(segmentName));
-    bench.fault = () => undefined;
-    bench.store.findRoom();
-    bench.run();
-    bench.append(10);
-    bench.run();
-    expect(segmentsOf(bench)).toEqual([1, 2, 3, 4, 5].map(segmentName));
-    expect(bench.indexes).toEqual([1, 2, 3, 4, 5]);
+    const harness = harnessWith(1, 1);
+    harness.fault = (_kind, file) => (file > segmentName(3) ? noSpaceError : undefined);
+    for (let i = 0; i < 3; i++) harness.append(10);
+    harness.run();
+    expect(segmentNames(harness)).toEqual([1, 2, 3].map(segmentName));
+    harness.fault = () => undefined;
+    harness.store.findRoom();
+    harness.run();
+    harness.append(10);
+    harness.run();
+    expect(segmentNames(harness)).toEqual([1, 2, 3, 4, 5].map(segmentName));
+    expect(harness.recoveredIndexes).toEqual([1, 2, 3, 4, 5]);
   });
 
   it('writes the queued records before closing', () => {
-    const bench = new Bench({ segmentRecordsMax: 1 });
-    bench.fault = (_kind, file) => (file > segmentName(2) ? noRoom : undefined);
-    for (let i = 0; i < 2; i++) bench.append(10);
-    bench.store.close(() => bench.told.push('closed'));
-    bench.run();
-    expect(bench.told.at(-1)).toBe('closed');
-    bench.fault = () => undefined;
-    expect(bench.indexes).toEqual([1, 2]);
+    const harness = new WalHarness({ segmentRecordsMax: 1 });
+    harness.fault = (_kind, file) => (file > segmentName(2) ? noSpaceError : undefined);
+    for (let i = 0; i < 2; i++) harness.append(10);
+    harness.store.close(() => harness.events.push('closed'));
+    harness.run();
+    expect(harness.events.at(-1)).toBe('closed');
+    harness.fault = () => undefined;
+    expect(harness.recoveredIndexes).toEqual([1, 2]);
   });
 });

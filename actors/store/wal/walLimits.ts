@@ -21,16 +21,16 @@ const segmentBytesMax = 2 ** 31;
 const segmentBytesDefault = 16 * 1024 * 1024;
 
 /** Applies the defaults to `options`. Throws a RangeError for invalid limits. */
-export function walLimits(given: Partial<WalLimits>): WalLimits {
-  const { segmentBytes = segmentBytesDefault } = given;
-  const { segmentRecordsMax = Number.POSITIVE_INFINITY } = given;
-  const isSize = Number.isSafeInteger(segmentBytes) && segmentBytes >= segmentBytesMin;
-  if (!isSize)
+export function walLimits(options: Partial<WalLimits>): WalLimits {
+  const { segmentBytes = segmentBytesDefault } = options;
+  const { segmentRecordsMax = Number.POSITIVE_INFINITY } = options;
+  const isValidSize = Number.isSafeInteger(segmentBytes) && segmentBytes >= segmentBytesMin;
+  if (!isValidSize)
     throw new RangeError(`segmentBytes: ${segmentBytes} is not ${segmentBytesMin} or more`);
   if (segmentBytes > segmentBytesMax)
     throw new RangeError(`segmentBytes: ${segmentBytes} is more than ${segmentBytesMax} (2 GiB)`);
-  const isCount = Number.isSafeInteger(segmentRecordsMax) && segmentRecordsMax >= 1;
-  if (!isCount && segmentRecordsMax !== Number.POSITIVE_INFINITY)
+  const isValidCount = Number.isSafeInteger(segmentRecordsMax) && segmentRecordsMax >= 1;
+  if (!isValidCount && segmentRecordsMax !== Number.POSITIVE_INFINITY)
     throw new RangeError(`segmentRecordsMax: ${segmentRecordsMax} is not 1 or more`);
   return { segmentBytes, segmentRecordsMax };
 }

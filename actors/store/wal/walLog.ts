@@ -8,18 +8,18 @@
  * so a crash still leaves at most one torn batch.
  */
 import type { LogBase } from '../../../machines/log.js';
-import { type Disk, type DiskFile, isLackOfRoom } from '../disk.js';
+import { type Disk, type DiskFile, isOutOfSpace } from '../disk.js';
 import type { Identity } from '../logStore.js';
 import { type Batch, checkpointOf } from './walBatches.js';
 import { WalCompaction } from './walCompaction.js';
 import {
   type BatchEnd,
   batchHeaderBytes,
+  checksumSeed,
   sealBatch,
   segmentHeaderBytes,
-  storeSeed,
 } from './walFormat.js';
-import { segmentHeaderOf } from './walFounding.js';
+import { segmentHeaderEncoder } from './walFounding.js';
 import { IdentityFile } from './walIdentity.js';
 import type { WalLimits } from './walLimits.js';
 import type { UsedSegment } from './walRecovery.js';
@@ -32,9 +32,9 @@ export interface WalLogOptions {
   readonly limits: WalLimits;
   readonly identity: Identity;
   /** Position of the last batch on disk. */
-  readonly last: BatchEnd;
+  readonly lastBatch: BatchEnd;
   /** Segments before the current one, oldest first. */
-  readonly full: readonly UsedSegment[];
+  readonly fullSegments: readonly UsedSegment[];
   readonly current: Segment;
   readonly spare: Segment | undefined;
   /** The committed snapshots. */
@@ -48,26 +48,31 @@ export class WalLog {
   readonly compaction: WalCompaction;
   readonly identity: IdentityFile;
   readonly #group: number;
-  readonly #seed: number;
+  readonly #checksumSeed: number;
   readonly #listener: SegmentListener;
-  #last: BatchEnd;
+  #lastBatch: BatchEnd;
   /** Whether the latest batch failed for lack of space and has not been rewritten yet. */
-  #isUnwritten = false;
+  #isStalled = false;
   /** Retries the stalled batch. Undefined while a retry is in flight. */
-  #writeAgain: (() => void) | undefined;
+  #retryWrite: (() => void) | undefined;
   #isClosed = false;
 
   constructor(options: WalLogOptions) {
     const { disk, group, identity } = options;
     const listener: SegmentListener = {
-      room: (hasRoom, isAsked) => options.listener.room(hasRoom && !this.#isUnwritten, isAsked),
+      spaceChecked: (hasSpace, wasRequested) =>
+        options.listener.spaceChecked(hasSpace && !this.#isStalled, wasRequested),
       failed: (error) => options.listener.failed(error),
     };
     this.#listener = listener;
     this.#group = group;
-    this.#seed = storeSeed(identity.clusterId, identity.storeId);
-    this.#last = options.last;
-    this.segments = new WalSegments({ ...options, listener, header: segmentHeaderOf(identity) });
+    this.#checksumSeed = checksumSeed(identity.clusterId, identity.storeId);
+    this.#lastBatch = options.lastBatch;
+    this.segments = new WalSegments({
+      ...options,
+      listener,
+      encodeHeader: segmentHeaderEncoder(identity),
+    });
     this.snapshots = new WalSnapshots(disk, group, options.snapshots);
     const fail = (error: Error): void => listener.failed(error);
     this.compaction = new WalCompaction(disk, this.segments, this.snapshots, fail);
@@ -83,26 +88,26 @@ export class WalLog {
       const bytes = this.#seal(batch, segment);
       const { offset } = segment;
       segment.offset += bytes.length;
-      segment.records += batch.records;
+      segment.recordCount += batch.recordCount;
       if (batch.indexMax > segment.indexMax) segment.indexMax = batch.indexMax;
       this.#write(segment.file, offset, bytes, (error) => {
-        if (error === undefined && this.segments.wrote()) this.compaction.proceed();
+        if (error === undefined && this.segments.markDurable()) this.compaction.removeNext();
         done(error);
       });
     });
   }
 
   /** Whether a batch is waiting for free space. No batch write is in flight then. */
-  get isWaiting(): boolean {
-    return this.#writeAgain !== undefined;
+  get isWaitingForSpace(): boolean {
+    return this.#retryWrite !== undefined;
   }
 
   /** Retries the stalled batch or the creation of the spare, and notifies the listener. */
-  findRoom(): void {
-    const writeAgain = this.#writeAgain;
-    this.#writeAgain = undefined;
-    if (writeAgain !== undefined) writeAgain();
-    else if (!this.#isUnwritten) this.segments.findRoom();
+  checkSpace(): void {
+    const retryWrite = this.#retryWrite;
+    this.#retryWrite = undefined;
+    if (retryWrite !== undefined) retryWrite();
+    else if (!this.#isStalled) this.segments.checkSpace();
   }
 
   /** Calls back once all files are closed and no deletion is in flight. */
@@ -119,14 +124,14 @@ export class WalLog {
     done: (error: Error | undefined) => void,
   ): void {
     writeDurably(file, offset, bytes, (error) => {
-      const wasUnwritten = this.#isUnwritten;
-      this.#isUnwritten = error !== undefined && isLackOfRoom(error);
-      if (this.#isUnwritten) {
-        this.#writeAgain = () => this.#write(file, offset, bytes, done);
-        return this.#listener.room(false, true);
+      const wasStalled = this.#isStalled;
+      this.#isStalled = error !== undefined && isOutOfSpace(error);
+      if (this.#isStalled) {
+        this.#retryWrite = () => this.#write(file, offset, bytes, done);
+        return this.#listener.spaceChecked(false, true);
       }
       done(error);
-      if (wasUnwritten && error === undefined && !this.#isClosed) this.segments.findRoom();
+      if (wasStalled && error === undefined && !this.#isClosed) this.segments.checkSpace();
     });
   }
 
@@ -136,9 +141,9 @@ export class WalLog {
     if (offset === segmentHeaderBytes)
       writer.insert(batchHeaderBytes, checkpointOf(this.#group, batch));
     const bytes = writer.finish();
-    const crc = sealBatch(bytes, this.#last, offset, this.#seed);
-    const number = this.#last.number + 1;
-    this.#last = { number, segment, end: offset + bytes.length, crc };
+    const crc = sealBatch(bytes, this.#lastBatch, offset, this.#checksumSeed);
+    const number = this.#lastBatch.number + 1;
+    this.#lastBatch = { number, segment, end: offset + bytes.length, crc };
     return bytes;
   }
 }

@@ -18,7 +18,7 @@ import type { ByteWriter } from '../../wire/bytes.js';
 import { entryHeaderBytes, writeEntry } from '../../wire/entryFormat.js';
 
 /** Record kind codes. Codes are never reused, and zero is invalid. */
-export const recordKinds = { vote: 1, entry: 2, storeMet: 3, base: 4, checkpoint: 5 } as const;
+export const recordKinds = { vote: 1, entry: 2, knownStore: 3, base: 4, checkpoint: 5 } as const;
 /** Size bound for all records but entries and checkpoints. Ids have 64 characters or 200 bytes. */
 export const smallRecordBytesMax = 512;
 /** Size of the kind and group fields. */
@@ -52,7 +52,7 @@ function commitIndexText(index: number): string {
 }
 
 export function writeCommitRecord(writer: ByteWriter, group: number, index: number): void {
-  writeStoreMetRecord(writer, group, commitIndexId, commitIndexText(index));
+  writeKnownStoreRecord(writer, group, commitIndexId, commitIndexText(index));
 }
 
 export function writeVoteRecord(
@@ -75,13 +75,13 @@ export function entryRecordBytes(entry: Entry): number {
   return recordHeaderBytes + entryHeaderBytes + entry.bytes.length;
 }
 
-export function writeStoreMetRecord(
+export function writeKnownStoreRecord(
   writer: ByteWriter,
   group: number,
   serverId: ServerId,
   storeId: string,
 ): void {
-  writeRecordHeader(writer, recordKinds.storeMet, group);
+  writeRecordHeader(writer, recordKinds.knownStore, group);
   writer.text(serverId);
   writer.text(storeId);
 }
@@ -93,18 +93,22 @@ export function writeBaseRecord(writer: ByteWriter, group: number, base: LogBase
   writer.u53(base.stampMs);
 }
 
-export function writeCheckpointRecord(writer: ByteWriter, group: number, of: Checkpoint): void {
+export function writeCheckpointRecord(
+  writer: ByteWriter,
+  group: number,
+  checkpoint: Checkpoint,
+): void {
   writeRecordHeader(writer, recordKinds.checkpoint, group);
-  writeVote(writer, of.currentTerm, of.votedFor);
-  writer.u53(of.lastIndex);
-  writer.u53(of.lastTerm);
-  const { commitIndex = 0 } = of;
-  writer.u32(of.knownStores.size + (commitIndex > 0 ? 1 : 0));
+  writeVote(writer, checkpoint.currentTerm, checkpoint.votedFor);
+  writer.u53(checkpoint.lastIndex);
+  writer.u53(checkpoint.lastTerm);
+  const { commitIndex = 0 } = checkpoint;
+  writer.u32(checkpoint.knownStores.size + (commitIndex > 0 ? 1 : 0));
   if (commitIndex > 0) {
     writer.text(commitIndexId);
     writer.text(commitIndexText(commitIndex));
   }
-  for (const [serverId, storeId] of of.knownStores) {
+  for (const [serverId, storeId] of checkpoint.knownStores) {
     writer.text(serverId);
     writer.text(storeId);
   }

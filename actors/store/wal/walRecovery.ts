@@ -19,19 +19,19 @@ import { ByteReader } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
 import { folderRemedy } from '../remedy.js';
-import { isZero, sectorBytes, sectorEnd, zeroSectors } from '../sectors.js';
-import { type Connection, connect } from './walConnection.js';
+import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
+import { type ReconciledLog, reconcileWithSnapshot } from './walConnection.js';
 import {
   type BatchEnd,
   type BatchHeader,
   batchHeaderBytes,
+  checksumSeed,
   decodeSegmentHeader,
   findBatch,
   noBatch,
   readBatchHeader,
   segmentHeaderBytes,
   segmentName,
-  storeSeed,
 } from './walFormat.js';
 import { WalReplay } from './walReplay.js';
 import { snapshotName } from './walSnapshotName.js';
@@ -43,7 +43,7 @@ export interface SegmentImage {
 }
 
 /** The byte range of a torn batch. It must be zeroed before the log is appended to. */
-export interface Tear {
+export interface TornRange {
   readonly segment: number;
   readonly from: number;
   readonly to: number;
@@ -53,22 +53,22 @@ export interface Tear {
 export interface UsedSegment {
   readonly number: number;
   /** Number of records, excluding the checkpoint. */
-  readonly records: number;
+  readonly recordCount: number;
   /** Highest entry or base index ever written to the segment. */
   readonly indexMax: number;
 }
 
 export interface RecoveredLog {
   readonly replay: WalReplay;
-  readonly connection: Connection;
+  readonly reconciled: ReconciledLog;
   /** Oldest first. The last segment contains the last batch. */
-  readonly used: readonly UsedSegment[];
-  readonly last: BatchEnd;
+  readonly usedSegments: readonly UsedSegment[];
+  readonly lastBatch: BatchEnd;
   /** Start offset of the last batch. */
-  readonly lastStart: number;
-  readonly tear: Tear | undefined;
+  readonly lastBatchStart: number;
+  readonly tornRange: TornRange | undefined;
   /** The preallocated segment after the last batch, if any. `hasHeader` if its header is intact. */
-  readonly spare: { readonly number: number; readonly isReady: boolean } | undefined;
+  readonly spare: { readonly number: number; readonly hasHeader: boolean } | undefined;
 }
 
 /**
@@ -83,91 +83,99 @@ export function recoverLog(
   segments: readonly SegmentImage[],
   snapshot?: LogBase,
 ): RecoveredLog {
-  const first = segments[0]?.number ?? 1;
-  return new Recovery(folder, identity, group, first).run(segments, snapshot);
+  const firstSegment = segments[0]?.number ?? 1;
+  return new Recovery(folder, identity, group, firstSegment).run(segments, snapshot);
 }
 
 class Recovery {
   readonly #folder: string;
   readonly #identity: Identity;
-  readonly #seed: number;
+  readonly #checksumSeed: number;
   readonly #group: number;
   /** Number of the oldest existing segment. Earlier ones were deleted by compaction. */
-  readonly #first: number;
+  readonly #firstSegment: number;
   readonly #replay: WalReplay;
-  readonly #used: UsedSegment[] = [];
-  #last = noBatch;
-  #lastStart = 0;
-  #tear: Tear | undefined;
+  readonly #usedSegments: UsedSegment[] = [];
+  #lastBatch = noBatch;
+  #lastBatchStart = 0;
+  #tornRange: TornRange | undefined;
 
-  constructor(folder: string, identity: Identity, group: number, first: number) {
+  constructor(folder: string, identity: Identity, group: number, firstSegment: number) {
     this.#folder = folder;
     this.#identity = identity;
-    this.#seed = storeSeed(identity.clusterId, identity.storeId);
+    this.#checksumSeed = checksumSeed(identity.clusterId, identity.storeId);
     this.#group = group;
-    this.#first = first;
-    this.#replay = new WalReplay(group, first === 1);
+    this.#firstSegment = firstSegment;
+    this.#replay = new WalReplay(group, firstSegment === 1);
   }
 
   run(segments: readonly SegmentImage[], snapshot: LogBase | undefined): RecoveredLog {
-    let isReady = false;
+    let hasHeader = false;
     for (const [position, segment] of segments.entries()) {
-      this.#checkPlace(segment, position);
-      isReady = this.#readHeader(segment);
-      if (isReady) this.#readBatches(segment);
+      this.#checkSegmentOrder(segment, position);
+      hasHeader = this.#readHeader(segment);
+      if (hasHeader) this.#readBatches(segment);
     }
-    const first = this.#first;
+    const firstSegment = this.#firstSegment;
     // At least one batch must exist: the identity is written after the first batch, and a segment
     // is deleted only after a later checkpoint is durable.
-    if (this.#used.length === 0)
-      this.#refuse(first, 0, `the ${first === 1 ? 'bootstrap' : 'checkpoint'} batch is missing`);
+    if (this.#usedSegments.length === 0)
+      this.#throwDamaged(
+        firstSegment,
+        0,
+        `the ${firstSegment === 1 ? 'bootstrap' : 'checkpoint'} batch is missing`,
+      );
     const { number } = segments.at(-1)!;
-    const spare = number === this.#last.segment ? undefined : { number, isReady };
+    const spare = number === this.#lastBatch.segment ? undefined : { number, hasHeader };
     return {
       replay: this.#replay,
-      connection: this.#connect(snapshot),
-      used: this.#used,
-      last: this.#last,
-      lastStart: this.#lastStart,
-      tear: this.#tear,
+      reconciled: this.#reconcile(snapshot),
+      usedSegments: this.#usedSegments,
+      lastBatch: this.#lastBatch,
+      lastBatchStart: this.#lastBatchStart,
+      tornRange: this.#tornRange,
       spare,
     };
   }
 
   /** Segments are consecutive, and each is created only after its predecessor has a batch. */
-  #checkPlace(segment: SegmentImage, position: number): void {
-    const expected = this.#first + position;
-    if (segment.number !== expected) this.#refuse(expected, 0, 'the file is missing');
-    if (position > 0 && this.#last.segment < expected - 1)
-      this.#refuse(expected - 1, segmentHeaderBytes, 'no batch, although a later segment exists');
+  #checkSegmentOrder(segment: SegmentImage, position: number): void {
+    const expected = this.#firstSegment + position;
+    if (segment.number !== expected) this.#throwDamaged(expected, 0, 'the file is missing');
+    if (position > 0 && this.#lastBatch.segment < expected - 1)
+      this.#throwDamaged(
+        expected - 1,
+        segmentHeaderBytes,
+        'no batch, although a later segment exists',
+      );
   }
 
   /** Throws unless the snapshot covers all entries missing from the start of the log. */
-  #connect(snapshot: LogBase | undefined): Connection {
+  #reconcile(snapshot: LogBase | undefined): ReconciledLog {
     const replay = this.#replay;
-    const connection = connect(replay, snapshot);
-    if (connection !== undefined) return connection;
+    const reconciled = reconcileWithSnapshot(replay, snapshot);
+    if (reconciled !== undefined) return reconciled;
     const newest =
       snapshot === undefined ? 'there is none' : `the newest ends at ${snapshot.index}`;
-    const what = `the file is missing, and no snapshot covers its entries (${newest})`;
-    if (replay.base === undefined) this.#refuse(this.#first - 1, 0, what);
+    const problem = `the file is missing, and no snapshot covers its entries (${newest})`;
+    if (replay.base === undefined) this.#throwDamaged(this.#firstSegment - 1, 0, problem);
     const file = `${this.#folder}/${snapshotName(this.#group, replay.base)}`;
-    throw new StoreDamaged(file, 0, what, folderRemedy);
+    throw new StoreDamaged(file, 0, problem, folderRemedy);
   }
 
   /** Returns whether the segment has a header. Only an unused segment may lack one. */
   #readHeader({ number, bytes }: SegmentImage): boolean {
-    const header = decodeSegmentHeader(this.#file(number), bytes);
+    const header = decodeSegmentHeader(this.#segmentPath(number), bytes);
     if (header === undefined) {
-      const wasCut = bytes.length < segmentHeaderBytes;
-      if (wasCut || isZero(bytes, 0, bytes.length)) return false;
-      this.#refuse(number, 0, 'the header of the segment is damaged');
+      const isTruncated = bytes.length < segmentHeaderBytes;
+      if (isTruncated || isZero(bytes, 0, bytes.length)) return false;
+      this.#throwDamaged(number, 0, 'the header of the segment is damaged');
     }
     if (header.number !== number)
-      this.#refuse(number, 0, `this is segment ${header.number} under a wrong name`);
+      this.#throwDamaged(number, 0, `this is segment ${header.number} under a wrong name`);
     const { clusterId, storeId } = this.#identity;
     if (header.clusterId !== clusterId || header.storeId !== storeId)
-      this.#refuse(
+      this.#throwDamaged(
         number,
         0,
         `the segment belongs to store ${header.storeId} of ${header.clusterId}, ` +
@@ -177,48 +185,50 @@ class Recovery {
   }
 
   #readBatches(segment: SegmentImage): void {
-    let at = segmentHeaderBytes;
-    while (at < segment.bytes.length) {
-      const end = this.#readBatch(segment, at);
+    let offset = segmentHeaderBytes;
+    while (offset < segment.bytes.length) {
+      const end = this.#readBatch(segment, offset);
       if (end === undefined) break;
-      at = end;
+      offset = end;
     }
-    if (this.#last.segment === segment.number)
-      this.#used.push({ number: segment.number, ...this.#replay.takeTally() });
+    if (this.#lastBatch.segment === segment.number)
+      this.#usedSegments.push({ number: segment.number, ...this.#replay.takeSegmentStats() });
   }
 
   /** Reads the batch at `offset`. Returns its end, or undefined if there is no complete batch. */
-  #readBatch(segment: SegmentImage, at: number): number | undefined {
+  #readBatch(segment: SegmentImage, offset: number): number | undefined {
     const { number, bytes } = segment;
-    const header = readBatchHeader(bytes, at, this.#seed);
-    if (header === undefined) return this.#readTail(segment, at);
-    this.#checkOrder(number, at, header);
-    const payload = at + batchHeaderBytes;
-    const end = payload + header.payloadBytes;
-    const isWhole = end <= bytes.length && crc32(bytes, payload, end) === header.payloadCrc;
-    if (!isWhole) {
-      const isTorn = end > bytes.length || zeroSectors(bytes, at, end, at) > header.zeroSectors;
-      if (!isTorn) this.#refuse(number, at, 'batch checksum mismatch');
-      return this.#cut(segment, at);
+    const header = readBatchHeader(bytes, offset, this.#checksumSeed);
+    if (header === undefined) return this.#readTail(segment, offset);
+    this.#checkBatchOrder(number, offset, header);
+    const payloadStart = offset + batchHeaderBytes;
+    const end = payloadStart + header.payloadBytes;
+    const isIntact = end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc;
+    if (!isIntact) {
+      const isTorn =
+        end > bytes.length || countZeroSectors(bytes, offset, end, offset) > header.zeroSectorCount;
+      if (!isTorn) this.#throwDamaged(number, offset, 'batch checksum mismatch');
+      return this.#markTorn(segment, offset);
     }
-    this.#readRecords(number, new ByteReader(bytes, payload, end));
-    this.#last = { number: header.number, segment: number, end, crc: header.crc };
-    this.#lastStart = at;
+    this.#readRecords(number, new ByteReader(bytes, payloadStart, end));
+    this.#lastBatch = { number: header.number, segment: number, end, crc: header.crc };
+    this.#lastBatchStart = offset;
     return end;
   }
 
-  #checkOrder(segment: number, at: number, { number, before }: BatchHeader): void {
-    if (this.#tear !== undefined) this.#refuseTear(segment, at);
+  #checkBatchOrder(segment: number, offset: number, { number, previous }: BatchHeader): void {
+    if (this.#tornRange !== undefined) this.#throwNotTorn(segment, offset);
     // The predecessor of the oldest remaining batch was in a deleted segment.
-    if (this.#last === noBatch && segment > 1 && before.segment === segment - 1)
-      this.#last = { number: number - 1, ...before };
-    const last = this.#last;
-    const follows =
+    if (this.#lastBatch === noBatch && segment > 1 && previous.segment === segment - 1)
+      this.#lastBatch = { number: number - 1, ...previous };
+    const last = this.#lastBatch;
+    const isSuccessor =
       number === last.number + 1 &&
-      before.segment === last.segment &&
-      before.end === last.end &&
-      before.crc === last.crc;
-    if (!follows) this.#refuse(segment, at, `batch ${number} does not follow batch ${last.number}`);
+      previous.segment === last.segment &&
+      previous.end === last.end &&
+      previous.crc === last.crc;
+    if (!isSuccessor)
+      this.#throwDamaged(segment, offset, `batch ${number} does not follow batch ${last.number}`);
   }
 
   #readRecords(segment: number, reader: ByteReader): void {
@@ -226,52 +236,58 @@ class Recovery {
       this.#replay.read(reader);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      this.#refuse(segment, reader.offset, `invalid record (${error.message})`);
+      this.#throwDamaged(segment, reader.offset, `invalid record (${error.message})`);
     }
   }
 
   /** Classifies the bytes after the last batch as unused space, a torn batch or corruption. */
-  #readTail(segment: SegmentImage, at: number): undefined {
+  #readTail(segment: SegmentImage, offset: number): undefined {
     const { number, bytes } = segment;
     const { length } = bytes;
-    const headerEnd = at + batchHeaderBytes;
-    const next = Math.min(length, sectorEnd(at));
-    if (isZero(bytes, at, next)) {
-      if (!isZero(bytes, next, length)) this.#cut(segment, at);
+    const headerEnd = offset + batchHeaderBytes;
+    const firstSectorEnd = Math.min(length, sectorEnd(offset));
+    if (isZero(bytes, offset, firstSectorEnd)) {
+      if (!isZero(bytes, firstSectorEnd, length)) this.#markTorn(segment, offset);
       return;
     }
-    const isSecondUnwritten =
-      headerEnd > next && isZero(bytes, next, Math.min(length, next + sectorBytes));
-    if (headerEnd <= length && !isSecondUnwritten)
-      this.#refuse(number, at, 'expected a batch or unused space');
-    this.#cut(segment, at);
+    const isNextSectorUnwritten =
+      headerEnd > firstSectorEnd &&
+      isZero(bytes, firstSectorEnd, Math.min(length, firstSectorEnd + sectorBytes));
+    if (headerEnd <= length && !isNextSectorUnwritten)
+      this.#throwDamaged(number, offset, 'expected a batch or unused space');
+    this.#markTorn(segment, offset);
   }
 
   /** Marks the bytes from `offset` on as torn. Throws if a later batch proves they were durable. */
-  #cut({ number, bytes }: SegmentImage, at: number): undefined {
-    if (this.#tear !== undefined) this.#refuseTear(number, at);
+  #markTorn({ number, bytes }: SegmentImage, offset: number): undefined {
+    if (this.#tornRange !== undefined) this.#throwNotTorn(number, offset);
     let to = bytes.length;
     while (bytes[to - 1] === 0) to--;
-    this.#tear = { segment: number, from: at, to };
-    const later = findBatch(bytes, at + 1, this.#last.number + 1, this.#seed);
-    if (later !== undefined) this.#refuseTear(number, later);
+    this.#tornRange = { segment: number, from: offset, to };
+    const laterOffset = findBatch(
+      bytes,
+      offset + 1,
+      this.#lastBatch.number + 1,
+      this.#checksumSeed,
+    );
+    if (laterOffset !== undefined) this.#throwNotTorn(number, laterOffset);
   }
 
   /** Throws because later data follows the apparently torn batch, which means corruption. */
-  #refuseTear(segment: number, later: number): never {
-    const { segment: torn, from } = this.#tear!;
-    this.#refuse(
-      torn,
+  #throwNotTorn(segment: number, laterOffset: number): never {
+    const { segment: tornSegment, from } = this.#tornRange!;
+    this.#throwDamaged(
+      tornSegment,
       from,
-      `corrupt data, followed by later writes at ${segmentName(segment)}, byte ${later}`,
+      `corrupt data, followed by later writes at ${segmentName(segment)}, byte ${laterOffset}`,
     );
   }
 
-  #file(segment: number): string {
+  #segmentPath(segment: number): string {
     return `${this.#folder}/${segmentName(segment)}`;
   }
 
-  #refuse(segment: number, offset: number, what: string): never {
-    throw new StoreDamaged(this.#file(segment), offset, what, folderRemedy);
+  #throwDamaged(segment: number, offset: number, problem: string): never {
+    throw new StoreDamaged(this.#segmentPath(segment), offset, problem, folderRemedy);
   }
 }

@@ -22,51 +22,54 @@ export class WalReplay {
   /** The highest persisted commit index; 0 if there is none. */
   commitIndex = 0;
   /** Counted since the last {@link takeSegmentStats}. */
-  #records = 0;
+  #recordCount = 0;
   #indexMax = 0;
   /** The last entry according to the initial checkpoint. Entries up to it may be missing. */
-  #gone = { index: 0, term: 0 };
+  #checkpointEntry = { index: 0, term: 0 };
   readonly #group: number;
-  #isBegun = false;
+  #isInitialized = false;
 
   /** `isComplete` states that no segment was deleted. Otherwise a checkpoint must come first. */
-  constructor(group: number, isWhole = true) {
+  constructor(group: number, isComplete = true) {
     this.#group = group;
-    if (isWhole) {
+    if (isComplete) {
       this.base = logStart;
-      this.#isBegun = true;
+      this.#isInitialized = true;
     }
   }
 
   /** Index of the last entry, or of the base if there are no entries. */
   get lastIndex(): number {
-    return this.entries.at(-1)?.index ?? this.base?.index ?? this.#gone.index;
+    return this.entries.at(-1)?.index ?? this.base?.index ?? this.#checkpointEntry.index;
   }
 
   /** Term of the entry at `lastIndex`. */
   get lastTerm(): number {
-    return this.entries.at(-1)?.term ?? this.base?.term ?? this.#gone.term;
+    return this.entries.at(-1)?.term ?? this.base?.term ?? this.#checkpointEntry.term;
   }
 
   /** The index just before the first known entry. */
   get baseIndex(): number {
     const first = this.entries[0];
-    return this.base?.index ?? (first === undefined ? this.#gone.index : first.index - 1);
+    return (
+      this.base?.index ?? (first === undefined ? this.#checkpointEntry.index : first.index - 1)
+    );
   }
 
   /** Returns the term at `index`, which may be `baseIndex`, or undefined if it is unknown. */
   termAt(index: number): number | undefined {
     if (index === this.base?.index) return this.base.term;
-    if (index === this.baseIndex && index === this.#gone.index) return this.#gone.term;
+    if (index === this.baseIndex && index === this.#checkpointEntry.index)
+      return this.#checkpointEntry.term;
     return this.entries[index - this.baseIndex - 1]?.term;
   }
 
   /** Returns the record count (excluding checkpoints) and the highest index since the last call. */
-  takeTally(): { readonly records: number; readonly indexMax: number } {
-    const tally = { records: this.#records, indexMax: this.#indexMax };
-    this.#records = 0;
+  takeSegmentStats(): { readonly recordCount: number; readonly indexMax: number } {
+    const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };
+    this.#recordCount = 0;
     this.#indexMax = 0;
-    return tally;
+    return stats;
   }
 
   /** Replays all remaining records of `reader`. Throws a RangeError for an invalid record. */
@@ -79,57 +82,57 @@ export class WalReplay {
     const group = reader.u32();
     if (group !== this.#group)
       throw new RangeError(`a record of group ${group} in the log of group ${this.#group}`);
-    if (kind === recordKinds.checkpoint) return this.#pass(readCheckpoint(reader));
-    if (!this.#isBegun)
+    if (kind === recordKinds.checkpoint) return this.#applyCheckpoint(readCheckpoint(reader));
+    if (!this.#isInitialized)
       throw new RangeError('older records are missing, and there is no checkpoint');
-    this.#records++;
-    if (kind === recordKinds.entry) this.#put(readEntry(reader));
+    this.#recordCount++;
+    if (kind === recordKinds.entry) this.#applyEntry(readEntry(reader));
     else if (kind === recordKinds.vote) {
       this.currentTerm = reader.u53();
       this.votedFor = readVotedFor(reader);
-    } else if (kind === recordKinds.storeMet) this.#meet(reader.text(), reader.text());
-    else if (kind === recordKinds.base) this.#beginAnew(reader);
+    } else if (kind === recordKinds.knownStore) this.#applyKnownStore(reader.text(), reader.text());
+    else if (kind === recordKinds.base) this.#applyBase(reader);
     else throw new RangeError(`unknown record code ${kind}`);
   }
 
   /** An entry overwrites the log from its index on (Figure 2, AppendEntries 3). */
-  #put(entry: Entry): void {
+  #applyEntry(entry: Entry): void {
     const { entries, lastIndex } = this;
     const { index } = entry;
-    const first = (this.base?.index ?? 0) + 1;
-    if (index < first || index > lastIndex + 1)
+    const firstIndex = (this.base?.index ?? 0) + 1;
+    if (index < firstIndex || index > lastIndex + 1)
       throw new RangeError(`entry ${index} cannot follow entry ${lastIndex}`);
     if (index <= lastIndex) entries.length = Math.max(0, index - 1 - this.baseIndex);
     entries.push(entry);
     this.#indexMax = Math.max(this.#indexMax, index);
   }
 
-  #beginAnew(reader: ByteReader): void {
+  #applyBase(reader: ByteReader): void {
     this.base = { index: reader.u53(), term: reader.u53(), stampMs: reader.u53() };
     this.entries.length = 0;
     this.#indexMax = Math.max(this.#indexMax, this.base.index);
   }
 
   /** The first checkpoint initializes the state. Later ones must match the replayed state. */
-  #pass(checkpoint: Checkpoint): void {
+  #applyCheckpoint(checkpoint: Checkpoint): void {
     const { currentTerm, votedFor, lastIndex, lastTerm, knownStores } = checkpoint;
-    if (this.#isBegun) {
-      const fits =
+    if (this.#isInitialized) {
+      const matches =
         currentTerm === this.currentTerm &&
         votedFor === this.votedFor &&
         lastIndex === this.lastIndex &&
         lastTerm === this.lastTerm;
-      if (!fits) throw new RangeError('the checkpoint differs from the records before it');
+      if (!matches) throw new RangeError('the checkpoint differs from the records before it');
       return;
     }
-    this.#isBegun = true;
+    this.#isInitialized = true;
     this.currentTerm = currentTerm;
     this.votedFor = votedFor;
-    this.#gone = { index: lastIndex, term: lastTerm };
-    for (const [serverId, storeId] of knownStores) this.#meet(serverId, storeId);
+    this.#checkpointEntry = { index: lastIndex, term: lastTerm };
+    for (const [serverId, storeId] of knownStores) this.#applyKnownStore(serverId, storeId);
   }
 
-  #meet(serverId: ServerId, storeId: string): void {
+  #applyKnownStore(serverId: ServerId, storeId: string): void {
     if (serverId !== commitIndexId) this.knownStores.set(serverId, storeId);
     else this.commitIndex = Math.max(this.commitIndex, Number(storeId));
   }

@@ -1,35 +1,35 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Disk } from '../disk.js';
-import { Bench } from './walBench.fixture.js';
+import { WalHarness } from './walBench.fixture.js';
 
 /** About 1,700 bytes of the second segment are used, and creating the third never completes. */
 function creatingSpare() {
-  const bench = new Bench();
-  const create = vi.spyOn(bench.disk as Disk, 'create').mockImplementation(() => {});
+  const harness = new WalHarness();
+  const create = vi.spyOn(harness.disk as Disk, 'create').mockImplementation(() => {});
   for (const length of [3_300, 1_000]) {
-    bench.append(length);
-    bench.run();
+    harness.append(length);
+    harness.run();
   }
-  return { bench, hasTime: create.mock.lastCall![3]! };
+  return { harness, hasTime: create.mock.lastCall![3]! };
 }
 
 describe('preallocation of the spare segment', () => {
   it('is throttled while it is well ahead of the log', () => {
-    const { bench, hasTime } = creatingSpare();
+    const { harness, hasTime } = creatingSpare();
     expect([hasTime(2_000), hasTime(3_000)]).toEqual([false, true]);
-    bench.append(500);
-    bench.run();
+    harness.append(500);
+    harness.run();
     expect([hasTime(3_000), hasTime(4_000)]).toEqual([false, true]);
   });
 
-  it.each<[string, (bench: Bench) => void]>([
-    ['a batch is waiting for the spare', (bench) => bench.append(3_000)],
+  it.each<[string, (harness: WalHarness) => void]>([
+    ['a batch is waiting for the spare', (harness) => harness.append(3_000)],
     ['findRoom is called', ({ store }) => store.findRoom()],
     ['the store is closed', ({ store }) => store.close(() => {})],
-  ])('is no longer throttled once %s', (_, happen) => {
-    const { bench, hasTime } = creatingSpare();
-    happen(bench);
-    bench.run();
+  ])('is no longer throttled once %s', (_, trigger) => {
+    const { harness, hasTime } = creatingSpare();
+    trigger(harness);
+    harness.run();
     expect(hasTime(4_000)).toBe(false);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
-  isNewer,
+  isNewerSnapshot,
   isSnapshotPart,
   snapshotBase,
   snapshotName,
@@ -23,7 +23,7 @@ describe('the name of a snapshot', () => {
   });
 
   it('is distinguished from other file names and other groups', () => {
-    for (const other of [
+    for (const otherName of [
       'identity',
       'snapshot-0-1200-7-1700000000000.snap',
       'snapshot-0-0000000000001200-07-1700000000000.snap',
@@ -32,7 +32,7 @@ describe('the name of a snapshot', () => {
       snapshotPartName(0, base, 1),
       snapshotName(1, base),
     ])
-      expect(snapshotBase(0, other), other).toBeUndefined();
+      expect(snapshotBase(0, otherName), otherName).toBeUndefined();
   });
 
   it('has a distinct temporary form for each writer', () => {
@@ -44,8 +44,8 @@ describe('the name of a snapshot', () => {
   });
 
   it('is ordered by index, then by term', () => {
-    expect(isNewer({ ...base, index: 1_201, term: 1 }, base)).toBe(true);
-    expect(isNewer({ ...base, term: 8 }, base)).toBe(true);
-    expect(isNewer(base, base)).toBe(false);
+    expect(isNewerSnapshot({ ...base, index: 1_201, term: 1 }, base)).toBe(true);
+    expect(isNewerSnapshot({ ...base, term: 8 }, base)).toBe(true);
+    expect(isNewerSnapshot(base, base)).toBe(false);
   });
 });

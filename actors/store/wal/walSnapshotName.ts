@@ -4,7 +4,7 @@
  */
 import type { LogBase } from '../../../machines/log.js';
 
-const pattern = /^snapshot-(\d+)-(\d{16})-(\d+)-(\d+)\.snap$/;
+const snapshotPattern = /^snapshot-(\d+)-(\d{16})-(\d+)-(\d+)\.snap$/;
 /** Matches the temporary file of a snapshot that is being written or was never committed. */
 const partPattern = /^snapshot-.*\.part$/;
 
@@ -14,13 +14,13 @@ export function snapshotName(group: number, { index, term, stampMs }: LogBase): 
 }
 
 /** Returns the temporary name of a snapshot. `sequence` keeps concurrent writers apart. */
-export function snapshotPartName(group: number, base: LogBase, count: number): string {
-  return snapshotName(group, base).replace(/snap$/, `${count}.part`);
+export function snapshotPartName(group: number, base: LogBase, sequence: number): string {
+  return snapshotName(group, base).replace(/snap$/, `${sequence}.part`);
 }
 
 /** The inverse of {@link snapshotName}. Returns undefined for other files and other groups. */
 export function snapshotBase(group: number, name: string): LogBase | undefined {
-  const fields = pattern.exec(name);
+  const fields = snapshotPattern.exec(name);
   if (fields === null) return undefined;
   const base = { index: Number(fields[2]), term: Number(fields[3]), stampMs: Number(fields[4]) };
   return snapshotName(group, base) === name ? base : undefined;
@@ -32,6 +32,6 @@ export function isSnapshotPart(name: string): boolean {
 }
 
 /** Whether snapshot `a` is newer than `b`, by index and then by term. */
-export function isNewer(a: LogBase, b: LogBase): boolean {
+export function isNewerSnapshot(a: LogBase, b: LogBase): boolean {
   return a.index === b.index ? a.term > b.term : a.index > b.index;
 }

@@ -11,38 +11,38 @@ export class WalSnapshotWriter implements SnapshotWriter {
   #file: GrowingFile | undefined;
   readonly #name: string;
   /** Called once, when the file is closed. */
-  readonly #ended: (isInPlace: boolean) => void;
+  readonly #onClosed: (isCommitted: boolean) => void;
   /** Whether a file operation is in flight. */
   #isBusy = false;
   #isAbandoned = false;
-  #whenGone: (() => void)[] = [];
+  #closeCallbacks: (() => void)[] = [];
 
   /** `name` is the final name of the snapshot file. */
-  constructor(file: GrowingFile, name: string, ended: (isInPlace: boolean) => void) {
+  constructor(file: GrowingFile, name: string, onClosed: (isCommitted: boolean) => void) {
     this.#file = file;
     this.#name = name;
-    this.#ended = ended;
+    this.#onClosed = onClosed;
   }
 
   write(bytes: Uint8Array, done: Done): void {
     const file = this.#file;
-    if (file === undefined || this.#isBusy) return done(this.#refusal());
+    if (file === undefined || this.#isBusy) return done(this.#usageError());
     this.#isBusy = true;
     file.write(bytes, (error) => {
       this.#isBusy = false;
       if (error === undefined && !this.#isAbandoned) return done(undefined);
-      this.#remove(file, () => done(error ?? this.#refusal()));
+      this.#remove(file, () => done(error ?? this.#usageError()));
     });
   }
 
   commit(done: Done): void {
     const file = this.#file;
-    if (file === undefined || this.#isBusy) return done(this.#refusal());
+    if (file === undefined || this.#isBusy) return done(this.#usageError());
     this.#isBusy = true;
     // The rename is atomic, and cannot be abandoned once it has started.
     file.commit(this.#name, (error) => {
       this.#isBusy = false;
-      this.#gone(error === undefined);
+      this.#markClosed(error === undefined);
       done(error);
     });
   }
@@ -55,7 +55,7 @@ export class WalSnapshotWriter implements SnapshotWriter {
   end(done: () => void): void {
     const file = this.#file;
     if (file === undefined) return done();
-    this.#whenGone.push(done);
+    this.#closeCallbacks.push(done);
     if (this.#isAbandoned) return;
     this.#isAbandoned = true;
     if (!this.#isBusy) this.#remove(file, () => {});
@@ -66,19 +66,19 @@ export class WalSnapshotWriter implements SnapshotWriter {
     this.#isBusy = true;
     file.abandon(() => {
       this.#isBusy = false;
-      this.#gone(false);
+      this.#markClosed(false);
       done();
     });
   }
 
-  #gone(isInPlace: boolean): void {
+  #markClosed(isCommitted: boolean): void {
     this.#file = undefined;
-    this.#ended(isInPlace);
-    for (const done of this.#whenGone.splice(0)) done();
+    this.#onClosed(isCommitted);
+    for (const done of this.#closeCallbacks.splice(0)) done();
   }
 
-  #refusal(): Error {
-    const why = this.#isBusy ? 'calls must not overlap' : 'the snapshot writer is closed';
-    return new Error(`${this.#name}: ${why}`);
+  #usageError(): Error {
+    const reason = this.#isBusy ? 'calls must not overlap' : 'the snapshot writer is closed';
+    return new Error(`${this.#name}: ${reason}`);
   }
 }

@@ -2,11 +2,11 @@
 import type { LogBase } from '../../../machines/log.js';
 import type { Disk, Done, ReadableFile } from '../disk.js';
 import type { SnapshotReader, SnapshotWriter } from '../logStore.js';
-import { isNewer, snapshotName, snapshotPartName } from './walSnapshotName.js';
+import { isNewerSnapshot, snapshotName, snapshotPartName } from './walSnapshotName.js';
 import { WalSnapshotWriter } from './walSnapshotWriter.js';
 
 /** A reader, writer or pending open that must be ended when the store closes. */
-interface Open {
+interface OpenHandle {
   end(done: () => void): void;
 }
 
@@ -17,79 +17,79 @@ export class WalSnapshots {
   readonly #disk: Disk;
   readonly #group: number;
   /** The committed snapshots, newest first. */
-  readonly #inPlace: LogBase[];
-  readonly #open = new Set<Open>();
-  #count = 0;
+  readonly #committed: LogBase[];
+  readonly #handles = new Set<OpenHandle>();
+  #writerCount = 0;
   #isClosed = false;
 
-  constructor(disk: Disk, group: number, inPlace: readonly LogBase[]) {
+  constructor(disk: Disk, group: number, committed: readonly LogBase[]) {
     this.#disk = disk;
     this.#group = group;
-    this.#inPlace = [...inPlace].sort(newestFirst);
+    this.#committed = [...committed].sort(newestFirst);
   }
 
   get newest(): LogBase | undefined {
-    return this.#inPlace[0];
+    return this.#committed[0];
   }
 
   /** A snapshot other than the newest, which may be deleted; undefined if there is none. */
-  get superfluous(): LogBase | undefined {
-    return this.#inPlace[1];
+  get obsolete(): LogBase | undefined {
+    return this.#committed[1];
   }
 
   /** See `LogStore.createSnapshot`. */
   create(base: LogBase, done: Done<SnapshotWriter>): void {
-    if (this.#isClosed) return done(this.#closed(), noWriter);
-    const aside = snapshotPartName(this.#group, base, ++this.#count);
-    const opened = this.#opening();
-    this.#disk.grow(aside, (error, file) => {
-      const refuse = (why: Error): void => {
-        opened();
-        done(why, noWriter);
+    if (this.#isClosed) return done(this.#closedError(), noWriter);
+    const tempName = snapshotPartName(this.#group, base, ++this.#writerCount);
+    const endPendingOpen = this.#beginPendingOpen();
+    this.#disk.grow(tempName, (error, file) => {
+      const fail = (reason: Error): void => {
+        endPendingOpen();
+        done(reason, noWriter);
       };
-      if (error !== undefined) return refuse(error);
-      if (this.#isClosed) return file.abandon(() => refuse(this.#closed()));
+      if (error !== undefined) return fail(error);
+      if (this.#isClosed) return file.abandon(() => fail(this.#closedError()));
       const name = snapshotName(this.#group, base);
-      const writer = new WalSnapshotWriter(file, name, (isInPlace) => {
-        this.#open.delete(writer);
-        if (isInPlace) this.#put(base);
+      const writer = new WalSnapshotWriter(file, name, (isCommitted) => {
+        this.#handles.delete(writer);
+        if (isCommitted) this.#addCommitted(base);
       });
-      this.#open.add(writer);
-      opened();
+      this.#handles.add(writer);
+      endPendingOpen();
       done(undefined, writer);
     });
   }
 
   /** See `LogStore.openSnapshot`. */
-  open(wanted: LogBase, done: Done<SnapshotReader>): void {
-    const base = this.#inPlace.find((one) => isSame(one, wanted));
-    const name = snapshotName(this.#group, base ?? wanted);
+  open(requested: LogBase, done: Done<SnapshotReader>): void {
+    const base = this.#committed.find((snapshot) => isSameBase(snapshot, requested));
+    const name = snapshotName(this.#group, base ?? requested);
     if (base === undefined)
       return done(new Error(`${this.#disk.place}/${name} does not exist`), noReader);
-    if (this.#isClosed) return done(this.#closed(), noReader);
-    const opened = this.#opening();
+    if (this.#isClosed) return done(this.#closedError(), noReader);
+    const endPendingOpen = this.#beginPendingOpen();
     this.#disk.openToRead(name, (error, file) => {
-      const refuse = (why: Error): void => {
-        opened();
-        done(why, noReader);
+      const fail = (reason: Error): void => {
+        endPendingOpen();
+        done(reason, noReader);
       };
-      if (error !== undefined) return refuse(error);
-      if (this.#isClosed) return file.close(() => refuse(this.#closed()));
-      const reader = this.#readerOf(file, name);
-      opened();
+      if (error !== undefined) return fail(error);
+      if (this.#isClosed) return file.close(() => fail(this.#closedError()));
+      const reader = this.#createReader(file, name);
+      endPendingOpen();
       done(undefined, reader);
     });
   }
 
   /** Durably deletes a snapshot. */
   remove(base: LogBase, done: (error: Error | undefined) => void): void {
-    const position = this.#inPlace.indexOf(base);
-    this.#inPlace.splice(position, 1);
+    const position = this.#committed.indexOf(base);
+    this.#committed.splice(position, 1);
     this.#disk.remove(snapshotName(this.#group, base), (error) => {
       // ENOENT is harmless: a duplicate of this obsolete snapshot was already deleted.
       if (error === undefined || (error as { code?: unknown }).code === 'ENOENT')
         return done(undefined);
-      this.#put(base);
+      this.#addCommitted(base);
       done(error);
     });
   }
@@ -97,62 +97,62 @@ export class WalSnapshots {
   /** Abandons all writers and closes all readers. */
   close(done: () => void): void {
     this.#isClosed = true;
-    const [one] = this.#open;
-    if (one === undefined) return done();
-    one.end(() => {
-      this.#open.delete(one);
+    const [handle] = this.#handles;
+    if (handle === undefined) return done();
+    handle.end(() => {
+      this.#handles.delete(handle);
       this.close(done);
     });
   }
 
   /** Registers a pending open. `close` waits until the returned function is called. */
-  #opening(): () => void {
-    let ended = (): void => {};
-    const open: Open = {
+  #beginPendingOpen(): () => void {
+    let onEnded = (): void => {};
+    const handle: OpenHandle = {
       end: (done) => {
-        ended = done;
+        onEnded = done;
       },
     };
-    this.#open.add(open);
+    this.#handles.add(handle);
     return () => {
-      this.#open.delete(open);
-      ended();
+      this.#handles.delete(handle);
+      onEnded();
     };
   }
 
-  #put(base: LogBase): void {
-    const others = this.#inPlace.filter((one) => !isSame(one, base));
-    this.#inPlace.splice(0, Number.POSITIVE_INFINITY, ...others, base);
-    this.#inPlace.sort(newestFirst);
+  #addCommitted(base: LogBase): void {
+    const others = this.#committed.filter((snapshot) => !isSameBase(snapshot, base));
+    this.#committed.splice(0, Number.POSITIVE_INFINITY, ...others, base);
+    this.#committed.sort(newestFirst);
   }
 
-  #readerOf(file: ReadableFile, name: string): SnapshotReader {
-    const open: Open = {
+  #createReader(file: ReadableFile, name: string): SnapshotReader {
+    const handle: OpenHandle = {
       end: (done) => {
-        if (this.#open.delete(open)) file.close(done);
+        if (this.#handles.delete(handle)) file.close(done);
         else done();
       },
     };
-    this.#open.add(open);
+    this.#handles.add(handle);
     return {
       length: file.length,
       read: (offset, length, done) => {
-        if (this.#open.has(open)) file.read(offset, length, done);
+        if (this.#handles.has(handle)) file.read(offset, length, done);
         else done(new Error(`${this.#disk.place}/${name} was closed`), new Uint8Array(0));
       },
-      close: () => open.end(() => {}),
+      close: () => handle.end(() => {}),
     };
   }
 
-  #closed(): Error {
+  #closedError(): Error {
     return new Error(`${this.#disk.place}: the store was closed`);
   }
 }
 
 function newestFirst(a: LogBase, b: LogBase): number {
-  return isNewer(a, b) ? -1 : 1;
+  return isNewerSnapshot(a, b) ? -1 : 1;
 }
 
-function isSame(a: LogBase, b: LogBase): boolean {
+function isSameBase(a: LogBase, b: LogBase): boolean {
   return a.index === b.index && a.term === b.term;
 }

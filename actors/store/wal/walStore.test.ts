@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { logStoreContract } from '../../../testing/contracts/logStoreContract.js';
 import type { Recovered } from '../logStore.js';
-import { Bench, first, second, segmentBytes } from './walBench.fixture.js';
+import { firstSegment, secondSegment, segmentBytes, WalHarness } from './walBench.fixture.js';
 import type { WalLimits } from './walLimits.js';
 import { walStore } from './walStore.js';
 
@@ -13,19 +13,19 @@ describe('the write-ahead log on a sector disk', () => {
     { segmentBytes: 2048, segmentRecordsMax: 1 },
     { segmentBytes: 8192, segmentRecordsMax: 3 },
   ];
-  for (const one of limits) {
-    describe(`with ${JSON.stringify(one)}`, () => {
-      const make = async () => {
+  for (const limit of limits) {
+    describe(`with ${JSON.stringify(limit)}`, () => {
+      const createStore = async () => {
         const disk = new SectorDisk((_kind, _file, run) => queueMicrotask(run));
-        const store = walStore({ disk, ...one });
+        const store = walStore({ disk, ...limit });
         const reopen = async () => {
           disk.crash(() => false);
-          return walStore({ disk, ...one });
+          return walStore({ disk, ...limit });
         };
-        const another = () => walStore({ disk, ...one });
+        const another = () => walStore({ disk, ...limit });
         return { store, reopen, another };
       };
-      logStoreContract(make, { describe, it });
+      logStoreContract(createStore, { describe, it });
     });
   }
 });
@@ -55,107 +55,107 @@ describe('a store that was closed', () => {
 
 describe('group commit', () => {
   it('uses one write and one sync for all writes queued during a sync', () => {
-    const bench = new Bench();
-    bench.append(10);
-    for (let i = 0; i < 20; i++) bench.append(10);
-    expect(bench.operations).toEqual([`write ${first}`]);
-    bench.run();
-    const batch = [`write ${first}`, `sync ${first}`];
-    expect(bench.operations).toEqual([...batch, ...batch]);
-    expect(bench.told).toEqual([1, 21]);
+    const harness = new WalHarness();
+    harness.append(10);
+    for (let i = 0; i < 20; i++) harness.append(10);
+    expect(harness.operations).toEqual([`write ${firstSegment}`]);
+    harness.run();
+    const batch = [`write ${firstSegment}`, `sync ${firstSegment}`];
+    expect(harness.operations).toEqual([...batch, ...batch]);
+    expect(harness.events).toEqual([1, 21]);
   });
 
   it('starts the next write before it notifies the listener', () => {
-    const bench = new Bench();
+    const harness = new WalHarness();
     let operations = 0;
-    bench.store.listen({
+    harness.store.listen({
       persisted: () => {
-        operations ||= bench.operations.length;
+        operations ||= harness.operations.length;
       },
       failed: () => {},
       room: () => {},
     });
-    bench.append(10);
-    bench.append(10);
-    bench.run();
+    harness.append(10);
+    harness.append(10);
+    harness.run();
     expect(operations).toBe(3);
   });
 
   it('splits batches at the segment size, and extends a segment for a larger entry', () => {
-    const bench = new Bench();
-    bench.append(10);
-    bench.append(...Array.from({ length: 40 }, () => 400));
-    bench.append(3 * segmentBytes);
-    bench.append(10);
-    bench.run();
-    expect(bench.told.at(-1)).toBe(4);
-    const grown = bench.sizes().filter((size) => size > segmentBytes);
+    const harness = new WalHarness();
+    harness.append(10);
+    harness.append(...Array.from({ length: 40 }, () => 400));
+    harness.append(3 * segmentBytes);
+    harness.append(10);
+    harness.run();
+    expect(harness.events.at(-1)).toBe(4);
+    const grown = harness.fileSizes().filter((size) => size > segmentBytes);
     expect(grown.length).toBe(1);
     expect(Math.floor(grown[0]! / segmentBytes)).toBe(3);
-    bench.crash();
-    expect(bench.indexes).toEqual(Array.from({ length: 43 }, (_, i) => i + 1));
+    harness.crash();
+    expect(harness.recoveredIndexes).toEqual(Array.from({ length: 43 }, (_, i) => i + 1));
   });
 });
 
 describe('a write larger than a segment', () => {
   it('is reported as durable without a further write', () => {
-    const bench = new Bench();
-    bench.append(10);
-    bench.append(3 * segmentBytes);
-    bench.run();
-    expect(bench.told).toEqual([1, 2]);
+    const harness = new WalHarness();
+    harness.append(10);
+    harness.append(3 * segmentBytes);
+    harness.run();
+    expect(harness.events).toEqual([1, 2]);
   });
 });
 
 describe('segments', () => {
   it('are preallocated, so rotation does not wait for file creation', () => {
-    const bench = new Bench();
-    bench.append(3_300);
-    bench.run();
-    bench.operations.length = 0;
-    bench.append(1_000);
-    for (let i = 0; i < 3; i++) bench.step();
-    expect(bench.told).toEqual([1, 2]);
-    expect(bench.operations.slice(0, 3)).toEqual([
-      `read ${first}`,
-      `write ${second}`,
-      `sync ${second}`,
+    const harness = new WalHarness();
+    harness.append(3_300);
+    harness.run();
+    harness.operations.length = 0;
+    harness.append(1_000);
+    for (let i = 0; i < 3; i++) harness.step();
+    expect(harness.events).toEqual([1, 2]);
+    expect(harness.operations.slice(0, 3)).toEqual([
+      `read ${firstSegment}`,
+      `write ${secondSegment}`,
+      `sync ${secondSegment}`,
     ]);
-    expect(bench.operations.slice(3)).toEqual(['sync wal-0000000003.log']);
+    expect(harness.operations.slice(3)).toEqual(['sync wal-0000000003.log']);
   });
 });
 
 describe('closing', () => {
   it('closes files only after the queued writes are durable', () => {
-    const bench = new Bench();
+    const harness = new WalHarness();
     let isClosed = false;
-    bench.append(10);
-    bench.append(10);
-    bench.store.close(() => {
+    harness.append(10);
+    harness.append(10);
+    harness.store.close(() => {
       isClosed = true;
     });
-    bench.append(10);
-    expect([bench.operations, isClosed]).toEqual([[`write ${first}`], false]);
-    bench.run();
-    const batch = [`write ${first}`, `sync ${first}`];
-    const closing = [`read ${first}`, `read ${second}`];
-    expect([bench.operations, isClosed]).toEqual([[...batch, ...batch, ...closing], true]);
-    expect(bench.told).toEqual([1, 2]);
+    harness.append(10);
+    expect([harness.operations, isClosed]).toEqual([[`write ${firstSegment}`], false]);
+    harness.run();
+    const batch = [`write ${firstSegment}`, `sync ${firstSegment}`];
+    const closing = [`read ${firstSegment}`, `read ${secondSegment}`];
+    expect([harness.operations, isClosed]).toEqual([[...batch, ...batch, ...closing], true]);
+    expect(harness.events).toEqual([1, 2]);
   });
 
   it('waits for a pending open and for the creation of a segment', () => {
-    const bench = new Bench({ isSpareUnsynced: true });
+    const harness = new WalHarness({ isSpareUnsynced: true });
     let closed = 0;
-    bench.store.close(() => closed++);
+    harness.store.close(() => closed++);
     expect(closed).toBe(0);
-    bench.run();
+    harness.run();
     expect(closed).toBe(1);
-    const store = walStore({ disk: bench.disk, segmentBytes });
+    const store = walStore({ disk: harness.disk, segmentBytes });
     store.open(() => {});
     store.close(() => closed++);
     expect(closed).toBe(1);
-    bench.run();
+    harness.run();
     expect(closed).toBe(2);
-    expect(bench.operations.slice(-2)).toEqual([`read ${first}`, `read ${second}`]);
+    expect(harness.operations.slice(-2)).toEqual([`read ${firstSegment}`, `read ${secondSegment}`]);
   });
 });

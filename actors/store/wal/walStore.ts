@@ -18,8 +18,8 @@ import type {
   Write,
 } from '../logStore.js';
 import { type Batch, WalBatches } from './walBatches.js';
-import { readFolder, recoveredFrom, settleFolder, unfounded, type WalFolder } from './walFolder.js';
-import { foundFolder } from './walFounding.js';
+import { readFolder, recoveredFrom, repairFolder, unfounded, type WalFolder } from './walFolder.js';
+import { bootstrapWal } from './walFounding.js';
 import { type WalLimits, walLimits } from './walLimits.js';
 import { WalLog, type WalLogOptions } from './walLog.js';
 import type { Segment } from './walSegments.js';
@@ -37,22 +37,22 @@ class WalStore implements LogStore {
   readonly #disk: Disk;
   readonly #group: number;
   readonly #limits: WalLimits;
-  #release: Release | undefined;
+  #releaseLock: Release | undefined;
   /** Undefined until the folder is opened or bootstrapped, and after `close`. */
   #log: WalLog | undefined;
   /** Whether `open` found the folder empty, so that a bootstrap cannot destroy data. */
-  #isUnfounded = false;
+  #isEmpty = false;
   #batches: WalBatches;
   /** Whether `open`, `found`, a batch write or `close` is in flight. */
   #isBusy = false;
 
   #listener: StoreListener | undefined;
-  #durable = 0;
-  #told = 0;
-  #hasRoom = true;
+  #durableNumber = 0;
+  #reportedNumber = 0;
+  #hasSpace = true;
   #failure: Error | undefined;
   #isClosed = false;
-  #whenClosed: (() => void)[] = [];
+  #closeCallbacks: (() => void)[] = [];
 
   constructor({ disk, group = 0, ...limits }: WalStoreOptions) {
     this.#disk = disk;
@@ -62,24 +62,24 @@ class WalStore implements LogStore {
   }
 
   open(done: (error: Error | undefined, recovered: Recovered) => void): void {
-    if (this.#isClosed && !this.#isBusy) this.#beginAnew();
+    if (this.#isClosed && !this.#isBusy) this.#reset();
     this.#isBusy = true;
-    const answer = (error: Error | undefined, recovered: Recovered): void => {
+    const finish = (error: Error | undefined, recovered: Recovered): void => {
       this.#isBusy = false;
       done(error, recovered);
-      this.#proceed();
+      this.#advance();
     };
-    const refuse = (error: Error): void => this.#giveUp(() => answer(error, unfounded));
-    this.#disk.prepare((unclaimed, release) => {
-      if (unclaimed !== undefined) return answer(unclaimed, unfounded);
-      this.#release = release;
+    const unlockAndFail = (error: Error): void => this.#unlock(() => finish(error, unfounded));
+    this.#disk.prepare((lockError, release) => {
+      if (lockError !== undefined) return finish(lockError, unfounded);
+      this.#releaseLock = release;
       readFolder(this.#disk, this.#group, (error, folder) => {
-        if (error !== undefined) return refuse(error);
-        this.#isUnfounded = folder === undefined;
-        if (folder === undefined) return answer(undefined, unfounded);
-        settleFolder(this.#disk, folder, (failure, current, spare) => {
-          if (failure !== undefined) return refuse(failure);
-          answer(undefined, this.#goOn(folder, current!, spare));
+        if (error !== undefined) return unlockAndFail(error);
+        this.#isEmpty = folder === undefined;
+        if (folder === undefined) return finish(undefined, unfounded);
+        repairFolder(this.#disk, folder, (repairError, current, spare) => {
+          if (repairError !== undefined) return unlockAndFail(repairError);
+          finish(undefined, this.#resumeFrom(folder, current!, spare));
         });
       });
     });
@@ -91,33 +91,40 @@ class WalStore implements LogStore {
     entries: readonly Entry[],
     done: (error: Error | undefined) => void,
   ): void {
-    if (!this.#isUnfounded) {
-      const why = this.#log === undefined ? 'not known to be empty' : 'already bootstrapped';
-      return done(new Error(`${this.#disk.place} is ${why}; choose another folder`));
+    if (!this.#isEmpty) {
+      const reason = this.#log === undefined ? 'not known to be empty' : 'already bootstrapped';
+      return done(new Error(`${this.#disk.place} is ${reason}; choose another folder`));
     }
     this.#isBusy = true;
     const options = { ...this.#limits, disk: this.#disk, group: this.#group };
-    foundFolder({ ...options, identity, currentTerm, entries }, (error, founded) => {
+    bootstrapWal({ ...options, identity, currentTerm, entries }, (error, bootstrapped) => {
       this.#isBusy = false;
-      if (founded !== undefined) {
-        const { current, last, state } = founded;
-        this.#isUnfounded = false;
-        this.#batches.goOn(state);
-        this.#begin({ identity, last, full: [], current, spare: undefined, snapshots: [] });
+      if (bootstrapped !== undefined) {
+        const { current, lastBatch, state } = bootstrapped;
+        this.#isEmpty = false;
+        this.#batches.resumeFrom(state);
+        this.#openLog({
+          identity,
+          lastBatch,
+          fullSegments: [],
+          current,
+          spare: undefined,
+          snapshots: [],
+        });
       }
       done(error);
-      this.#proceed();
+      this.#advance();
     });
   }
 
   listen(listener: StoreListener): void {
     this.#listener = listener;
     if (this.#failure !== undefined) listener.failed(this.#failure);
-    else if (!this.#hasRoom) listener.room(false);
+    else if (!this.#hasSpace) listener.room(false);
   }
 
   append(write: Write): void {
-    this.#gather(() => {
+    this.#enqueue(() => {
       const batches = this.#batches;
       const { base, entries } = write;
       // An empty write becomes a vote record, so that it is reported as durable in order.
@@ -125,12 +132,12 @@ class WalStore implements LogStore {
         batches.addVote(write.currentTerm, write.votedFor);
       if (base !== undefined) batches.addBase(base);
       for (const entry of entries) batches.addEntry(entry);
-      batches.complete(write.number);
+      batches.endWrite(write.number);
     });
   }
 
   remember(serverId: ServerId, storeId: string): void {
-    this.#gather(() => this.#batches.addStoreMet(serverId, storeId));
+    this.#enqueue(() => this.#batches.addStoreMet(serverId, storeId));
   }
 
   committed(index: number): void {
@@ -143,13 +150,13 @@ class WalStore implements LogStore {
 
   createSnapshot(base: LogBase, done: Done<SnapshotWriter>): void {
     const snapshots = this.#log?.snapshots;
-    if (snapshots === undefined) done(this.#notOpen(), undefined as unknown as SnapshotWriter);
+    if (snapshots === undefined) done(this.#notOpenError(), undefined as unknown as SnapshotWriter);
     else snapshots.create(base, done);
   }
 
   openSnapshot(base: LogBase, done: Done<SnapshotReader>): void {
     const snapshots = this.#log?.snapshots;
-    if (snapshots === undefined) done(this.#notOpen(), undefined as unknown as SnapshotReader);
+    if (snapshots === undefined) done(this.#notOpenError(), undefined as unknown as SnapshotReader);
     else snapshots.open(base, done);
   }
 
@@ -158,54 +165,68 @@ class WalStore implements LogStore {
   }
 
   findRoom(): void {
-    if (this.#failure === undefined && !this.#isClosed) this.#log?.findRoom();
+    if (this.#failure === undefined && !this.#isClosed) this.#log?.checkSpace();
   }
 
   close(done: () => void): void {
-    this.#whenClosed.push(done);
-    this.#gather(() => this.#batches.addCommitted());
+    this.#closeCallbacks.push(done);
+    this.#enqueue(() => this.#batches.flushCommitIndex());
     this.#isClosed = true;
-    this.#finish();
+    this.#closeIfIdle();
   }
 
   /** Resets the state so that a closed store can be reopened, for example after a bootstrap. */
-  #beginAnew(): void {
+  #reset(): void {
     this.#batches = new WalBatches(this.#group, this.#limits);
-    this.#durable = this.#told = 0;
-    this.#hasRoom = true;
-    this.#isClosed = this.#isUnfounded = false;
+    this.#durableNumber = this.#reportedNumber = 0;
+    this.#hasSpace = true;
+    this.#isClosed = this.#isEmpty = false;
     this.#failure = this.#listener = undefined;
   }
 
   /** Resumes writing after recovery, and returns the recovered state. */
-  #goOn(folder: WalFolder, current: Segment, spare: Segment | undefined): Recovered {
+  #resumeFrom(folder: WalFolder, current: Segment, spare: Segment | undefined): Recovered {
     const { identity, log, snapshots } = folder;
-    const { replay, connection, used, last } = log;
+    const { replay, reconciled, usedSegments, lastBatch } = log;
     const { currentTerm, votedFor, lastIndex, lastTerm, knownStores, commitIndex } = replay;
-    this.#batches.goOn({ currentTerm, votedFor, lastIndex, lastTerm, knownStores, commitIndex });
-    this.#begin({ identity, last, full: used.slice(0, -1), current, spare, snapshots });
+    this.#batches.resumeFrom({
+      currentTerm,
+      votedFor,
+      lastIndex,
+      lastTerm,
+      knownStores,
+      commitIndex,
+    });
+    this.#openLog({
+      identity,
+      lastBatch,
+      fullSegments: usedSegments.slice(0, -1),
+      current,
+      spare,
+      snapshots,
+    });
     const recovered = recoveredFrom(folder);
     // If the snapshot overrides the term or the log on disk, write that first.
     if (recovered.currentTerm !== currentTerm)
       this.#batches.addVote(recovered.currentTerm, undefined);
-    if (connection.isNew) this.#batches.addBase(connection.base);
+    if (reconciled.needsReset) this.#batches.addBase(reconciled.base);
     return recovered;
   }
 
-  #begin(options: Omit<WalLogOptions, 'disk' | 'group' | 'limits' | 'listener'>): void {
+  #openLog(options: Omit<WalLogOptions, 'disk' | 'group' | 'limits' | 'listener'>): void {
     this.#log = new WalLog({
       ...options,
       disk: this.#disk,
       group: this.#group,
       limits: this.#limits,
       listener: {
-        room: (hasRoom, isAsked) => this.#tellRoom(hasRoom, isAsked),
+        spaceChecked: (hasSpace, wasRequested) => this.#reportSpace(hasSpace, wasRequested),
         failed: (error) => this.#fail(error),
       },
     });
   }
 
-  #gather(encode: () => void): void {
+  #enqueue(encode: () => void): void {
     if (this.#failure !== undefined || this.#isClosed) return;
     try {
       encode();
@@ -213,46 +234,47 @@ class WalStore implements LogStore {
       // The batch may now contain a partial record, so it must never be written.
       return this.#fail(error as Error);
     }
-    this.#pump();
+    this.#writeNextBatch();
   }
 
   /** Starts writing the next batch, unless one is in flight or no segment can take it yet. */
-  #pump(): void {
+  #writeNextBatch(): void {
     const log = this.#log;
     const next = this.#batches.next;
     if (this.#isBusy || log === undefined || next === undefined) return;
-    if (!log.segments.hasPlaceFor(next)) return log.segments.awaitSpare();
+    if (!log.segments.canAccept(next)) return log.segments.awaitSpare();
     this.#isBusy = true;
     const batch = this.#batches.take();
-    log.write(batch, (error) => this.#wrote(batch, error));
+    log.write(batch, (error) => this.#onBatchWritten(batch, error));
   }
 
-  #wrote(batch: Batch, error: Error | undefined): void {
+  #onBatchWritten(batch: Batch, error: Error | undefined): void {
     this.#isBusy = false;
     if (error !== undefined) return this.#fail(error);
-    if (batch.lastNumber > 0) this.#durable = batch.lastNumber;
+    if (batch.lastWriteNumber > 0) this.#durableNumber = batch.lastWriteNumber;
     this.#batches.recycle(batch);
-    this.#proceed();
+    this.#advance();
   }
 
   /** Starts the next disk operations before notifying the listener, to keep the disk busy. */
-  #proceed(): void {
+  #advance(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
-    this.#pump();
+    this.#writeNextBatch();
     // With a synchronous disk, a nested call may already have reported later batches.
-    if (this.#durable > this.#told && this.#failure === undefined) {
-      this.#told = this.#durable;
-      this.#listener?.persisted(this.#told);
+    if (this.#durableNumber > this.#reportedNumber && this.#failure === undefined) {
+      this.#reportedNumber = this.#durableNumber;
+      this.#listener?.persisted(this.#reportedNumber);
     }
-    this.#finish();
+    this.#closeIfIdle();
   }
 
-  #tellRoom(hasRoom: boolean, isAsked: boolean): void {
-    const isNews = isAsked || hasRoom !== this.#hasRoom;
-    this.#hasRoom = hasRoom;
-    if (isNews && this.#failure === undefined && !this.#isClosed) this.#listener?.room(hasRoom);
+  #reportSpace(hasSpace: boolean, wasRequested: boolean): void {
+    const shouldReport = wasRequested || hasSpace !== this.#hasSpace;
+    this.#hasSpace = hasSpace;
+    if (shouldReport && this.#failure === undefined && !this.#isClosed)
+      this.#listener?.room(hasSpace);
     // On a full disk the record limit is lifted, so a waiting batch may fit now.
-    this.#proceed();
+    this.#advance();
   }
 
   #fail(error: Error): void {
@@ -262,36 +284,36 @@ class WalStore implements LogStore {
       this.#log?.compaction.stop(() => {});
       this.#listener?.failed(error);
     }
-    this.#finish();
+    this.#closeIfIdle();
   }
 
   /** Completes a requested `close` once no work is left. */
-  #finish(): void {
-    if (!this.#isClosed || (this.#isBusy && this.#log?.isWaiting !== true)) return;
+  #closeIfIdle(): void {
+    if (!this.#isClosed || (this.#isBusy && this.#log?.isWaitingForSpace !== true)) return;
     // Wait for batches that only need the spare being created. Batches that are waiting for free
     // space are dropped; they were never acknowledged.
-    if (this.#batches.next !== undefined && this.#log?.segments.isCreating) return;
+    if (this.#batches.next !== undefined && this.#log?.segments.isCreatingSpare) return;
     const log = this.#log;
     this.#log = undefined;
     this.#isBusy = true;
-    const answer = (): void => {
+    const finish = (): void => {
       this.#isBusy = false;
-      for (const done of this.#whenClosed.splice(0)) done();
+      for (const done of this.#closeCallbacks.splice(0)) done();
     };
-    const giveUp = (): void => this.#giveUp(answer);
-    if (log === undefined) giveUp();
-    else log.close(giveUp);
+    const unlock = (): void => this.#unlock(finish);
+    if (log === undefined) unlock();
+    else log.close(unlock);
   }
 
   /** Releases the folder lock. */
-  #giveUp(done: () => void): void {
-    const release = this.#release;
-    this.#release = undefined;
+  #unlock(done: () => void): void {
+    const release = this.#releaseLock;
+    this.#releaseLock = undefined;
     if (release === undefined) done();
     else release(done);
   }
 
-  #notOpen(): Error {
+  #notOpenError(): Error {
     return new Error(`${this.#disk.place}: the store is not open`);
   }
 }

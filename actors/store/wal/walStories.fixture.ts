@@ -2,7 +2,7 @@
 import type { WalLimits } from './walLimits.js';
 
 /** One step of a workload. Each step starts when the previous one has completed. */
-export type Act =
+export type WorkloadStep =
   | { do: 'append'; from: number; to: number; term: number }
   | { do: 'snapshot'; index: number }
   /** Installs a snapshot from a leader and resets the log to it. */
@@ -11,12 +11,12 @@ export type Act =
   | { do: 'compact'; index: number };
 
 /** A sequence of steps, and the segment limits to run it with. */
-export interface Story {
+export interface Workload {
   readonly limits: WalLimits;
-  readonly acts: readonly Act[];
+  readonly steps: readonly WorkloadStep[];
 }
 
-const long: readonly Act[] = [
+const longWorkload: readonly WorkloadStep[] = [
   { do: 'append', from: 1, to: 9, term: 1 },
   { do: 'meet' },
   { do: 'append', from: 7, to: 12, term: 2 }, // overwrites 7 to 9
@@ -39,7 +39,7 @@ const long: readonly Act[] = [
 ];
 
 /** A shorter workload, for limits that produce many segments. */
-const short: readonly Act[] = [
+const shortWorkload: readonly WorkloadStep[] = [
   { do: 'append', from: 1, to: 3, term: 1 },
   { do: 'meet' },
   { do: 'append', from: 3, to: 4, term: 2 },
@@ -58,10 +58,13 @@ const short: readonly Act[] = [
 ];
 
 /** The workloads, keyed by a description of their segments. */
-export const stories: Readonly<Record<string, Story>> = {
+export const workloads: Readonly<Record<string, Workload>> = {
   'small segments': {
     limits: { segmentBytes: 2048, segmentRecordsMax: Number.POSITIVE_INFINITY },
-    acts: long,
+    steps: longWorkload,
   },
-  'one-record segments': { limits: { segmentBytes: 2048, segmentRecordsMax: 1 }, acts: short },
+  'one-record segments': {
+    limits: { segmentBytes: 2048, segmentRecordsMax: 1 },
+    steps: shortWorkload,
+  },
 };

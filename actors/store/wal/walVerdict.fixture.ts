@@ -2,30 +2,30 @@
 import { StoreDamaged } from '../logStore.js';
 import {
   type History,
-  historyOf,
   identity,
+  recordHistory,
   recoveredText,
   smallLog,
 } from './walHistory.fixture.js';
 import { recoverLog, type SegmentImage } from './walRecovery.js';
 
 export const segmentBytes = 4608;
-export const history = historyOf(smallLog, segmentBytes);
+export const history = recordHistory(smallLog, segmentBytes);
 export const { batches, segments } = history;
 export const lastBatch = batches.at(-1)!;
-export const complete = `${batches.length} batches`;
+export const fullyRecovered = `${batches.length} batches`;
 export const folder = 'place';
 
 /** Returns the number of recovered batches and the torn position, or `refused` for corruption. */
-export function outcome(images: readonly SegmentImage[], of: History = history): string {
+export function recoveryOutcome(images: readonly SegmentImage[], log: History = history): string {
   try {
-    const log = recoverLog(folder, identity, 0, images);
-    const text = recoveredText(log);
-    const count = of.batches.findIndex(({ state }) => state === text) + 1;
+    const recovered = recoverLog(folder, identity, 0, images);
+    const text = recoveredText(recovered);
+    const count = log.batches.findIndex(({ state }) => state === text) + 1;
     if (count === 0) return `invented ${text}`;
-    return log.tear === undefined
+    return recovered.tornRange === undefined
       ? `${count} batches`
-      : `${count} batches, cut at ${log.tear.segment}:${log.tear.from}`;
+      : `${count} batches, cut at ${recovered.tornRange.segment}:${recovered.tornRange.from}`;
   } catch (error) {
     if (!(error instanceof StoreDamaged)) throw error;
     const isHelpful =
@@ -36,7 +36,7 @@ export function outcome(images: readonly SegmentImage[], of: History = history):
   }
 }
 
-export function refusal(images: readonly SegmentImage[]): string {
+export function recoveryError(images: readonly SegmentImage[]): string {
   try {
     recoverLog(folder, identity, 0, images);
   } catch (error) {
@@ -45,7 +45,7 @@ export function refusal(images: readonly SegmentImage[]): string {
   return 'none';
 }
 
-export function withBytes(
+export function withChangedSegment(
   number: number,
   change: (bytes: Uint8Array) => Uint8Array,
 ): SegmentImage[] {
@@ -55,15 +55,15 @@ export function withBytes(
 }
 
 /** Collects mismatches, for tests with thousands of cases in which `expect` would be too slow. */
-export class Verdict {
-  readonly #wrong: string[] = [];
+export class Mismatches {
+  readonly #messages: string[] = [];
 
-  compare(found: string, expected: string, label: string): void {
-    if (found !== expected) this.#wrong.push(`${label}: ${found} instead of ${expected}`);
+  compare(actual: string, expected: string, label: string): void {
+    if (actual !== expected) this.#messages.push(`${label}: ${actual} instead of ${expected}`);
   }
 
   /** The first 20 mismatches. */
-  get wrong(): readonly string[] {
-    return this.#wrong.slice(0, 20);
+  get messages(): readonly string[] {
+    return this.#messages.slice(0, 20);
   }
 }
