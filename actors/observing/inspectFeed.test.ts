@@ -6,7 +6,7 @@ import { eventually } from '../../properties/support/eventually.js';
 import { appendEntries } from '../../properties/support/script.js';
 import { type InspectionEvent, inspectFeed } from './inspectFeed.js';
 
-/** A server that leads, and what an inspector was told of it. */
+/** Creates a leader, and collects its inspection events. */
 function inspected() {
   const stage = new ActorStage();
   const told: InspectionEvent[] = [];
@@ -19,14 +19,14 @@ const ofType = <T extends InspectionEvent['type']>(events: readonly InspectionEv
   events.filter((event) => event.type === type) as Extract<InspectionEvent, { type: T }>[];
 
 describe('the inspection of a server', () => {
-  it('begins with an actor whose definition is the chart', () => {
+  it('starts with an actor whose logic is the statechart', () => {
     const { told } = inspected();
     expect(told[0]).toMatchObject({ type: '@xstate.actor', rootId: 'raft:S1' });
     expect(told[0]!.actorRef).toMatchObject({ sessionId: 'raft:S1', logic: server });
     expect(ofType(told, '@xstate.actor')).toHaveLength(1);
   });
 
-  it('tells of each step its event, the lines taken, the effects, and the snapshot', () => {
+  it('reports the event, transitions, effects and snapshot of each step', () => {
     const { stage, told } = inspected();
     told.length = 0;
     stage.proposes(7);
@@ -43,7 +43,7 @@ describe('the inspection of a server', () => {
     expect(told[0]!.actorRef.getSnapshot()).toBe(snapshots.at(-1)!.snapshot);
   });
 
-  it('names the server that a message came from', () => {
+  it('names the sender of a message', () => {
     const { stage, told } = inspected();
     told.length = 0;
     stage.hears(appendEntries({ from: 'S2', term: 9 }));
@@ -51,7 +51,7 @@ describe('the inspection of a server', () => {
     expect(heard!.sourceRef).toMatchObject({ sessionId: 'raft:S2' });
   });
 
-  it('holds only what JSON has, and of bytes their number', () => {
+  it('contains only JSON values, with byte arrays replaced by their length', () => {
     const { stage, told } = inspected();
     stage.proposes(7);
     stage.clock.settle();
@@ -65,7 +65,7 @@ describe('the inspection of a server', () => {
     expect(text).toContain('"1 bytes"');
   });
 
-  it('ends when it is unsubscribed, and begins in the middle when it is late', () => {
+  it('ends on unsubscribe, and can be attached to a running server', () => {
     const { stage, told, watching } = inspected();
     watching.unsubscribe();
     told.length = 0;
@@ -78,7 +78,7 @@ describe('the inspection of a server', () => {
     expect(told[0]!.type).toBe('@xstate.actor');
   });
 
-  it('is heard by whatever hears XState, such as the inspector of Stately', async () => {
+  it('works with XState consumers such as the Stately inspector', async () => {
     const { createInspector } = await import('@statelyai/inspect');
     const sent: { type: string; name?: string; sessionId: string }[] = [];
     const inspector = createInspector({ send: (event) => void sent.push(event) });
@@ -86,7 +86,7 @@ describe('the inspection of a server', () => {
     const stage = new ActorStage();
     inspectFeed(stage.actor, observer);
     stage.asServing();
-    // It sends when there is time for it.
+    // The inspector sends asynchronously, when idle.
     const isTold = () => expect(sent.at(-1)?.type).toBe('@xstate.snapshot');
     await eventually(isTold);
     expect(sent[0]).toMatchObject({ type: '@xstate.actor', name: 'S1', sessionId: 'raft:S1' });

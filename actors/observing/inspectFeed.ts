@@ -1,9 +1,9 @@
 /**
- * A server's statechart as XState inspectors see a running actor. A server is no actor of XState:
- * its machine is stepped, so what XState would tell an inspector is told here, from the steps.
+ * Feeds a server's steps to XState inspectors. The server steps its machine directly instead of
+ * running an XState actor, so this module synthesizes the inspection events.
  *
- * Nothing of this costs anything while no inspector is given. With one, every step is copied into
- * plain values, a context when somebody reads it: it is for development, not for load.
+ * Costs nothing without an inspector. With one, every step is copied to plain values (the context
+ * lazily), so it is meant for development, not production load.
  */
 import type { Observable, Subscription } from 'rxjs';
 import type { ServerEvent } from '../../machines/context.js';
@@ -11,28 +11,28 @@ import type { ServerId } from '../../machines/entry.js';
 import { type ServerSnapshot, server } from '../../machines/server.js';
 import type { Step } from '../serverActor.js';
 
-/** What takes inspection events: a function, or an observer such as `inspector.inspect`. */
+/** A consumer of inspection events: a function, or an observer such as `inspector.inspect`. */
 export type Inspect =
   | ((event: InspectionEvent) => void)
   | { readonly next?: ((event: InspectionEvent) => void) | undefined };
 
-/** The events of XState's inspection, as far as a server has them. */
+/** The subset of XState's inspection events that a server emits. */
 export type InspectionEvent =
   | (About & { readonly type: '@xstate.actor' })
-  /** It is given an event; the source is the server that a message came from. */
+  /** The server received an event. For a message, `sourceRef` is the sender. */
   | (About & {
       readonly type: '@xstate.event';
       readonly sourceRef: InspectedServer | undefined;
       readonly event: PlainEvent;
     })
-  /** The line of the chart that it takes, none if it ignores the event. */
+  /** The transitions taken; empty if the event was ignored. */
   | (About & {
       readonly type: '@xstate.microstep';
       readonly event: PlainEvent;
       readonly snapshot: PlainSnapshot;
       readonly _transitions: Lines;
     })
-  /** An effect. */
+  /** An effect of the step, reported as an action. */
   | (About & {
       readonly type: '@xstate.action';
       readonly action: { readonly type: string; readonly params: unknown };
@@ -50,17 +50,17 @@ interface About {
 
 type Lines = ReturnType<typeof server.getTransitionData>;
 
-/** A server, as inspectors ask actors who they are. */
+/** A server in the shape of the actor reference that inspectors expect. */
 export interface InspectedServer {
   readonly id: string;
   readonly sessionId: string;
   readonly logic: typeof server;
   getSnapshot(): PlainSnapshot;
-  /** An inspector looks, and sends nothing. */
+  /** Does nothing: inspectors cannot send events to a server. */
   send(): void;
 }
 
-/** A snapshot that can be written as JSON: of bytes only their number is left. */
+/** A JSON-serializable statechart snapshot. Byte arrays are replaced by their length. */
 export interface PlainSnapshot {
   readonly status: 'active';
   readonly value: ServerSnapshot['value'];
@@ -74,15 +74,15 @@ interface PlainEvent {
   readonly [name: string]: unknown;
 }
 
-/** What is inspected: a server's actor. */
+/** The part of a server actor that inspection needs. */
 interface Stepping {
   readonly id: ServerId;
   readonly steps$: Observable<Step>;
 }
 
 /**
- * Tells an inspector of every step, until it is unsubscribed or the server stops. What the
- * inspector throws is reported as an uncaught error, and does not reach the server.
+ * Reports every step to an inspector until it unsubscribes or the server stops. An error thrown by
+ * the inspector is reported as uncaught, and does not affect the server.
  */
 export function inspectFeed({ id, steps$ }: Stepping, inspect: Inspect): Subscription {
   let snapshot: PlainSnapshot | undefined;
@@ -113,7 +113,7 @@ export function inspectFeed({ id, steps$ }: Stepping, inspect: Inspect): Subscri
   });
 }
 
-/** An inspector shows the id, if that is not the session's as well. */
+/** Inspectors display an actor's id only if it differs from its session id. */
 function sessionOf(id: ServerId): string {
   return `raft:${id}`;
 }
@@ -128,7 +128,7 @@ function referenceTo(id: ServerId, snapshotOf: () => PlainSnapshot | undefined):
   };
 }
 
-/** The server that a message came from. */
+/** Returns the sender of a message, or undefined for other events. */
 function sourceOf(event: ServerEvent | undefined): InspectedServer | undefined {
   if (event === undefined || !('from' in event)) return undefined;
   return referenceTo(event.from, () => undefined);
@@ -139,7 +139,7 @@ function plainSnapshot({ value, context }: ServerSnapshot): PlainSnapshot {
   return {
     status: 'active',
     value,
-    // Most of what a copy costs; many an inspector keeps the last few snapshots and reads one.
+    // Copied lazily: this is the expensive part, and many inspectors read only a few snapshots.
     get context() {
       copied ??= plain(context);
       return copied;
@@ -153,7 +153,7 @@ function plainEvent(event: ServerEvent): PlainEvent {
   return plain(event) as PlainEvent;
 }
 
-/** The same as values that JSON has; of bytes only their number is left. */
+/** Deep-copies a value to JSON-compatible data. Byte arrays are replaced by their length. */
 function plain(value: unknown): unknown {
   if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`;
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);

@@ -7,7 +7,7 @@ describe('the diagnostics channel', () => {
   const heard: DiagnosticsMessage[] = [];
   const listen = (message: unknown) => void heard.push(message as DiagnosticsMessage);
 
-  it('has the events of a server while somebody listens, and none afterwards', () => {
+  it('publishes the events of a server until it is stopped', () => {
     const stage = new ActorStage();
     const stop = publishEvents(stage.actor);
     diagnosticsChannel.subscribe(eventsChannelName, listen);
@@ -24,7 +24,7 @@ describe('the diagnostics channel', () => {
     }
   });
 
-  it('publishes nothing while nobody listens', () => {
+  it('publishes nothing without subscribers', () => {
     const stage = new ActorStage();
     const stop = publishEvents(stage.actor);
     const publish = vi.spyOn(diagnosticsChannel.channel(eventsChannelName), 'publish');

@@ -1,29 +1,29 @@
 /**
- * What befalls servers, on Node's diagnostics channels: monitoring tools subscribe to a channel by
- * its name, and need to know nothing of the program that they watch.
+ * Publishes server events on a Node diagnostics channel, so that monitoring tools can subscribe by
+ * name without access to the application's code.
  */
 import diagnosticsChannel from 'node:diagnostics_channel';
 import type { ServerId } from '../../machines/entry.js';
 import type { RaftEvent } from './raftEvents.js';
 
-/** The channel of {@link DiagnosticsMessage}s, of all servers of this process. */
+/** Name of the channel on which all servers of this process publish {@link DiagnosticsMessage}s. */
 export const eventsChannelName = 'raftchart:event';
 
-/** What is published: which server, and what befell it. */
+/** A published message: an event and the id of its server. */
 export interface DiagnosticsMessage {
   readonly serverId: ServerId;
   readonly event: RaftEvent;
 }
 
-/** What is published of: a server. */
+/** The part of a server that publishing needs. */
 interface Watched {
   readonly id: ServerId;
   readonly events$: { subscribe(next: (event: RaftEvent) => void): { unsubscribe(): void } };
 }
 
 /**
- * Publishes the events of a server on `raftchart:event`, until the function that it answers is
- * called or the server stops. Events are rare, and without subscribers one costs a question.
+ * Publishes a server's events on `raftchart:event` until the returned function is called or the
+ * server stops. Without subscribers, an event costs one check.
  */
 export function publishEvents({ id, events$ }: Watched): () => void {
   const channel = diagnosticsChannel.channel(eventsChannelName);

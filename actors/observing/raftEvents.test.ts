@@ -1,4 +1,4 @@
-/** Tests of what a step of the machine means to people: each event, with its reason. */
+/** Tests of the events derived from statechart steps, and their reasons. */
 import { describe, expect, it } from 'vitest';
 import type { ServerEvent } from '../../machines/context.js';
 import type { ServerSnapshot } from '../../machines/server.js';
@@ -13,7 +13,7 @@ import {
 import { type Given, Stage } from '../../properties/support/stage.js';
 import { eventsOf, forgettingOf, type RaftEvent } from './raftEvents.js';
 
-/** A server on a stage, and what its latest step is worth telling. */
+/** A test server that records the events of its latest step. */
 class ToldStage extends Stage {
   told: readonly RaftEvent[] = [];
 
@@ -29,33 +29,33 @@ function start(given: Given = {}): ToldStage {
   return new ToldStage(given);
 }
 
-/** The machine asks S2 to take over, and waits for that. */
+/** Returns a leader that is transferring leadership to S2. */
 function transferring(): ToldStage {
   const s1 = start().asServing();
   return s1.step({ type: 'TransferLeadership', to: 'S2', atMs: s1.nowMs });
 }
 
 describe('an election', () => {
-  it('is told when it starts, not while it is only asked whether it could be won', () => {
+  it('is reported when it starts, not during the pre-vote', () => {
     const s1 = start().timesOut();
     expect(s1.told).toEqual([]);
     s1.receives(preVote({ term: 1, forTerm: 2, granted: true }));
     expect(s1.told).toEqual([{ type: 'electionStarted', term: 2, reason: 'leaderSilent' }]);
   });
 
-  it('that the leader asked for says so', () => {
+  it('has the reason transfer if the leader requested it', () => {
     const s1 = start().receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1 }));
     s1.receives({ type: 'TimeoutNowRequest', from: 'S2', atMs: 0, term: 2 });
     expect(s1.told).toEqual([{ type: 'electionStarted', term: 3, reason: 'transfer' }]);
   });
 
-  it('is told when it is won', () => {
+  it('is reported when it is won', () => {
     const s1 = start().asCandidate().saves();
     s1.receives(vote({ term: 2, granted: true }));
     expect(s1.told).toEqual([{ type: 'electionWon', term: 2 }]);
   });
 
-  it('of a server that is alone starts and is won in one step or two, each told once', () => {
+  it('of a single server is reported as started and won, once each', () => {
     const s1 = start({ voters: ['S1'] });
     const told: RaftEvent[] = [];
     for (const step of [() => s1.timesOut(), () => s1.saves()]) {
@@ -69,14 +69,14 @@ describe('an election', () => {
   });
 });
 
-describe('leadership that is lost', () => {
-  it('to a newer term says so, and which term it was', () => {
+describe('loss of leadership', () => {
+  it('to a newer term is reported with the old term', () => {
     const s1 = start().asServing();
     s1.receives(appendEntries({ term: 7 }));
     expect(s1.told).toEqual([{ type: 'leadershipLost', term: 2, reason: 'newerTerm' }]);
   });
 
-  it('for want of a quorum says so', () => {
+  it('for lack of a quorum is reported with that reason', () => {
     const s1 = start().asServing();
     s1.nowMs = 1_000;
     s1.beats();
@@ -86,11 +86,11 @@ describe('leadership that is lost', () => {
 });
 
 describe('a transfer', () => {
-  it('is told when it starts, and to whom', () => {
+  it('is reported with its target when it starts', () => {
     expect(transferring().told).toEqual([{ type: 'transferStarted', to: 'S2' }]);
   });
 
-  it('is told when it did not come about, after the time of an election', () => {
+  it('is reported as aborted after an election timeout', () => {
     const s1 = transferring();
     s1.nowMs = 300;
     s1.receives(appended({ term: 2, match: 2 })).beats();
@@ -101,15 +101,15 @@ describe('a transfer', () => {
     expect(s1.role).toBe('leader');
   });
 
-  it('that comes about is leadership lost, and not aborted', () => {
+  it('that succeeds is reported as lost leadership, not as aborted', () => {
     const s1 = transferring();
     s1.receives(requestVote({ term: 3, isTransfer: true }));
     expect(s1.told).toEqual([{ type: 'leadershipLost', term: 2, reason: 'newerTerm' }]);
   });
 });
 
-describe('all else', () => {
-  it('is not worth telling', () => {
+describe('any other step', () => {
+  it('produces no event', () => {
     const s1 = start().asServing();
     s1.isAsked(10);
     expect(s1.told).toEqual([]);
@@ -121,7 +121,7 @@ describe('all else', () => {
 });
 
 describe('a follower whose log ends before what it has acknowledged', () => {
-  it('is told of once', () => {
+  it('is reported once', () => {
     const s1 = start({ log: [1, 1, 1] }).asServing();
     const { currentTerm: term } = s1.context;
     s1.receives(appended({ term, match: 4 }));

@@ -1,6 +1,6 @@
 /**
- * What befalls a server, as one stream of events for people and programs: elections with their
- * reason, snapshots, transfers, stalls, and how the disk is.
+ * The events that a server reports to operators and applications: elections and their reasons,
+ * snapshots, leadership transfers, stalls and disk health.
  */
 import type { DiskCondition, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -9,31 +9,30 @@ import type { FailedInstance } from '../failures.js';
 import type { Status } from './status.js';
 
 export type RaftEvent =
-  /** Its role, its term or the leader that it knows has changed. */
+  /** The server's role, term or known leader changed. */
   | { readonly type: 'changed'; readonly status: Status }
-  /** It stands for election in `term`. */
+  /** The server became a candidate in `term`. */
   | { readonly type: 'electionStarted'; readonly term: number; readonly reason: ElectionReason }
   | { readonly type: 'electionWon'; readonly term: number }
-  /** It leads no more. */
+  /** The server is no longer the leader. */
   | { readonly type: 'leadershipLost'; readonly term: number; readonly reason: LossReason }
   | { readonly type: 'transferStarted'; readonly to: ServerId }
-  /** The one that was to take over did not, in the time of an election. */
+  /** The target of a leadership transfer did not take over within an election timeout. */
   | { readonly type: 'transferAborted'; readonly to: ServerId }
   /**
-   * Another configuration of members is committed, the one that `status` has: a change goes on, or
-   * is done.
+   * A new configuration, shown in `status`, was committed: a membership change advanced or ended.
    */
   | { readonly type: 'membersChanged'; readonly status: Status }
-  /** It was removed from its cluster, and has stopped for good. */
+  /** The server was removed from its cluster, and has stopped permanently. */
   | { readonly type: 'removed' }
-  /** A snapshot of its own state up to `index` is in place. */
+  /** A snapshot of the server's own state up to `index` is durable. */
   | { readonly type: 'snapshotTaken'; readonly index: number; readonly bytes: number }
-  /** A snapshot was sent whole to a follower. */
+  /** A snapshot transfer to a follower completed. */
   | { readonly type: 'snapshotSent'; readonly to: ServerId; readonly index: number }
-  /** Its state was replaced by a snapshot that its leader sent. */
+  /** The server's state was replaced by a snapshot from the leader. */
   | { readonly type: 'snapshotInstalled'; readonly index: number; readonly bytes: number }
   /**
-   * A snapshot could not be taken, sent or received. The one before stays, and it is tried again.
+   * Taking, sending or receiving a snapshot failed and will be retried. The previous one is kept.
    */
   | {
       readonly type: 'snapshotFailed';
@@ -41,40 +40,38 @@ export type RaftEvent =
       readonly error: Error;
     }
   /**
-   * A follower has lost entries up to `index` that it had called durable, and gets them again: it
-   * runs on an older copy of its folder, or its disk does not keep what it confirms.
+   * A follower lost entries up to `index` that it had acknowledged; the leader resends them. The
+   * follower runs on an old copy of its folder, or its disk loses synced writes.
    */
   | { readonly type: 'entriesForgotten'; readonly by: ServerId; readonly index: number }
   | { readonly type: 'diskChanged'; readonly disk: DiskCondition }
-  /** The process or its event loop stood still for about so long, ms. */
+  /** The process or its event loop stalled for about `ms` milliseconds. */
   | { readonly type: 'stalled'; readonly ms: number }
-  /** The wall clock jumped by so much, ms; log time goes on as before, and follows slowly. */
+  /** The wall clock jumped by `ms` milliseconds. Log time does not jump, and adjusts slowly. */
   | { readonly type: 'clockJumped'; readonly ms: number }
-  /**
-   * The wall clock is so much ahead of the time of the cluster, ms, by which this server goes on.
-   */
+  /** The wall clock is `ms` milliseconds ahead of the cluster's time, which this server uses. */
   | { readonly type: 'clockApart'; readonly ms: number }
   /**
-   * An instance of a replicated machine has failed, and stays as it is until somebody acts. Every
-   * server tells it.
+   * An instance of a replicated machine failed, and is frozen until an operator or the application
+   * intervenes. Every server emits this event.
    */
   | ({ readonly type: 'instanceFailed' } & FailedInstance)
-  /** It stopped by itself: its store failed, or a law did not hold. */
+  /** The server stopped itself because its store failed or an invariant was violated. */
   | { readonly type: 'failed'; readonly error: Error };
 
 export type ElectionReason =
-  /** The leader was silent for an election timeout, and a pre-vote was won. */
+  /** No leader message arrived for an election timeout, and the server won a pre-vote. */
   | 'leaderSilent'
-  /** The leader asked for it. */
+  /** The leader requested a leadership transfer. */
   | 'transfer';
 
 export type LossReason =
-  /** Somebody has a newer term. */
+  /** Another server has a newer term. */
   | 'newerTerm'
-  /** Too few answered for an election timeout. */
+  /** No quorum responded within an election timeout. */
   | 'noQuorum';
 
-/** What a leader has found out about a follower by its refusal, if that is worth telling. */
+/** Returns an `entriesForgotten` event if a follower's rejection lowered its match index. */
 export function forgettingOf(
   event: ServerEvent,
   before: ServerSnapshot,
@@ -87,7 +84,7 @@ export function forgettingOf(
   return left < index ? { type: 'entriesForgotten', by, index } : undefined;
 }
 
-/** What a step of the machine was, if it is worth telling. */
+/** Returns the election and leadership events that a statechart step implies. */
 export function eventsOf(
   event: ServerEvent,
   before: ServerSnapshot,

@@ -1,6 +1,6 @@
 /**
- * Watches over the role of a server, its leader and its term: the parts that work for a leader hear
- * when it takes office and leaves it, and then everybody what has happened.
+ * Tracks a server's role, leader and term. On a change it first notifies the leader-only
+ * components, and then emits the resulting events.
  */
 import type { ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -11,7 +11,7 @@ export interface RoleWatchOptions {
   readonly tookOffice: () => void;
   readonly leftOffice: () => void;
   readonly tell: (event: RaftEvent) => void;
-  /** Role, leader or term are others than before. */
+  /** Called when the role, leader or term has changed. */
   readonly changed: () => void;
 }
 

@@ -1,4 +1,4 @@
-/** Tests of the figures of a server: what followers lack in entries, in bytes, and in time. */
+/** Tests of the status report, including follower lag in entries, bytes and time. */
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
@@ -6,15 +6,15 @@ import { appended, conflicted, entry } from '../../properties/support/script.js'
 import { Stage } from '../../properties/support/stage.js';
 import { statusOf } from './status.js';
 
-/** A leader that was asked for commands of these lengths at `wallMs`; nobody has them yet. */
+/** Returns a leader with unreplicated commands of these lengths, proposed at `wallMs`. */
 function leaderOf(lengths: readonly number[], wallMs = 1_000): Stage {
   const s1 = new Stage({ settings: { trailingEntriesMax: 0 } }).asServing();
   const proposals = lengths.map((length) => proposal('command', new Uint8Array(length)));
   return s1.step({ type: 'ClientRequest', proposals, wallMs, atMs: s1.nowMs }).saves();
 }
 
-describe('the figures of a server', () => {
-  it('are all zero before it runs', () => {
+describe('the status of a server', () => {
+  it('is all zeros before the server starts', () => {
     expect(statusOf(undefined, 5, 5)).toEqual({
       term: 0,
       leaderId: undefined,
@@ -30,17 +30,17 @@ describe('the figures of a server', () => {
     });
   });
 
-  it('name no followers where it does not lead', () => {
+  it('lists no followers unless the server leads', () => {
     expect(statusOf(new Stage().context, 0, 0)).toMatchObject({ term: 1, followers: {} });
   });
 
-  it('say whom it hands over to', () => {
+  it('names the target of a leadership transfer', () => {
     const s1 = leaderOf([]);
     s1.step({ type: 'TransferLeadership', to: 'S3', atMs: 0 });
     expect(statusOf(s1.context, 0, 0).transferTo).toBe('S3');
   });
 
-  it('say what is compacted', () => {
+  it('shows the compacted prefix of the log', () => {
     const s1 = leaderOf([1, 1]).isReplicated();
     const snapshot = {
       base: { index: 3, term: 2, stampMs: 1_000 },
@@ -56,8 +56,8 @@ describe('the figures of a server', () => {
   });
 });
 
-describe('a follower in its leader’s figures', () => {
-  it('that has everything lags by nothing', () => {
+describe('the status of a follower', () => {
+  it('shows no lag if it has all entries', () => {
     const s1 = leaderOf([100, 200]).isReplicated();
     const { S2, S3 } = statusOf(s1.context, 0, 99_000).followers;
     const nothing = { lagEntries: 0, lagBytes: 0, lagMs: 0, snapshotOffset: undefined };
@@ -65,7 +65,7 @@ describe('a follower in its leader’s figures', () => {
     expect(S3).toMatchObject({ state: 'replicating', matchIndex: 4, ...nothing });
   });
 
-  it('lags by entries, by their bytes, and since the oldest of them is in the log', () => {
+  it('shows the lag in entries, bytes and time', () => {
     const s1 = leaderOf([100, 200, 300], 5_000);
     s1.receives(appended({ term: 2, match: 3 }));
     const { S2, S3 } = statusOf(s1.context, 0, 5_700).followers;
@@ -73,7 +73,7 @@ describe('a follower in its leader’s figures', () => {
     expect(S3).toMatchObject({ matchIndex: 2, lagEntries: 3, lagBytes: 600, lagMs: 700 });
   });
 
-  it('is a member that lags, where the leader says who the members are', () => {
+  it('is included in the member list of the leader only', () => {
     const s1 = leaderOf([100, 200, 300]);
     s1.receives(appended({ term: 2, match: 3 }));
     const lags = statusOf(s1.context, 0, 0).members.map(({ id, lagEntries }) => [id, lagEntries]);
@@ -82,10 +82,10 @@ describe('a follower in its leader’s figures', () => {
     expect(own).not.toHaveProperty('lagEntries');
   });
 
-  it('lags since the first command if it was never reached: what is before has no time', () => {
+  it('measures lag from the first command, since earlier entries have no timestamp', () => {
     const wallMs = 1_797_830_094_869;
     const { leadership, ...context } = leaderOf([]).context;
-    // As a new cluster has them: the configuration, a no-op, and the first command.
+    // The log of a new cluster: the configuration, a no-op, and the first command.
     const log = [0, 0, wallMs - 700].reduce(
       (before, stampMs, at) => before.append([{ ...entry(at + 1, 1), stampMs }]),
       Log.empty(),
@@ -96,12 +96,12 @@ describe('a follower in its leader’s figures', () => {
     expect(followers.S2).toMatchObject({ matchIndex: 0, lagEntries: 3, lagMs: 700 });
   });
 
-  it('lags by no negative time, whatever the wall clock does', () => {
+  it('never shows a negative lag, even if the wall clock goes back', () => {
     const { S2 } = statusOf(leaderOf([1], 5_000).context, 0, 100).followers;
     expect(S2!.lagMs).toBe(0);
   });
 
-  it('is silent since it last answered', () => {
+  it('shows the time since its last response', () => {
     const s1 = leaderOf([1]);
     s1.nowMs = 1_000;
     s1.receives(appended({ term: 2, match: 2 }));
@@ -109,7 +109,7 @@ describe('a follower in its leader’s figures', () => {
     expect([S2!.silentMs, S3!.silentMs]).toEqual([250, 1_250]);
   });
 
-  it('is where its log was seen to meet', () => {
+  it('shows a match index of 0 while it is being probed', () => {
     const s1 = new Stage({ log: [1, 1, 1] }).asLeader();
     const refusal = { term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 1 };
     s1.receives(conflicted(refusal));
@@ -120,13 +120,13 @@ describe('a follower in its leader’s figures', () => {
     });
   });
 
-  it('lags by about as many bytes as there are, when more is missing than is measured', () => {
+  it('extrapolates the lag in bytes from a sample of the entries', () => {
     const s1 = leaderOf(Array<number>(10_000).fill(10));
     const { S2 } = statusOf(s1.context, 0, 0).followers;
     expect(S2).toMatchObject({ lagEntries: 10_000, lagBytes: 100_000 });
   });
 
-  it('lags by bytes and time also where the log does not reach back to what it has', () => {
+  it('shows lag in bytes and time if some missing entries are compacted', () => {
     const s1 = new Stage({ settings: { trailingEntriesMax: 0 } }).asServing();
     const ask = (count: number, wallMs: number) => {
       const proposals = Array.from({ length: count }, () =>
@@ -144,7 +144,7 @@ describe('a follower in its leader’s figures', () => {
     expect(S3!.lagBytes).toBe(60_000);
   });
 
-  it('lags by time also where all that it lacks is compacted', () => {
+  it('shows lag in time if all missing entries are compacted', () => {
     const s1 = leaderOf([10, 10], 1_000).isReplicated(['S2']);
     const base = { index: 4, term: 2, stampMs: 1_000 };
     const { configuration } = s1.context;

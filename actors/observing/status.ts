@@ -1,4 +1,4 @@
-/** What a server is doing, in figures: for people, dashboards and tests. */
+/** A server's status report, for operators, dashboards and tests. */
 import { type Configuration, noConfiguration } from '../../machines/configuration.js';
 import type { DiskCondition, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -15,61 +15,60 @@ export interface Status {
   readonly commitIndex: number;
   readonly lastApplied: number;
   readonly lastIndex: number;
-  /** The log begins behind this index. */
+  /** The log starts after this index. */
   readonly baseIndex: number;
-  /** The newest snapshot covers everything up to this index; 0: there is none. */
+  /** Last index that the newest snapshot covers; 0 if there is no snapshot. */
   readonly snapshotIndex: number;
-  /** Log time: the stamp of the last applied entry, ms since 1970; 0 before the first. */
+  /** Log time: the timestamp of the last applied entry, in ms since 1970; initially 0. */
   readonly logTimeMs: number;
-  /**
-   * How far the machine's clock is ahead of the time by which this server goes, ms; given only
-   * where that is more than a second.
-   */
+  /** Lead of the machine's clock over this server's time, in ms. Present only above one second. */
   readonly clockAheadMs?: number;
-  /** Client sessions that are open. */
+  /** Number of open client sessions. */
   readonly sessions: number;
   readonly disk: DiskCondition;
-  /** Whom it is handing leadership over to. */
+  /** Target of the leadership transfer in progress, if any. */
   readonly transferTo: ServerId | undefined;
-  /** Who belongs to the cluster, as this server's log says. */
+  /** The cluster members according to this server's log. */
   readonly members: readonly MemberStatus[];
-  /** Index of the entry that says so, */
+  /** Index of the configuration entry that defines `members`. */
   readonly membersIndex: number;
-  /** and whom the change under way leads to; nobody: there is none. */
+  /** Target members of the membership change in progress; empty if there is none. */
   readonly membersWanted: readonly ServerId[];
-  /** Of a leader: the others, by id. */
+  /** Replication status of each follower, by id. Empty unless this server is the leader. */
   readonly followers: Readonly<Record<ServerId, FollowerStatus>>;
-  /** Where machines are replicated: their instances that have failed, as this server knows them. */
+  /** Failed instances of replicated machines, as known to this server. */
   readonly failures?: Failures;
 }
 
-/** A *learner* gets the log and does not vote yet; whoever is *leaving* votes to the end. */
+/**
+ * A cluster member. A *learner* does not vote yet; a *leaving* member votes until it is removed.
+ */
 export interface MemberStatus {
   readonly id: ServerId;
   readonly address: string;
   readonly role: 'voter' | 'learner' | 'leaving';
-  /** How many entries of the leader's log it does not have, where a leader says so. */
+  /** Number of the leader's entries that the member lacks. Reported only by the leader. */
   readonly lagEntries?: number;
 }
 
-/** A follower as its leader sees it. */
+/** The leader's view of a follower. */
 export interface FollowerStatus {
   readonly state: Progress['state'];
-  /** Its log is durable and the leader's up to here. */
+  /** Highest index known to be durable on the follower and to match the leader's log. */
   readonly matchIndex: number;
-  /** What the leader has and it has not: entries, */
+  /** Number of the leader's entries that the follower lacks. */
   readonly lagEntries: number;
-  /** about so many bytes (measured over the first 4,096 entries), */
+  /** Approximate size of the missing entries, extrapolated from the first 4,096. */
   readonly lagBytes: number;
-  /** and since when the oldest of it is in the leader's log, ms. */
+  /** Age of the oldest missing entry, in ms. */
   readonly lagMs: number;
-  /** Since it last answered, ms. */
+  /** Time since the follower's last response, in ms. */
   readonly silentMs: number;
-  /** While it gets a snapshot: where that stands, bytes. */
+  /** Byte offset of the snapshot transfer in progress, if any. */
   readonly snapshotOffset: number | undefined;
 }
 
-/** What the protocol's state says of it; of a server that does not run yet, nothing. */
+/** Derives the status fields from the Raft state. Returns zeros if the server has not started. */
 export function statusOf(context: ServerContext | undefined, monotonicMs: number, wallMs: number) {
   const followers = context === undefined ? {} : followersOf(context, monotonicMs, wallMs);
   const { members, ...change } = membersStatusOf(context?.configuration ?? noConfiguration);
@@ -87,7 +86,7 @@ export function statusOf(context: ServerContext | undefined, monotonicMs: number
   };
 }
 
-/** The leader itself has all of its log. */
+/** Adds each member's lag. The leader is not among the followers, and has a lag of 0. */
 function withLag(
   members: readonly MemberStatus[],
   followers: Readonly<Record<ServerId, FollowerStatus>>,
@@ -98,19 +97,19 @@ function withLag(
   }));
 }
 
-/** What a configuration says, as it is in a status. */
+/** Derives the membership fields of a status from a configuration. */
 export function membersStatusOf(c: Configuration) {
   return { members: membersOf(c), membersIndex: c.index, membersWanted: c.wanted };
 }
 
-/** Everybody who gets the log, and what each is in it. */
+/** Lists all servers that receive the log, with their roles. */
 export function membersOf({ members, outgoing }: Configuration): readonly MemberStatus[] {
   const stay = members.map(({ id, address, role }) => ({ id, address, role }));
   const leave = outgoing.filter(({ id }) => !members.some((member) => member.id === id));
   return [...stay, ...leave.map(({ id, address }) => ({ id, address, role: 'leaving' as const }))];
 }
 
-/** The followers of a leader; none for anybody else. */
+/** Returns the status of each follower; empty unless this server is the leader. */
 function followersOf(
   { leadership, log }: ServerContext,
   monotonicMs: number,
@@ -133,7 +132,7 @@ function followersOf(
   return Object.fromEntries(followers);
 }
 
-/** The time of the first entry that follows; those before the first command of all have none. */
+/** Returns the first timestamp after `index`. Entries before the very first command have none. */
 function stampAfter(log: Log, index: number): number | undefined {
   const oldest = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
   if (oldest.stampMs > 0) return oldest.stampMs;

@@ -1,10 +1,10 @@
-/** Tests of streams as users hold them: to subscribe to, to hand on, to iterate. */
+/** Tests of the public stream type: subscription, interop and iteration. */
 import { firstValueFrom, from, of, Subject, take, toArray } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { toStream } from './stream.js';
 
 describe('a stream', () => {
-  it('calls whoever subscribes, with a function or an observer, until they unsubscribe', () => {
+  it('notifies function and observer subscribers until they unsubscribe', () => {
     const source = new Subject<number>();
     const stream = toStream(source);
     const seen: unknown[] = [];
@@ -17,12 +17,12 @@ describe('a stream', () => {
     expect(seen).toEqual([1, -1, -2, 'end']);
   });
 
-  it('is taken for an observable by libraries that know observables', async () => {
+  it('interoperates with observable libraries', async () => {
     const stream = toStream(of(1, 2, 3));
     expect(await firstValueFrom(from(stream as never).pipe(take(2), toArray()))).toEqual([1, 2]);
   });
 
-  it('can be iterated, from the beginning of the loop on, until it ends', async () => {
+  it('can be iterated from the start of the loop until it completes', async () => {
     const source = new Subject<number>();
     const iterator = toStream(source)[Symbol.asyncIterator]();
     source.next(1);
@@ -40,7 +40,7 @@ describe('a stream', () => {
     ]);
   });
 
-  it('keeps what came before its end for a loop that is late', async () => {
+  it('delivers buffered values after it has completed', async () => {
     const source = new Subject<number>();
     const seen: number[] = [];
     const stream = toStream(source);
@@ -53,7 +53,7 @@ describe('a stream', () => {
     expect(seen).toEqual([1, 2]);
   });
 
-  it('leaves nothing subscribed when a loop is left', async () => {
+  it('unsubscribes when the loop exits', async () => {
     const source = new Subject<number>();
     const iterator = toStream(source)[Symbol.asyncIterator]();
     source.next(1);
@@ -66,7 +66,7 @@ describe('a stream', () => {
     expect(await iterator.next()).toEqual({ done: true, value: undefined });
   });
 
-  it('gives nothing more once a loop was left, whatever waits', async () => {
+  it('discards buffered values when the loop exits', async () => {
     const source = new Subject<number>();
     const iterator = toStream(source)[Symbol.asyncIterator]();
     for (let value = 0; value <= 1_024; value++) source.next(value);
@@ -74,7 +74,7 @@ describe('a stream', () => {
     expect(await iterator.next()).toEqual({ done: true, value: undefined });
   });
 
-  it('ends a loop that is left while it waits', async () => {
+  it('resolves a pending next() when the loop exits', async () => {
     const source = new Subject<number>();
     const iterator = toStream(source)[Symbol.asyncIterator]();
     const waiting = iterator.next();
@@ -82,7 +82,7 @@ describe('a stream', () => {
     expect(await waiting).toEqual({ done: true, value: undefined });
   });
 
-  it('keeps 1,024 values for a slow loop, and ends it rather than lose one', async () => {
+  it('buffers 1,024 values for a slow loop, then fails instead of dropping one', async () => {
     const source = new Subject<number>();
     const stream = toStream(source);
     const inTime = stream[Symbol.asyncIterator]();
@@ -101,7 +101,7 @@ describe('a stream', () => {
     expect(source.observed).toBe(false);
   });
 
-  it('ends only once with an error, and is over then', async () => {
+  it('throws its error once, and is done afterwards', async () => {
     const source = new Subject<number>();
     const iterator = toStream(source)[Symbol.asyncIterator]();
     for (let value = 0; value <= 1_024; value++) source.next(value);

@@ -1,6 +1,6 @@
 /**
- * Streams as users see them: something to subscribe to, to hand to any library that knows
- * observables, or to iterate with `for await`. RxJS is inside, and not in the types.
+ * The public stream type: supports `subscribe`, observable interop and `for await`. It is built on
+ * RxJS, which does not appear in its types.
  */
 import type { Observable } from 'rxjs';
 import { RaftError } from '../raftError.js';
@@ -19,7 +19,7 @@ export interface Stream<T> extends AsyncIterable<T> {
   subscribe(observer: Observer<T> | ((value: T) => void)): Subscription;
 }
 
-/** So many values wait for a slow `for await` before it ends with RAFT_SLOW_CONSUMER. */
+/** Values buffered for a slow `for await` loop before it fails with RAFT_SLOW_CONSUMER. */
 const bufferMax = 1_024;
 
 export function toStream<T>(source: Observable<T>): Stream<T> {
@@ -50,35 +50,35 @@ function iterate<T>(source: Observable<T>): AsyncIterator<T> {
   };
 }
 
-/**
- * Between a stream and one loop over it: either values wait for the loop, or it waits for values.
- */
+/** A bounded queue between a stream and one `for await` loop. */
 class ValueQueue<T> {
   readonly #values: T[] = [];
   readonly #readers: ((result: IteratorResult<T>) => void)[] = [];
   #failure: RaftError | undefined;
   #isOver = false;
 
-  /** False if too many wait already: the loop gets those, and then an error. */
+  /**
+   * Returns false on overflow. The loop then receives the buffered values, followed by an error.
+   */
   put(value: T): boolean {
     const reader = this.#readers.shift();
     if (reader !== undefined) reader({ done: false, value });
     else if (this.#values.length < bufferMax) this.#values.push(value);
     else {
-      const message = `more than ${bufferMax} values waited`;
+      const message = `the consumer fell more than ${bufferMax} values behind`;
       this.#failure = new RaftError('RAFT_SLOW_CONSUMER', 'notDone', message);
       this.#isOver = true;
     }
     return !this.#isOver;
   }
 
-  /** No more will come. */
+  /** Marks the end of the stream. */
   end(): void {
     this.#isOver = true;
     for (const reader of this.#readers.splice(0)) reader(over);
   }
 
-  /** Nobody wants the rest. */
+  /** Discards the buffered values and ends the stream. */
   clear(): void {
     this.#values.length = 0;
     this.#failure = undefined;

@@ -1,6 +1,6 @@
 /**
- * The parts of RxJS that run here, from where they are. To ask `rxjs` itself for them has 200 files
- * read, which is a third of the time in which a program that uses this package starts.
+ * Deep imports of the two RxJS classes used at run time. Importing `rxjs` itself loads 200 files, a
+ * third of the startup time of a program that uses this package.
  */
 export { Observable } from 'rxjs/internal/Observable';
 export { Subject } from 'rxjs/internal/Subject';

@@ -1,4 +1,4 @@
-/** Tests of a snapshot in bad hands: what is not as it was written is not read. */
+/** Tests that the decoder rejects corrupt and malformed snapshots. */
 import { describe, expect, it } from 'vitest';
 import { content, joined, read, written } from '../../properties/support/writtenSnapshot.js';
 import { sessionLimits } from '../applying/sessions.js';
@@ -14,13 +14,13 @@ function damageIn(bytes: Uint8Array): SnapshotDamaged {
     if (error instanceof SnapshotDamaged) return error;
     throw error;
   }
-  throw new Error('it was read');
+  throw new Error('the snapshot was accepted');
 }
 
-/** A stream of these frames, each with the CRC that it should have. */
+/** Builds a stream of these frames, with valid CRCs. */
 function ofFrames(...frames: readonly (readonly [code: number, body: Uint8Array])[]): Uint8Array {
   const [prologue] = encodeSnapshot(content());
-  // The prologue as the head and the body of a frame gives its plain CRC.
+  // Splitting the prologue into a frame header and body yields its plain CRC.
   let crc = frameCrc(prologue!.subarray(0, 5), prologue!.subarray(5), 0);
   const parts = frames.map(([code, body]) => {
     const frame = Buffer.alloc(9 + body.length);
@@ -34,7 +34,7 @@ function ofFrames(...frames: readonly (readonly [code: number, body: Uint8Array]
   return joined([prologue!, ...parts]);
 }
 
-/** The frames of a snapshot, whose bodies may be changed. */
+/** Splits a snapshot into its frames. */
 function framesOf(bytes: Uint8Array): (readonly [number, Uint8Array])[] {
   const frames: (readonly [number, Uint8Array])[] = [];
   for (let at = snapshotFormat.prologueBytes; at < bytes.length; ) {
@@ -45,13 +45,13 @@ function framesOf(bytes: Uint8Array): (readonly [number, Uint8Array])[] {
   return frames;
 }
 
-describe('a snapshot that is not whole', () => {
-  it('is noticed wherever it was cut off', () => {
+describe('a corrupt snapshot', () => {
+  it('is detected when it is truncated at any byte', () => {
     for (let end = 0; end < small.length; end++)
       expect(() => read(small.subarray(0, end)), `${end} bytes`).toThrow(SnapshotDamaged);
   });
 
-  it('is noticed whichever bit has turned', () => {
+  it('is detected when any bit is flipped', () => {
     for (let bit = 0; bit < small.length * 8; bit++) {
       const rotten = small.slice();
       rotten[bit >> 3]! ^= 1 << (bit & 7);
@@ -59,12 +59,12 @@ describe('a snapshot that is not whole', () => {
     }
   });
 
-  it('is noticed where something follows, such as another one', () => {
+  it('is detected when it has trailing bytes', () => {
     expect(damageIn(Buffer.concat([small, small])).what).toBe('more bytes follow the end');
     expect(damageIn(Buffer.concat([small, Uint8Array.of(0)])).offset).toBe(small.length);
   });
 
-  it('is noticed where frames are missing, doubled or exchanged, though each is whole', () => {
+  it('is detected when intact frames are missing, duplicated or swapped', () => {
     const half = snapshotFormat.bodyBytesMax;
     const state = new Uint8Array(3 * half).map((_, at) => Math.floor(at / half));
     const pieces = [...encodeSnapshot(content(state))];
@@ -77,7 +77,7 @@ describe('a snapshot that is not whole', () => {
     }
   });
 
-  it('is noticed where it was put together from two', () => {
+  it('is detected when it is spliced from two snapshots', () => {
     const other = written({
       ...content(Uint8Array.of(9)),
       base: { index: 8_000, term: 80, stampMs: 8 },
@@ -90,26 +90,26 @@ describe('a snapshot that is not whole', () => {
     expect(damageIn(mixed).what).toContain('its CRC-32 is wrong');
   });
 
-  it('says where it is wrong, and what', () => {
+  it('is reported with the offset and the problem', () => {
     const rotten = small.slice();
     rotten[small.length - 20]! ^= 1;
     const damage = damageIn(rotten);
     expect(damage.code).toBe('RAFT_STORE_DAMAGED');
     expect(damage.offset).toBe(small.length - 9 - 8 - 9 - 3);
     expect(damage.message).toBe(
-      `the snapshot is not whole: byte ${damage.offset}: section 4: its CRC-32 is wrong`,
+      `the snapshot is damaged: byte ${damage.offset}: section 4: its CRC-32 is wrong`,
     );
     expect(damageIn(small.subarray(0, -1)).what).toBe('its end is missing');
   });
 
-  it('stays so: what was wrong is said again, whatever comes', () => {
+  it('makes every later call throw the same error', () => {
     const decoder = new SnapshotDecoder({ head: () => {}, state: () => {} });
-    expect(() => decoder.push(new Uint8Array(8))).toThrow('this is no snapshot');
-    expect(() => decoder.push(small)).toThrow('this is no snapshot');
-    expect(() => decoder.finish()).toThrow('this is no snapshot');
+    expect(() => decoder.push(new Uint8Array(8))).toThrow('this is not a snapshot');
+    expect(() => decoder.push(small)).toThrow('this is not a snapshot');
+    expect(() => decoder.finish()).toThrow('this is not a snapshot');
   });
 
-  it('hands on what the listener throws, and goes no further', () => {
+  it('is not decoded further after the listener throws', () => {
     const decoder = new SnapshotDecoder({
       head: () => {},
       state() {
@@ -121,7 +121,7 @@ describe('a snapshot that is not whole', () => {
   });
 });
 
-describe('a snapshot that no server has written', () => {
+describe('a malformed snapshot with valid checksums', () => {
   const [headBody, configurationBody, sessionsBody, stateBody, endBody] = framesOf(small).map(
     ([, body]) => body,
   ) as [Uint8Array, Uint8Array, Uint8Array, Uint8Array, Uint8Array];
@@ -137,7 +137,7 @@ describe('a snapshot that no server has written', () => {
   ]) as (readonly [number, Uint8Array])[];
   const manySessions = new Uint8Array(4).fill(0xff);
 
-  it('is put together by this test as the encoder does it', () => {
+  it('is built by a helper that matches the encoder', () => {
     expect(ofFrames(first, second, third, fourth, last)).toEqual(small);
   });
 
@@ -149,7 +149,7 @@ describe('a snapshot that no server has written', () => {
     ['section 6 cannot follow section 1', [first, [6, headBody]]],
     ['section 0 cannot follow section 1', [first, [0, headBody]]],
     ['1 bytes after the head', [[section.head, long(headBody)]]],
-    ['ends 8 bytes too early', [[section.head, headBody.subarray(0, 30)]]],
+    ['unexpected end in a field of 8 bytes', [[section.head, headBody.subarray(0, 30)]]],
     ['a configuration of more than 1048576 bytes', [first, ...megabyte]],
     ['JSON', [first, [section.configuration, Uint8Array.of(0x7b)], third, fourth]],
     [
@@ -161,23 +161,23 @@ describe('a snapshot that no server has written', () => {
     ['the end of the sessions is missing', [first, second, last]],
     ['bytes, where', [first, second, third, last]],
     ['bytes, where', [first, second, third, fourth, [section.end, long(endBody)]]],
-  ] as [string, (readonly [number, Uint8Array])[]][])('is refused: %s', (message, frames) => {
+  ] as [string, (readonly [number, Uint8Array])[]][])('is rejected: %s', (message, frames) => {
     expect(damageIn(ofFrames(...frames)).what).toContain(message);
   });
 
-  it('is refused by the length of a frame alone, before its body comes', () => {
+  it('is rejected on an oversized frame length, before the body arrives', () => {
     const bytes = ofFrames([section.head, headBody]).slice(0, snapshotFormat.prologueBytes + 9);
-    bytes[10] = 1; // 65,536 and some more
+    bytes[10] = 1; // a length above 65,536
     const decoder = new SnapshotDecoder({ head: () => {}, state: () => {} });
     expect(() => decoder.push(bytes)).toThrow('where 65536 are allowed');
   });
 
-  it('is refused when it is of a newer format, in one line that says what to do', () => {
+  it('is rejected with a remedy if its format is newer', () => {
     const newer = small.slice();
     newer[4] = 2;
     expect(damageIn(newer).message).toBe(
-      'the snapshot is not whole: byte 0: its format is 2, and this release reads 1; ' +
-        'use the release that wrote it, or a later one',
+      'the snapshot is damaged: byte 0: its format is 2, and this release reads 1; use ' +
+        'the release that wrote it, or a later one',
     );
   });
 });

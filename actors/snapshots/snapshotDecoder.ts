@@ -1,7 +1,4 @@
-/**
- * Reads a snapshot from its bytes (`snapshotFormat.ts` draws them), and believes none of them
- * before they are checked.
- */
+/** Streaming decoder for the format in `snapshotFormat.ts`. Verifies each frame before using it. */
 import { decodeConfiguration } from '../../machines/configuration.js';
 import { decodeSessions } from '../applying/sessionsFormat.js';
 import { ByteFeed, type WantingBytes } from '../wire/byteFeed.js';
@@ -12,23 +9,23 @@ import { frameCrc, type SnapshotHead, section, snapshotFormat } from './snapshot
 const { magic, version, prologueBytes, frameHeadBytes } = snapshotFormat;
 const { bodyBytesMax, configurationBytesMax } = snapshotFormat;
 
-/** What a reader of a snapshot tells, in this order. What these throw reaches whoever pushes. */
+/** Callbacks of the decoder, in the order of their calls. Their errors propagate from `push`. */
 export interface SnapshotListener {
   /** Called once, before the state. */
   head(head: SnapshotHead): void;
-  /** A slice of the state: a view that may change after the call. */
+  /** Receives a chunk of the state, as a view that is valid only during the call. */
   state(chunk: Uint8Array): void;
 }
 
-/** A snapshot that is none, or not as it was written. The message says where, and what is wrong. */
+/** The snapshot is corrupt or truncated. The message gives the offset and the problem. */
 export class SnapshotDamaged extends Error {
   readonly code = 'RAFT_STORE_DAMAGED';
-  /** Where in the stream, in bytes. */
+  /** Byte offset in the stream. */
   readonly offset: number;
-  /** What is wrong, without the place. */
+  /** Description of the problem, without the offset. */
   readonly what: string;
   constructor(offset: number, what: string) {
-    super(`the snapshot is not whole: byte ${offset}: ${what}`);
+    super(`the snapshot is damaged: byte ${offset}: ${what}`);
     this.name = 'SnapshotDamaged';
     this.offset = offset;
     this.what = what;
@@ -36,8 +33,8 @@ export class SnapshotDamaged extends Error {
 }
 
 /**
- * Reads a snapshot from pieces of any size. It holds one frame and what the head consists of, and
- * trusts no length before it has checked it. Nothing is certain before `finish`.
+ * Decodes a snapshot from chunks of any size. Buffers only one frame and the head, and validates
+ * every length before allocating. The snapshot is known to be complete only after `finish`.
  */
 export class SnapshotDecoder {
   readonly #listener: SnapshotListener;
@@ -57,7 +54,7 @@ export class SnapshotDecoder {
     this.#feed = new ByteFeed(this.#read());
   }
 
-  /** Throws a {@link SnapshotDamaged}, or what the listener throws; from then on, always that. */
+  /** Throws {@link SnapshotDamaged} or a listener's error. Later calls rethrow the same error. */
   push(bytes: Uint8Array): void {
     if (this.#failure !== undefined) throw this.#failure;
     try {
@@ -68,7 +65,7 @@ export class SnapshotDecoder {
     }
   }
 
-  /** To be called after the last piece. Throws a {@link SnapshotDamaged} if the end is missing. */
+  /** Call after the last chunk. Throws {@link SnapshotDamaged} if the snapshot is truncated. */
   finish(): void {
     if (this.#failure !== undefined) throw this.#failure;
     if (!this.#isWhole) throw this.#damage('its end is missing');
@@ -85,7 +82,7 @@ export class SnapshotDecoder {
       const head = yield frameHeadBytes;
       const [length, code, crc] = [loadU32(head, 0), head[4]!, loadU32(head, 5)];
       this.#checkHead(length, code, last);
-      // The head may be a view of a piece that is gone when the body comes.
+      // Copy the header: it may be a view of a chunk that is reused before the body arrives.
       const ownHead = new Uint8Array(head);
       const body = yield length;
       this.#crc = frameCrc(ownHead, body, this.#crc);
@@ -98,7 +95,8 @@ export class SnapshotDecoder {
   }
 
   #readPrologue(prologue: Uint8Array): void {
-    if (magic.some((byte, at) => prologue[at] !== byte)) throw this.#damage('this is no snapshot');
+    if (magic.some((byte, at) => prologue[at] !== byte))
+      throw this.#damage('this is not a snapshot');
     const written = loadU32(prologue, magic.length);
     if (written !== version) {
       const remedy = `this release reads ${version}; use the release that wrote it, or a later one`;
@@ -161,7 +159,7 @@ export class SnapshotDecoder {
     this.#listener.head({ ...this.#head!, configuration, sessions });
   }
 
-  /** Whatever is wrong with what is read is damage, and has a place. */
+  /** Runs `read`, and converts any error to a {@link SnapshotDamaged} at the current frame. */
   #reading<T>(read: () => T): T {
     try {
       return read();

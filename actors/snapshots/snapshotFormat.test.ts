@@ -1,4 +1,4 @@
-/** Tests of the snapshot's stream: it is read as it was written. */
+/** Round-trip and streaming tests of the snapshot format. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { content, head, read, written } from '../../properties/support/writtenSnapshot.js';
@@ -6,7 +6,7 @@ import { SnapshotDecoder } from './snapshotDecoder.js';
 import { encodeSnapshot, snapshotFormat } from './snapshotFormat.js';
 
 describe('a snapshot', () => {
-  it('is read as it was written, however the pieces are cut', () => {
+  it('round-trips, however the stream is chunked', () => {
     const chunks = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 6 });
     fc.assert(
       fc.property(chunks, fc.integer({ min: 1, max: 200 }), (state, pieceBytes) => {
@@ -18,7 +18,7 @@ describe('a snapshot', () => {
     );
   });
 
-  it('may come in a buffer that is used again for the next piece', () => {
+  it('can be decoded from a buffer that is reused for each chunk', () => {
     const state = new Uint8Array(70_000).map((_, at) => at % 251);
     const bytes = written(content(state));
     const chunks: Uint8Array[] = [];
@@ -40,7 +40,7 @@ describe('a snapshot', () => {
     expect(read(written(empty))).toMatchObject({ heads: [{ ...head, sessions: [] }], chunks: [] });
   });
 
-  it('tells its head before any of its state', () => {
+  it('delivers its head before its state', () => {
     const told: string[] = [];
     const decoder = new SnapshotDecoder({
       head: () => told.push('head'),
@@ -50,13 +50,13 @@ describe('a snapshot', () => {
     expect(told).toEqual(['head', 'state', 'state']);
   });
 
-  it('is the same bytes for the same content, whatever the state machine cut it into', () => {
+  it('encodes identically however the state machine chunks its state', () => {
     const state = Uint8Array.from({ length: 1_000 }, (_, at) => at);
     const cut = [state.subarray(0, 1), state.subarray(1, 1), state.subarray(1)];
     expect(written(content(...cut))).toEqual(written(content(state)));
   });
 
-  it('comes in pieces of at most 64 KiB and a frame’s head, with large chunks divided', () => {
+  it('is encoded in frames of at most 64 KiB plus the header', () => {
     const state = new Uint8Array(1_000_000).map((_, at) => at % 251);
     const pieces = [...encodeSnapshot(content(state))];
     const bound = snapshotFormat.bodyBytesMax + snapshotFormat.frameHeadBytes;
@@ -64,12 +64,12 @@ describe('a snapshot', () => {
     expect(read(Buffer.concat(pieces)).state.equals(state)).toBe(true);
   });
 
-  it('puts small chunks together', () => {
+  it('coalesces small chunks', () => {
     const chunks = Array.from({ length: 10_000 }, () => Uint8Array.of(1, 2, 3));
     expect([...encodeSnapshot(content(...chunks))].length).toBeLessThan(8);
   });
 
-  it('takes nothing from the state before somebody takes the piece that it belongs to', () => {
+  it('pulls the state lazily, and closes its iterator when encoding is abandoned', () => {
     let taken = 0;
     let isReleased = false;
     function* state(): Generator<Uint8Array> {
@@ -89,7 +89,7 @@ describe('a snapshot', () => {
     expect(isReleased).toBe(true);
   });
 
-  it('gives pieces in storage of their own: they may wait to be written', () => {
+  it('is encoded into separate buffers, which can be queued for writing', () => {
     const pieces = encodeSnapshot(content(new Uint8Array(200_000).fill(1)));
     const kept = [...pieces];
     expect(read(Buffer.concat(kept)).state.length).toBe(200_000);

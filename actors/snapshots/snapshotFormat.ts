@@ -1,31 +1,30 @@
 /**
- * The content of a snapshot as a stream of bytes that checks itself: the same on disk and in
- * InstallSnapshot (§7). A stream that is cut off, rotten, doubled, or put together from two is
- * noticed by whoever reads it.
+ * The snapshot format: a checksummed byte stream, identical on disk and in InstallSnapshot (§7).
+ * Readers detect truncation, corruption, duplication, and streams spliced from two snapshots.
  *
- * | field          | length  | value                       |
- * | -------------- | ------- | --------------------------- |
- * | magic          | 4       | the bytes `RSNP`            |
- * | format version | u32     | 1                           |
- * | _then frames:_ |         |                             |
- * | length         | u32     | of the body: at most 65,536 |
- * | section        | u8      | as below                    |
- * | CRC-32         | u32     | see below                   |
- * | body           | as many |                             |
+ * | field          | length   | value                       |
+ * | -------------- | -------- | --------------------------- |
+ * | magic          | 4        | the bytes `RSNP`            |
+ * | format version | u32      | 1                           |
+ * | _then frames:_ |          |                             |
+ * | length         | u32      | of the body: at most 65,536 |
+ * | section        | u8       | see below                   |
+ * | CRC-32         | u32      | see below                   |
+ * | body           | variable |                             |
  *
- * The sections come in this order. Those marked * are cut into frames anywhere, or into none.
+ * Sections appear in this order. Those marked * span any number of frames, including none.
  *
- * | section           | body                                                                     |
- * | ----------------- | ------------------------------------------------------------------------ |
- * | 1 head            | group u32; index, term, stampMs of the base u53; configuration index u53 |
- * | 2 configuration * | as in its entry; 1 MiB at most                                           |
- * | 3 sessions *      | as in `sessionsFormat.ts`                                                |
- * | 4 state *         | what the state machine wrote                                             |
- * | 5 end             | number of bytes before this frame, u53; nothing follows it               |
+ * | section           | body                                                                      |
+ * | ----------------- | ------------------------------------------------------------------------- |
+ * | 1 head            | reserved u32; index, term, stampMs of the base u53; config. index u53     |
+ * | 2 configuration * | as in a configuration entry; at most 1 MiB                                |
+ * | 3 sessions *      | see `sessionsFormat.ts`                                                   |
+ * | 4 state *         | the output of the state machine                                           |
+ * | 5 end             | number of bytes before this frame, u53; nothing may follow                |
  *
- * The CRC of a frame is over length, section and body, and begins with the CRC of the frame before
- * (the first with that of magic and version). So each frame vouches for its place in the stream as
- * well: one that is missing or comes twice is as wrong as one whose bits have turned.
+ * A frame's CRC covers its length, section and body, and is seeded with the previous frame's CRC
+ * (for the first frame, the CRC of magic and version). The chain detects missing, duplicated and
+ * reordered frames.
  */
 import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
 import type { LogBase } from '../../machines/log.js';
@@ -34,21 +33,21 @@ import { encodeSessions } from '../applying/sessionsFormat.js';
 import { ByteWriter, storeU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
 
-/** What a snapshot says before the state itself. */
+/** The metadata of a snapshot, which precedes the state. */
 export interface SnapshotHead {
-  /** The last entry that it covers. */
+  /** The last included entry. */
   readonly base: LogBase;
-  /** The latest configuration up to there. */
+  /** The latest configuration at or before `base`. */
   readonly configuration: Configuration;
   readonly sessions: readonly Session[];
 }
 
 export interface SnapshotContent extends SnapshotHead {
-  /** What the state machine's `snapshot` gave. */
+  /** The chunks returned by the state machine's `snapshot`. */
   readonly state: Iterable<Uint8Array>;
 }
 
-/** What its bytes are made of, for the two that read and write them. */
+/** Format constants shared by the encoder and the decoder. */
 export const snapshotFormat = {
   magic: [0x52, 0x53, 0x4e, 0x50], // RSNP
   version: 1,
@@ -63,8 +62,8 @@ export const section = { head: 1, configuration: 2, sessions: 3, state: 4, end: 
 const { magic, version, prologueBytes, frameHeadBytes, bodyBytesMax } = snapshotFormat;
 
 /**
- * A snapshot in pieces of at most 64 KiB and a few bytes. Each is made when it is taken, and so are
- * the slices of the state; each has storage of its own.
+ * Encodes a snapshot lazily, one frame (at most 64 KiB plus its header) at a time. The state is
+ * pulled only as needed, and each frame has its own buffer.
  */
 export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array> {
   const frames = new FrameWriter();
@@ -88,11 +87,11 @@ function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
   return writer.finish();
 }
 
-/** Cuts sections into frames. */
+/** Splits sections into checksummed frames. */
 class FrameWriter {
   readonly #frame = new Uint8Array(frameHeadBytes + bodyBytesMax);
   #crc = 0;
-  /** Bytes that were handed out. */
+  /** Total size of the output so far. */
   written = 0;
 
   prologue(): Uint8Array {
@@ -104,7 +103,7 @@ class FrameWriter {
     return prologue;
   }
 
-  /** Small chunks share a frame, and large ones are divided among several. */
+  /** Yields the frames of a section. Small chunks are coalesced, and large ones are split. */
   *section(code: number, chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
     const frame = this.#frame;
     let end = frameHeadBytes;
@@ -133,7 +132,7 @@ class FrameWriter {
   }
 }
 
-/** The CRC of a frame with this head and body; `before` is that of the frame before. */
+/** Returns the CRC of a frame, seeded with the CRC of the previous frame. */
 export function frameCrc(head: Uint8Array, body: Uint8Array, before: number): number {
   return crc32(body, 0, body.length, crc32(head, 0, 5, before));
 }

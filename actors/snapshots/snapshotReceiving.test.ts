@@ -1,4 +1,4 @@
-/** Tests of receiving snapshots: whole and right, or not at all. */
+/** Tests that a received snapshot is committed only if it is complete and valid. */
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { Snapshot } from '../../machines/context.js';
@@ -13,7 +13,7 @@ import { SnapshotReceiving } from './snapshotReceiving.js';
 const seven: LogBase = { index: 7, term: 2, stampMs: 3 };
 const nine: LogBase = { index: 9, term: 2, stampMs: 4 };
 
-/** A snapshot of `base`, whose state is a thousand bytes. */
+/** Encodes a snapshot at `base` with 1,000 bytes of state. */
 function bytesOf(base: LogBase, fill = 1): Uint8Array {
   const state = [new Uint8Array(1_000).fill(fill)];
   const content = { base, configuration: noConfiguration, sessions: [], state };
@@ -33,14 +33,14 @@ function startReceiving({ answersAtOnce = false } = {}) {
     snapshotStored: (snapshot) => void installed.push(snapshot),
     failed: ({ index }, error) => failures.push([index, error]),
   });
-  /** The bytes from `from` to `to` arrive, and what follows from that happens. */
+  /** Delivers the bytes from `from` to `to`, and runs all resulting callbacks. */
   const arrives = (base: LogBase, whole: Uint8Array, from: number, to: number) => {
     const isLast = to >= whole.length;
     const bytes = whole.slice(from, to);
     receiving.store({ type: 'storeChunk', base, offset: from, bytes, isLast });
     clock.settle();
   };
-  /** All of it arrives, in pieces of `size` bytes. */
+  /** Delivers the whole snapshot in chunks of `size` bytes. */
   const arrivesWhole = (base: LogBase, whole: Uint8Array, size: number) => {
     for (let from = 0; from < whole.length; from += size) arrives(base, whole, from, from + size);
   };
@@ -49,7 +49,7 @@ function startReceiving({ answersAtOnce = false } = {}) {
 }
 
 describe('receiving a snapshot', () => {
-  it('puts it in place when its last piece has come, and says which piece is wanted before', () => {
+  it('reports the next offset after each chunk, and commits after the last', () => {
     const { store, stored, installed, failures, arrives, inPlace } = startReceiving();
     const whole = bytesOf(seven);
     arrives(seven, whole, 0, 400);
@@ -66,7 +66,7 @@ describe('receiving a snapshot', () => {
     expect([failures.length, store.openSnapshots]).toEqual([0, 0]);
   });
 
-  it('does not care how it is cut', () => {
+  it('accepts any chunk size', () => {
     const whole = bytesOf(seven);
     for (const size of [1, 2, 7, 8, 9, 500, whole.length]) {
       const answersAtOnce = size % 2 === 0;
@@ -77,7 +77,7 @@ describe('receiving a snapshot', () => {
     }
   });
 
-  it('refuses damaged bytes wherever the damage is, and puts nothing in place', () => {
+  it('rejects corruption at any offset, and commits nothing', () => {
     const whole = bytesOf(seven);
     for (const at of [0, 5, 12, 40, 200, whole.length - 1]) {
       const { store, installed, failures, arrivesWhole, inPlace } = startReceiving();
@@ -89,7 +89,7 @@ describe('receiving a snapshot', () => {
     }
   });
 
-  it('refuses one whose end is missing, though it is said to be whole', () => {
+  it('rejects a truncated snapshot that is marked as complete', () => {
     const { installed, failures, arrives, inPlace } = startReceiving();
     const cut = bytesOf(seven).subarray(0, -1);
     arrives(seven, cut, 0, cut.length);
@@ -97,14 +97,14 @@ describe('receiving a snapshot', () => {
     expect(inPlace(seven)).toBeUndefined();
   });
 
-  it('refuses one that goes on after its end', () => {
+  it('rejects trailing bytes', () => {
     const { installed, failures, arrives } = startReceiving();
     const longer = Uint8Array.of(...bytesOf(seven), 0);
     arrives(seven, longer, 0, longer.length);
     expect([installed.length, failures.length]).toEqual([0, 1]);
   });
 
-  it('refuses one that covers another entry than it was announced for', () => {
+  it('rejects a snapshot whose base differs from the announced one', () => {
     for (const other of [nine, { ...seven, term: 3 }]) {
       const { store, installed, failures, arrivesWhole, inPlace } = startReceiving();
       arrivesWhole(seven, bytesOf(other), 300);
@@ -114,7 +114,7 @@ describe('receiving a snapshot', () => {
     }
   });
 
-  it('begins anew with a piece at offset 0, and abandons what came before', () => {
+  it('restarts at offset 0, and abandons the previous transfer', () => {
     const { store, installed, failures, arrives, arrivesWhole, inPlace } = startReceiving();
     arrives(seven, bytesOf(seven, 1), 0, 400);
     arrivesWhole(nine, bytesOf(nine, 2), 400);
@@ -126,7 +126,7 @@ describe('receiving a snapshot', () => {
     expect(inPlace(nine)).toEqual(bytesOf(nine, 3));
   });
 
-  it('begins anew also while the store is still at the first piece of the one before', () => {
+  it('restarts even while the first chunk of the previous transfer is in flight', () => {
     const { clock, store, receiving, stored, installed, arrives } = startReceiving();
     const type = 'storeChunk';
     const bytes = bytesOf(seven).slice(0, 100);
@@ -138,7 +138,7 @@ describe('receiving a snapshot', () => {
   });
 
   const failing: readonly FailingCall[] = ['createSnapshot', 'write', 'commit'];
-  it.each(failing)('that fails at %s says so once, leaves nothing, and may begin anew', (call) => {
+  it.each(failing)('reports a failed %s once, cleans up, and can restart', (call) => {
     const { store, installed, failures, arrives, inPlace } = startReceiving();
     const whole = bytesOf(seven);
     store.failing.add(call);
@@ -151,7 +151,7 @@ describe('receiving a snapshot', () => {
     expect(installed).toHaveLength(1);
   });
 
-  it('takes nothing more of one that has failed', () => {
+  it('ignores further chunks of a failed transfer', () => {
     const { store, installed, failures, arrives } = startReceiving();
     const whole = bytesOf(seven);
     arrives(seven, whole.with(0, 0), 0, 400);
@@ -159,7 +159,7 @@ describe('receiving a snapshot', () => {
     expect([installed.length, failures.length, store.openSnapshots]).toEqual([0, 1, 0]);
   });
 
-  it('may be stopped at any turn: nothing stays open, and nobody is told', () => {
+  it('can be stopped at any tick, without open files or notifications', () => {
     const whole = bytesOf(seven);
     for (let turns = 0; turns < 6; turns++) {
       const { clock, store, receiving, installed, failures } = startReceiving();

@@ -1,6 +1,6 @@
 /**
- * Receiving a snapshot (§7, Figure 13): pieces are checked as they come and put aside, and the
- * whole is put in place only when its end has come and everything in it was right.
+ * Receives a snapshot from the leader (§7, Figure 13). Chunks are verified and written as they
+ * arrive; the snapshot is committed to the store only once it is complete and valid.
  */
 import type { Snapshot } from '../../machines/context.js';
 import type { StoreChunk } from '../../machines/effects.js';
@@ -10,11 +10,11 @@ import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
 export interface SnapshotReceivingOptions {
   readonly store: LogStore;
-  /** The piece that ends before `offset` is put aside. */
+  /** All bytes before `offset` have been written. */
   readonly chunkStored: (base: LogBase, offset: number) => void;
-  /** All of it is in place. */
+  /** The whole snapshot is durable. */
   readonly snapshotStored: (snapshot: Snapshot) => void;
-  /** Nothing is left of it. A `SnapshotDamaged` is the sender's fault, all else the disk's. */
+  /** The partial snapshot was discarded. `SnapshotDamaged` blames the sender; others, the disk. */
   readonly failed: (base: LogBase, error: Error) => void;
 }
 
@@ -46,7 +46,7 @@ export class SnapshotReceiving {
     this.#options = options;
   }
 
-  /** Takes a piece; the one at offset 0 begins anew. One piece at a time. */
+  /** Writes a chunk. Offset 0 starts a new transfer. Calls must not overlap. */
   store(chunk: StoreChunk): void {
     if (chunk.offset > 0) {
       if (this.#receiving !== undefined) this.#put(this.#receiving, chunk);
@@ -63,7 +63,7 @@ export class SnapshotReceiving {
     });
   }
 
-  /** What was being received is abandoned. */
+  /** Abandons the current transfer, if any. */
   stop(): void {
     const receiving = this.#receiving;
     if (receiving === undefined) return;

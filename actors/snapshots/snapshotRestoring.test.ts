@@ -1,4 +1,4 @@
-/** Tests of restoring a state: all of it or none, in steps where the state machine can. */
+/** Tests that restoring is atomic, and incremental if the state machine supports it. */
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { LogBase } from '../../machines/log.js';
@@ -12,7 +12,7 @@ import { encodeSnapshot, type SnapshotHead } from './snapshotFormat.js';
 import { restoreSnapshot } from './snapshotRestoring.js';
 
 const base: LogBase = { index: 7, term: 2, stampMs: 3 };
-const stateBytes = 600_000; // of which three pieces are read
+const stateBytes = 600_000; // read in three chunks
 
 function snapshotBytes(): Uint8Array {
   const state = [Uint8Array.from({ length: stateBytes }, (_, i) => i % 251)];
@@ -28,7 +28,7 @@ function snapshotBytes(): Uint8Array {
   return whole;
 }
 
-/** State machines that keep what they were restored from: at once, or in steps. */
+/** Returns a one-shot and an incremental state machine that record the chunks they receive. */
 function machines() {
   const restored: Uint8Array[] = [];
   const steps: string[] = [];
@@ -82,7 +82,7 @@ function lengthOf(chunks: readonly Uint8Array[]): number {
 }
 
 describe('restoring', () => {
-  it('at once gives the state machine its whole state, and answers what else there is', () => {
+  it('passes the whole state to a one-shot state machine, and returns the head', () => {
     const { restored, atOnce } = machines();
     const { clock, store, answers, sizes, start } = startRestoring(atOnce);
     start();
@@ -93,12 +93,12 @@ describe('restoring', () => {
     expect(error).toBeUndefined();
     expect(head).toMatchObject({ base, sessions: [{ id: 4, touchedMs: 2 }] });
     expect(lengthOf(restored)).toBe(stateBytes);
-    // Each chunk has bytes of its own: they were not overwritten by those after it.
+    // Each chunk has its own buffer, so later chunks did not overwrite it.
     expect(restored.map((chunk) => chunk[0])).toEqual(restored.map((_, i) => (i * 65_536) % 251));
     expect(store.openSnapshots).toBe(0);
   });
 
-  it('in steps lets others have their turn between two pieces', () => {
+  it('yields to the event loop between chunks', () => {
     for (const answersAtOnce of [false, true]) {
       const { restored, steps, inSteps } = machines();
       const all = startRestoring(inSteps, snapshotBytes(), answersAtOnce);
@@ -111,14 +111,14 @@ describe('restoring', () => {
         if (steps.length > before) pushes.push(steps.length - before);
       }
       expect(pushes.length).toBeGreaterThanOrEqual(3);
-      expect(Math.max(...pushes)).toBeLessThanOrEqual(5); // 256 KiB in frames of 64
+      expect(Math.max(...pushes)).toBeLessThanOrEqual(5); // 256 KiB in frames of 64 KiB
       expect(steps.at(-1)).toBe('finish');
       expect(lengthOf(restored)).toBe(stateBytes);
       expect([answers.length, store.openSnapshots]).toEqual([1, 0]);
     }
   });
 
-  it('of damaged bytes answers so, and leaves the state as it was', () => {
+  it('reports corruption, and leaves the state unchanged', () => {
     const whole = snapshotBytes();
     for (const at of [3, 60, 70_000, whole.length - 1]) {
       for (const kind of ['atOnce', 'inSteps'] as const) {
@@ -133,7 +133,7 @@ describe('restoring', () => {
     }
   });
 
-  it('of bytes that end too early answers so, and leaves the state as it was', () => {
+  it('reports truncation, and leaves the state unchanged', () => {
     const whole = snapshotBytes();
     const { restored, inSteps } = machines();
     const { clock, answers, start } = startRestoring(inSteps, whole.slice(0, -20));
@@ -143,7 +143,7 @@ describe('restoring', () => {
     expect(restored).toEqual([]);
   });
 
-  it('answers what the disk and the state machine have against it', () => {
+  it('reports errors of the disk and of the state machine', () => {
     for (const call of ['openSnapshot', 'read'] as const) {
       const { clock, store, answers, start } = startRestoring(machines().atOnce);
       store.failing.add(call);
@@ -164,7 +164,7 @@ describe('restoring', () => {
     expect(store.openSnapshots).toBe(0);
   });
 
-  it('may be cancelled at any turn: nothing stays open, and the state is the old one', () => {
+  it('can be cancelled at any tick, keeping the old state and no open files', () => {
     for (let turns = 0; turns < 8; turns++) {
       const { restored, inSteps } = machines();
       const { clock, store, now, answers, start } = startRestoring(inSteps);

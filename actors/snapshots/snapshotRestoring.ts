@@ -1,6 +1,6 @@
 /**
- * Restoring the state from a snapshot in the store, in pieces: what a server starts from, and what
- * a follower becomes when it was sent one (§7).
+ * Restores the state machine from a stored snapshot, chunk by chunk: at startup, and after a
+ * follower has received a snapshot (§7).
  */
 import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
@@ -14,11 +14,11 @@ export interface RestoreOptions {
   readonly store: Pick<LogStore, 'openSnapshot'>;
   readonly stateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'>;
   readonly base: LogBase;
-  /** A piece has so many bytes. */
+  /** Bytes to read per event-loop tick. */
   readonly pieceBytes?: number | undefined;
-  /** Lets others have their turn between two pieces. */
+  /** Yields to the event loop between chunks. */
   readonly defer: (run: () => void) => void;
-  /** Whether nobody waits for it any more. */
+  /** Whether the caller has cancelled the restore. */
   readonly isCancelled: () => boolean;
 }
 
@@ -26,13 +26,14 @@ export type RestoreDone = (error: Error | undefined, restored: Restored | undefi
 
 export interface Restored {
   readonly head: SnapshotHead;
-  /** Size of the snapshot. */
+  /** Size of the snapshot, in bytes. */
   readonly bytes: number;
 }
 
 /**
- * Replaces the state machine's state by that of the snapshot; the old state stays until all of it
- * was read and found right. Once it is cancelled it leaves the state alone, and answers an error.
+ * Replaces the state machine's state with the snapshot's. The old state is kept until the whole
+ * snapshot has been read and verified. If cancelled, leaves the state unchanged and reports an
+ * error.
  */
 export function restoreSnapshot(options: RestoreOptions, done: RestoreDone): void {
   options.store.openSnapshot(options.base, (error, reader) => {
@@ -76,7 +77,7 @@ function readAll(options: RestoreOptions, reader: SnapshotReader, done: RestoreD
   next(0);
 }
 
-/** In steps where the state machine can; else all at once at the end. */
+/** Restores incrementally if the state machine supports it; otherwise buffers all chunks. */
 function beginRestore(stateMachine: RestoreOptions['stateMachine']): Restoring {
   const inSteps = stateMachine.beginRestore?.();
   if (inSteps !== undefined) return inSteps;

@@ -1,4 +1,4 @@
-/** Tests of sending snapshots: the piece that was asked for last, and no reader left open. */
+/** Tests that the sender serves the latest chunk request and leaves no reader open. */
 import { describe, expect, it } from 'vitest';
 import type { ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
@@ -11,14 +11,14 @@ import { SnapshotSending } from './snapshotSending.js';
 const seven: LogBase = { index: 7, term: 2, stampMs: 3 };
 const nine: LogBase = { index: 9, term: 2, stampMs: 3 };
 
-/** What the machine asks for: the piece of `base` at `offset`. */
+/** The statechart's request for the chunk of `base` at `offset`. */
 function request(base: LogBase, offset: number): InstallSnapshotRequest {
   const type = 'InstallSnapshotRequest';
   const bytes = new Uint8Array(0);
   return { type, from: 'S1', atMs: 0, term: 4, base, offset, bytes, isLast: false, sentMs: 5 };
 }
 
-/** Snapshots of 7 (the bytes 0 to 9) and 9 (90 to 94), sent in pieces of 4 bytes. */
+/** Stores snapshots at index 7 (bytes 0 to 9) and 9 (bytes 90 to 94); chunks are 4 bytes. */
 function startSending({ answersAtOnce = false } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (answersAtOnce ? run() : clock.defer(run));
@@ -40,7 +40,7 @@ function startSending({ answersAtOnce = false } = {}) {
 }
 
 describe('sending a snapshot', () => {
-  it('fills in the bytes at the offset that is asked for, and says which are the last', () => {
+  it('sends the bytes at the requested offset, and marks the last chunk', () => {
     for (const answersAtOnce of [false, true]) {
       const { clock, store, sent, ask } = startSending({ answersAtOnce });
       for (const offset of [0, 4, 8]) {
@@ -56,26 +56,26 @@ describe('sending a snapshot', () => {
     }
   });
 
-  it('says that a piece is the last also where it ends with the snapshot', () => {
+  it('marks a full chunk as the last if it ends the snapshot', () => {
     const { clock, sent, ask } = startSending();
     ask('S2', nine, 1);
     clock.settle();
     expect(sent).toEqual([['S2', 1, [91, 92, 93, 94], true]]);
   });
 
-  it('sends only the piece that was asked for last, if that was before one was read', () => {
+  it('sends only the latest of several overlapping requests', () => {
     const { clock, sent, ask } = startSending();
     ask('S2', seven, 0);
     ask('S2', seven, 4);
     clock.settle();
     expect(sent).toEqual([['S2', 4, [4, 5, 6, 7], false]]);
     ask('S2', seven, 8);
-    ask('S2', seven, 4); // the machine was told to go back
+    ask('S2', seven, 4); // the follower asked for an earlier offset
     clock.settle();
     expect(sent.slice(1)).toEqual([['S2', 4, [4, 5, 6, 7], false]]);
   });
 
-  it('serves each follower for itself', () => {
+  it('serves each follower independently', () => {
     const { clock, store, sent, ask, sending } = startSending();
     ask('S2', seven, 0);
     ask('S3', nine, 4);
@@ -90,7 +90,7 @@ describe('sending a snapshot', () => {
     expect([sending.lengthFor('S2'), store.openSnapshots]).toEqual([undefined, 1]);
   });
 
-  it('goes on reading what it has opened, when the store has a newer one', () => {
+  it('keeps reading an open snapshot after the store has deleted it', () => {
     const { clock, store, sent, ask } = startSending();
     ask('S2', seven, 0);
     clock.settle();
@@ -100,7 +100,7 @@ describe('sending a snapshot', () => {
     expect(sent).toHaveLength(2);
   });
 
-  it('closes the one before when another snapshot is asked for', () => {
+  it('closes the previous snapshot when another is requested', () => {
     const { clock, store, sent, ask } = startSending();
     ask('S2', seven, 0);
     clock.settle();
@@ -110,7 +110,7 @@ describe('sending a snapshot', () => {
     expect(store.openSnapshots).toBe(1);
   });
 
-  it('may be ended at any turn: nothing more is sent, nothing stays open, nobody is told', () => {
+  it('can be ended at any tick, without further messages, open files or errors', () => {
     for (const end of ['end', 'stop'] as const) {
       for (let turns = 0; turns < 6; turns++) {
         const { clock, store, sending, sent, failures, ask } = startSending();
@@ -124,7 +124,7 @@ describe('sending a snapshot', () => {
     }
   });
 
-  it('that cannot be opened or read says so, leaves nothing open, and is tried again', () => {
+  it('reports a failed open or read, closes the reader, and can be retried', () => {
     for (const call of ['openSnapshot', 'read'] as const) {
       const { clock, store, sent, failures, ask } = startSending();
       store.failing.add(call);
@@ -139,7 +139,7 @@ describe('sending a snapshot', () => {
     }
   });
 
-  it('of one that is not there (any more) says so', () => {
+  it('reports a missing snapshot', () => {
     const { clock, sent, failures, ask } = startSending();
     ask('S2', { index: 8, term: 2, stampMs: 3 }, 0);
     clock.settle();
@@ -147,7 +147,7 @@ describe('sending a snapshot', () => {
     expect(failures).toHaveLength(1);
   });
 
-  it('that fails when nobody waits for it any more is no news', () => {
+  it('does not report a failure after the transfer has ended', () => {
     for (const call of ['openSnapshot', 'read'] as const) {
       const { clock, store, sending, failures, ask } = startSending();
       store.failing.add(call);

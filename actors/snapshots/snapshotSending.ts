@@ -1,7 +1,6 @@
 /**
- * Sending snapshots to followers that are behind the log (§7): reads the piece that the machine
- * asks for, and sends it. A snapshot stays open while it is being sent, so that a newer one may
- * take its place meanwhile.
+ * Sends snapshots to lagging followers (§7): reads and sends each chunk that the statechart
+ * requests. The snapshot stays open during a transfer, so a newer one can replace it in the store.
  */
 import type { SendChunk } from '../../machines/effects.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -10,17 +9,17 @@ import type { LogStore, SnapshotReader } from '../store/logStore.js';
 
 export interface SnapshotSendingOptions {
   readonly store: LogStore;
-  /** Bytes of a piece. */
+  /** Maximum size of a chunk. */
   readonly chunkBytesMax: number;
   readonly send: (to: ServerId, message: InstallSnapshotRequest) => void;
-  /** It cannot be read: the follower gets nothing, and it is tried again. */
+  /** The snapshot could not be read. Nothing is sent; the statechart requests the chunk again. */
   readonly failed: (error: Error) => void;
 }
 
 interface Sending {
   readonly baseIndex: number;
   reader: SnapshotReader | undefined;
-  /** What is to be sent next, the latest that was asked for. */
+  /** The next chunk request to serve. A newer request replaces it. */
   message: InstallSnapshotRequest | undefined;
   isBusy: boolean;
   isOver: boolean;
@@ -34,19 +33,19 @@ export class SnapshotSending {
     this.#options = options;
   }
 
-  /** Sends the piece, when it is read; unless another is asked for before. */
+  /** Reads and sends a chunk, unless a newer request for the same follower supersedes it. */
   send({ to, message }: SendChunk): void {
     const sending = this.#sendingOf(to, message);
     sending.message = message;
     this.#proceed(to, sending);
   }
 
-  /** Its size in bytes, as far as it is known: for whoever watches. */
+  /** Size in bytes of the snapshot being sent to `to`, once it is open. */
   lengthFor(to: ServerId): number | undefined {
     return this.#sendings.get(to)?.reader?.length;
   }
 
-  /** This follower gets no snapshot any more. */
+  /** Ends the transfer to a follower. */
   end(to: ServerId): void {
     const sending = this.#sendings.get(to);
     if (sending === undefined) return;
@@ -55,7 +54,7 @@ export class SnapshotSending {
     if (!sending.isBusy) sending.reader?.close();
   }
 
-  /** Nobody does. */
+  /** Ends all transfers. */
   stop(): void {
     for (const to of this.#sendings.keys()) this.end(to);
   }
@@ -107,7 +106,7 @@ export class SnapshotSending {
       if (sending.isOver) return reader.close();
       if (error !== undefined) return this.#fail(to, sending, error);
       const isLast = offset + bytes.length >= reader.length;
-      // What was asked for meanwhile is newer, and may be the same again.
+      // Skip this chunk if a newer request arrived during the read.
       if (sending.message === undefined) this.#options.send(to, { ...message, bytes, isLast });
       this.#proceed(to, sending);
     });

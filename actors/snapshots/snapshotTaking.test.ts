@@ -1,4 +1,4 @@
-/** Tests of taking snapshots: between turns, whole or not at all, and abandoned at the end. */
+/** Tests that taking a snapshot is incremental, atomic and cancellable. */
 import { describe, expect, it } from 'vitest';
 import { noConfiguration } from '../../machines/configuration.js';
 import type { Snapshot } from '../../machines/context.js';
@@ -10,7 +10,7 @@ import { SnapshotTaking } from './snapshotTaking.js';
 
 const kib64 = 64 * 1024;
 
-/** A state of so many slices of 64 KiB, each of which is counted when it is pulled. */
+/** Creates a taker, and a state generator that counts the slices pulled from it. */
 function startTaking({ answersAtOnce = false } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (answersAtOnce ? run() : clock.defer(run));
@@ -41,7 +41,7 @@ function startTaking({ answersAtOnce = false } = {}) {
 }
 
 describe('taking a snapshot', () => {
-  it('puts in place what was frozen, and says so once, with its size', () => {
+  it('commits the frozen state and reports its size once', () => {
     const { clock, store, taking, taken, contentOf, bytesOf } = startTaking();
     taking.take(contentOf(7, 3, 1_000));
     expect(taking.isUnderWay).toBe(true);
@@ -54,7 +54,7 @@ describe('taking a snapshot', () => {
     expect([taking.isUnderWay, store.openSnapshots]).toEqual([false, 0]);
   });
 
-  it('pulls one slice of the state a turn, however fast the disk is', () => {
+  it('pulls at most one slice of the state per tick, however fast the disk is', () => {
     for (const answersAtOnce of [false, true]) {
       const { clock, taking, taken, pulled, contentOf } = startTaking({ answersAtOnce });
       taking.take(contentOf(7, 20));
@@ -70,7 +70,7 @@ describe('taking a snapshot', () => {
   });
 
   const failing: readonly FailingCall[] = ['createSnapshot', 'write', 'commit'];
-  it.each(failing)('that fails at %s leaves the one before, and may be tried again', (call) => {
+  it.each(failing)('keeps the previous snapshot if %s fails, and can be retried', (call) => {
     const { clock, store, taking, taken, failures, contentOf, bytesOf } = startTaking();
     taking.take(contentOf(7, 1, 1_000));
     clock.settle();
@@ -87,7 +87,7 @@ describe('taking a snapshot', () => {
     expect(taken.map(([{ base }]) => base.index)).toEqual([7, 8]);
   });
 
-  it('that fails at a later piece leaves nothing of the pieces before', () => {
+  it('discards the partial snapshot if a later write fails', () => {
     const { clock, store, taking, taken, failures, contentOf, bytesOf } = startTaking();
     taking.take(contentOf(7, 9));
     while (store.pieces < 4) clock.turn();
@@ -98,7 +98,7 @@ describe('taking a snapshot', () => {
     expect(bytesOf(7)).toBeUndefined();
   });
 
-  it('that meets a state machine which cannot go on has failed, and is abandoned', () => {
+  it('fails and is abandoned if the state machine throws', () => {
     const { clock, store, taking, failures, contentOf, bytesOf } = startTaking();
     const state = (function* () {
       yield new Uint8Array(kib64);
@@ -111,7 +111,7 @@ describe('taking a snapshot', () => {
     expect(bytesOf(7)).toBeUndefined();
   });
 
-  it('may be stopped at any turn: nothing more is written, nothing open, and nobody told', () => {
+  it('can be stopped at any tick, without further writes, open files or notifications', () => {
     for (let turns = 0; turns < 14; turns++) {
       const { clock, store, taking, taken, failures, contentOf } = startTaking();
       taking.take(contentOf(7, 3));

@@ -1,6 +1,6 @@
 /**
- * Taking snapshots of the own state: a frozen view, written slice by slice between the turns of the
- * event loop while entries go on being applied (§7).
+ * Takes a snapshot of the local state (§7): writes a frozen view, one frame per event-loop tick,
+ * while entries continue to be applied.
  */
 import type { Snapshot } from '../../machines/context.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
@@ -10,9 +10,9 @@ import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
 export interface SnapshotTakingOptions {
   readonly store: LogStore;
   readonly clock: Clock;
-  /** It is in place, and has so many bytes. */
+  /** The snapshot is durable. `bytes` is its size. */
   readonly taken: (snapshot: Snapshot, bytes: number) => void;
-  /** It could not be written. The one before is still in place. */
+  /** The snapshot could not be written. The previous one remains valid. */
   readonly failed: (error: Error) => void;
 }
 
@@ -30,7 +30,7 @@ export class SnapshotTaking {
     return this.#isUnderWay;
   }
 
-  /** Begins to write what was frozen. Not while another is under way. */
+  /** Starts writing the frozen `content`. Must not be called while `isInProgress`. */
   take(content: SnapshotContent): void {
     this.#isUnderWay = true;
     this.#options.store.createSnapshot(content.base, (error, writer) => {
@@ -41,7 +41,7 @@ export class SnapshotTaking {
     });
   }
 
-  /** For good: what is under way is abandoned. */
+  /** Stops permanently, and abandons the snapshot in progress. */
   stop(): void {
     this.#isStopped = true;
     this.#writer?.abandon();
@@ -55,7 +55,7 @@ export class SnapshotTaking {
   ): void {
     const { clock, taken } = this.#options;
     const ended = (error: Error) => {
-      // Whoever makes the pieces learns that no more are wanted.
+      // Close the iterator so that the state machine can release its frozen view.
       pieces.return?.();
       this.#end(() => this.#options.failed(error));
     };

@@ -1,4 +1,4 @@
-/** Tests of when a server takes a snapshot, and of how it becomes what one says. */
+/** Tests of when a server takes snapshots, and of how it restores them. */
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration, noConfiguration } from '../../machines/configuration.js';
 import { type Entry, proposal } from '../../machines/entry.js';
@@ -13,7 +13,7 @@ const commands = (count: number, length = 1) =>
 const at = (index: number): LogBase => ({ index, term: 1, stampMs: index });
 
 describe('a snapshot is taken', () => {
-  it('once so many entries were applied, and again after as many', () => {
+  it('every snapshotAfterEntries entries', () => {
     const { clock, apply, taken, posted } = startSnapshots({ snapshotAfterEntries: 10 });
     apply(...commands(9));
     clock.settle();
@@ -30,7 +30,7 @@ describe('a snapshot is taken', () => {
     expect(taken()).toEqual([10, 20]);
   });
 
-  it('once so many bytes of entries were, each counted with 128 more', () => {
+  it('after snapshotAfterBytes, counting 128 bytes of overhead per entry', () => {
     const { clock, apply, taken } = startSnapshots({ snapshotAfterBytes: 10_000 });
     apply(...commands(9, 1_000 - 128));
     clock.settle();
@@ -40,9 +40,9 @@ describe('a snapshot is taken', () => {
     expect(taken()).toEqual([10]);
   });
 
-  it('no sooner than the log has grown by as much as the last one has', () => {
+  it('only after the log has grown by the size of the previous snapshot', () => {
     const { clock, state, apply, taken } = startSnapshots({ snapshotAfterBytes: 1_000 });
-    state.push(...Array<number>(5_000).fill(7)); // a state that is larger than what is logged
+    state.push(...Array<number>(5_000).fill(7)); // makes the state larger than the log
     apply(command(1_000));
     clock.settle();
     expect(taken()).toEqual([1]);
@@ -54,7 +54,7 @@ describe('a snapshot is taken', () => {
     expect(taken()).toEqual([1, 6]);
   });
 
-  it('not while another one is under way; what is due then is taken after it', () => {
+  it('only after the snapshot in progress has finished', () => {
     const { clock, store, apply, taken, snapshots } = startSnapshots({ snapshotAfterEntries: 10 });
     apply(...commands(10));
     clock.turn();
@@ -68,7 +68,7 @@ describe('a snapshot is taken', () => {
     expect(taken()).toEqual([10, 36]);
   });
 
-  it('of the state as it was when it began, while more is applied', () => {
+  it('of the state at its start, while more entries are applied', () => {
     const { clock, store, state, apply, snapshots } = startSnapshots();
     apply(Uint8Array.of(1), Uint8Array.of(2));
     snapshots.take();
@@ -83,7 +83,7 @@ describe('a snapshot is taken', () => {
     ]);
   });
 
-  it('of what is applied while one is being written, when that is as much again', () => {
+  it('counting the entries applied while the previous one was written', () => {
     const { clock, apply, taken } = startSnapshots({ snapshotAfterEntries: 10 });
     apply(...commands(10));
     clock.turn();
@@ -95,7 +95,7 @@ describe('a snapshot is taken', () => {
     expect(taken()).toEqual([10, 20]);
   });
 
-  it('again after a second, when it could not be written; the server lives on', () => {
+  it('again one second after a write failure, without stopping the server', () => {
     const all = startSnapshots({ snapshotAfterEntries: 10 });
     const { clock, store, apply, taken, told, posted, snapshots, happened } = all;
     store.failing.add('write');
@@ -116,7 +116,7 @@ describe('a snapshot is taken', () => {
     expect(taken()).toEqual([12]);
   });
 
-  it('and fails once a second, not with every entry, while the disk has no room', () => {
+  it('at most once per second while attempts keep failing', () => {
     const { clock, store, apply, told } = startSnapshots({ snapshotAfterEntries: 10 });
     store.failing.add('createSnapshot');
     for (let second = 1; second <= 3; second++) {
@@ -129,7 +129,7 @@ describe('a snapshot is taken', () => {
     }
   });
 
-  it('at once when somebody asks for it, though one has just failed', () => {
+  it('at once on request, even just after a failure', () => {
     const { clock, store, apply, snapshots, taken } = startSnapshots({ snapshotAfterEntries: 10 });
     store.failing.add('commit');
     apply(...commands(10));
@@ -141,8 +141,8 @@ describe('a snapshot is taken', () => {
   });
 });
 
-describe('a server that starts', () => {
-  it('becomes what its snapshot says, and says who belongs to the cluster', () => {
+describe('a starting server', () => {
+  it('restores the state and the configuration from its snapshot', () => {
     const { clock, state, applier, snapshots, put } = startSnapshots();
     put(at(7), [4, 5]);
     const answers: unknown[][] = [];
@@ -153,7 +153,7 @@ describe('a server that starts', () => {
     expect([state, applier.lastApplied, applier.logTimeMs]).toEqual([[4, 5], 7, 7]);
   });
 
-  it('is refused by a damaged one, in a line that says which, where, and what to do', () => {
+  it('fails on a damaged snapshot, naming the entry, the offset and a remedy', () => {
     const { clock, store, state, snapshots } = startSnapshots();
     store.putSnapshot(at(7), [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)], () => clock.settle());
     const errors: unknown[] = [];
@@ -166,7 +166,7 @@ describe('a server that starts', () => {
     expect(state).toEqual([]);
   });
 
-  it('and is stopped meanwhile gets an answer all the same', () => {
+  it('gets its callback even if it is stopped during the restore', () => {
     const { clock, store, state, snapshots, put } = startSnapshots();
     put(at(7), [4, 5]);
     const answers: (Error | undefined)[] = [];
@@ -178,8 +178,8 @@ describe('a server that starts', () => {
   });
 });
 
-describe('a follower that was sent a snapshot', () => {
-  it('becomes what it says, after its proposals up to there were told', () => {
+describe('a follower that has received a snapshot', () => {
+  it('reports the covered index first, then restores the state', () => {
     const { clock, state, snapshots, put, happened, told, apply } = startSnapshots();
     apply(Uint8Array.of(1));
     put(at(7), [4, 5]);
@@ -195,7 +195,7 @@ describe('a follower that was sent a snapshot', () => {
     expect((told[0] as { bytes: number }).bytes).toBeGreaterThan(2);
   });
 
-  it('becomes what a newer one says, that comes while the first is being read', () => {
+  it('restores a newer snapshot that arrives during the restore', () => {
     for (let turns = 0; turns < 3; turns++) {
       const { clock, state, snapshots, put, happened, told } = startSnapshots();
       put(at(7), [4, 5]);
@@ -211,7 +211,7 @@ describe('a follower that was sent a snapshot', () => {
     }
   });
 
-  it('becomes the newer one also when the store has dropped the first unopened', () => {
+  it('restores the newer snapshot even if the older one can no longer be opened', () => {
     const { clock, state, snapshots, store, put, happened, told } = startSnapshots();
     put(at(7), [4, 5]);
     put(at(9), [4, 5, 6]);
@@ -225,7 +225,7 @@ describe('a follower that was sent a snapshot', () => {
     expect(told).toMatchObject([{ type: 'snapshotInstalled', index: 9 }]);
   });
 
-  it('takes no snapshot of a state that is not whole', () => {
+  it('takes no snapshot during the restore', () => {
     const { clock, snapshots, put, apply, store, taken } = startSnapshots({
       snapshotAfterEntries: 2,
     });
@@ -238,7 +238,7 @@ describe('a follower that was sent a snapshot', () => {
     expect([taken(), store.openSnapshots]).toEqual([[], 0]);
   });
 
-  it('cannot go on when it is damaged in place', () => {
+  it('fails if the stored snapshot is damaged', () => {
     const { clock, store, snapshots, happened } = startSnapshots();
     store.putSnapshot(at(7), [Uint8Array.of(1, 2, 3)], () => clock.settle());
     snapshots.restore(at(7));
@@ -246,7 +246,7 @@ describe('a follower that was sent a snapshot', () => {
     expect(happened).toEqual(['covered 7', expect.stringMatching(/^failed: .*entry 7/u)]);
   });
 
-  it('may be stopped at any turn: nothing stays open, and nothing is restored', () => {
+  it('can be stopped at any tick, without open files or a restored state', () => {
     for (let turns = 0; turns < 4; turns++) {
       const { clock, store, snapshots, put, happened } = startSnapshots();
       put(at(7), [4, 5]);
@@ -255,7 +255,7 @@ describe('a follower that was sent a snapshot', () => {
       const before = happened.length;
       snapshots.stop();
       clock.settle();
-      const cancelled = 'failed: restoring was cancelled'; // to a server that listens no more
+      const cancelled = 'failed: restoring was cancelled'; // a stopped server ignores this
       const after = happened.slice(before).filter((what) => what !== cancelled);
       expect([after, store.openSnapshots]).toEqual([[], 0]);
     }
@@ -263,7 +263,7 @@ describe('a follower that was sent a snapshot', () => {
 });
 
 describe('the configuration in a snapshot', () => {
-  it('is the one that was in force at its last entry', () => {
+  it('is the one in effect at its last entry', () => {
     const { clock, applier, snapshots, posted } = startSnapshots();
     const bytes = encodeConfiguration({ members: members(threeServers), outgoing: [] });
     const entry: Entry = { ...proposal('configuration', bytes), index: 1, term: 1, stampMs: 1 };

@@ -1,6 +1,34 @@
 /**
- * All that a server does with snapshots (§7), in one place: when it takes one, sends one to a
- * follower, receives one of its leader, and becomes what one says.
+ * Snapshots: log compaction and InstallSnapshot (§7, Figure 13).
+ *
+ * Each server snapshots its own applied state independently, which lets it discard a prefix of its
+ * log. A leader sends its snapshot, in chunks, to a follower that needs discarded entries. The
+ * statechart decides which chunk to send or store; this folder does the I/O and posts the results
+ * back as events. The `Snapshots` class coordinates the parts.
+ *
+ * Parts:
+ * - `snapshotFormat.ts`, `snapshotDecoder.ts`: the checksummed stream of base, configuration,
+ *   client sessions and state. The same bytes are stored on disk and sent over the wire.
+ * - `snapshotTaker.ts`: writes a frozen view of the state while entries continue to be applied.
+ * - `snapshotTransfer.ts`: reads chunks on the leader; verifies and writes them on the follower.
+ * - `restoreSnapshot.ts`: loads a stored snapshot into the state machine.
+ *
+ * A snapshot is due after `snapshotAfterEntries` applied entries, or after `snapshotAfterBytes` of
+ * entries but no fewer bytes than the previous snapshot has, which bounds write amplification.
+ * After a failure, the next automatic attempt waits for one second.
+ *
+ * Invariants:
+ * - The statechart learns of a snapshot only once the snapshot is durable.
+ * - A received snapshot is committed to the store only if it is complete, its checksums match, and
+ *   its base is the announced one.
+ * - The state machine keeps its old state until a whole snapshot has been read and verified. No
+ *   entries are applied and no snapshot is started during a restore.
+ * - Failing to take, send or receive a snapshot is reported and retried. Failing to restore the
+ *   newest stored snapshot stops the server.
+ *
+ * Limits: snapshots are always full, never incremental, and are not compressed. A server takes one
+ * snapshot and receives one at a time. A state machine without `beginRestore` needs the whole state
+ * in memory at once, and restores it in a single event-loop tick.
  */
 import type { ServerEvent, Snapshot } from '../../machines/context.js';
 import type { SendChunk, StoreChunk } from '../../machines/effects.js';
@@ -33,15 +61,15 @@ export interface SnapshotsOptions {
   readonly send: (to: ServerId, message: Message) => void;
   readonly post: (event: ServerEvent) => void;
   readonly tell: (event: RaftEvent) => void;
-  /** A snapshot stands for the entries up to `index` from now on. */
+  /** Called when a received snapshot replaces the entries up to `index`. */
   readonly covered: (index: number) => void;
-  /** The state is that of a snapshot: entries may be applied again. */
+  /** Called when a restore has finished, so that entries can be applied again. */
   readonly restored: () => void;
-  /** A snapshot that is in place cannot be read: the server cannot go on. */
+  /** Called when a stored snapshot cannot be restored. The server must stop. */
   readonly failed: (error: Error) => void;
 }
 
-/** How soon a snapshot that failed is tried again, ms. */
+/** Delay before retrying a snapshot that could not be taken, in ms. */
 const retryMs = 1_000;
 
 export class Snapshots {
@@ -49,13 +77,13 @@ export class Snapshots {
   readonly #taking: SnapshotTaking;
   readonly #sending: SnapshotSending;
   readonly #receiving: SnapshotReceiving;
-  /** Bytes of the newest one. */
+  /** Size of the newest snapshot. */
   #bytes = 0;
-  /** What was applied when the one under way was begun. */
+  /** The applier's counters at the start of the snapshot in progress. */
   #begun: AppliedSize = { entries: 0, bytes: 0 };
-  /** After a failure: when it may be tried again, monotonic ms. */
+  /** Earliest monotonic time for a retry after a failure, in ms. */
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  /** What the state is to become; entries are not applied meanwhile. */
+  /** Base of the newest snapshot to restore. No entries are applied while this is set. */
   #restoring: LogBase | undefined;
   #isStopped = false;
 
@@ -87,21 +115,21 @@ export class Snapshots {
     return this.#restoring !== undefined;
   }
 
-  /** Whether one is being taken, or the state is not whole. */
+  /** Whether a snapshot is being taken or restored. */
   get isBusy(): boolean {
     return this.#taking.isUnderWay || this.isRestoring;
   }
 
   // ---- taking
 
-  /** Freezes the state, and begins to write it. Not while `isBusy`. */
+  /** Freezes the state and starts writing it. Must not be called while `isBusy`. */
   take(): void {
     const { applier } = this.#options;
     this.#begun = applier.since;
     this.#taking.take(applier.freeze());
   }
 
-  /** Takes one when the log has grown by as much as it may, or as the state is large. */
+  /** Takes a snapshot if enough entries or bytes have been applied since the last one. */
   takeWhenDue(): void {
     const { applier, settings, clock } = this.#options;
     const { entries, bytes } = applier.since;
@@ -121,12 +149,12 @@ export class Snapshots {
 
   // ---- sending
 
-  /** Sends a piece of a snapshot to a follower. */
+  /** Sends a snapshot chunk to a follower. */
   send(effect: SendChunk): void {
     this.#sending.send(effect);
   }
 
-  /** Notices that a follower has its snapshot, after its answer was taken. */
+  /** Ends the transfer to a follower if its response has moved it past that snapshot. */
   noticeInstall(from: ServerId, before: ServerSnapshot, after: ServerSnapshot): void {
     const installing = before.context.leadership?.progress[from]?.installing;
     const { leadership } = after.context;
@@ -136,19 +164,19 @@ export class Snapshots {
     this.#options.tell({ type: 'snapshotSent', to: from, index: installing.base.index });
   }
 
-  /** This server leads no more. */
+  /** Ends all outgoing transfers when this server loses leadership. */
   leaveOffice(): void {
     this.#sending.stop();
   }
 
-  /** This server leads: it needs no snapshot of anybody. */
+  /** Abandons the incoming transfer when this server becomes leader. */
   takeOffice(): void {
     this.#receiving.stop();
   }
 
   // ---- receiving
 
-  /** Puts a piece aside. */
+  /** Writes a snapshot chunk received from the leader. */
   receive(effect: StoreChunk): void {
     this.#receiving.store(effect);
   }
@@ -168,7 +196,7 @@ export class Snapshots {
 
   // ---- restoring
 
-  /** What the server starts from. */
+  /** Restores the initial state at startup. */
   restoreFirst(base: LogBase, done: (error: Error | undefined, snapshot?: Snapshot) => void): void {
     this.#read(base, (error, restored) => {
       if (error !== undefined) return done(error);
@@ -179,7 +207,7 @@ export class Snapshots {
     });
   }
 
-  /** The state becomes that of the snapshot; one that is newer still comes after it. */
+  /** Restores a received snapshot. If a restore is in progress, this one follows it. */
   restore(base: LogBase): void {
     this.#options.covered(base.index);
     const isUnderWay = this.isRestoring;
@@ -193,7 +221,7 @@ export class Snapshots {
       if (this.#isStopped) return;
       const newest = this.#restoring!;
       const isOutdone = newest.index > base.index;
-      // The store may drop one that is outdone before it was opened.
+      // Ignore the error for a superseded snapshot, which the store may already have deleted.
       if (error !== undefined && !isOutdone) return failed(error);
       if (restored !== undefined) {
         this.#bytes = restored.bytes;
@@ -223,7 +251,7 @@ export class Snapshots {
     });
   }
 
-  /** For good: what is under way is abandoned. */
+  /** Stops permanently, and abandons all work in progress. */
   stop(): void {
     this.#isStopped = true;
     this.#taking.stop();

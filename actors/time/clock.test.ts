@@ -1,4 +1,4 @@
-/** Tests of the clock of this machine. They wait for what it calls, and for nothing else. */
+/** Tests of the system clock. They wait only for its callbacks. */
 import { describe, expect, it } from 'vitest';
 import { deferOf, systemClock } from './clock.js';
 
@@ -6,20 +6,20 @@ const clock = systemClock();
 const after = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
 
 describe('the system clock', () => {
-  it('never goes back, and calls no timer early', async () => {
+  it('advances by at least the scheduled delay', async () => {
     const before = clock.monotonicMs();
     await after(5);
     expect(clock.monotonicMs() - before).toBeGreaterThanOrEqual(4);
   });
 
-  it('knows the date', () => {
+  it('reports the wall-clock time', () => {
     const before = Date.now();
     const wallMs = clock.wallMs();
     expect(wallMs).toBeGreaterThanOrEqual(before);
     expect(wallMs).toBeLessThanOrEqual(Date.now());
   });
 
-  it('does not call what was taken back', async () => {
+  it('does not run a cancelled callback', async () => {
     const called: string[] = [];
     const cancel = clock.schedule(1, () => called.push('first'));
     clock.schedule(1, () => called.push('second'));
@@ -29,7 +29,7 @@ describe('the system clock', () => {
     expect(called).toEqual(['second']);
   });
 
-  it('puts off until the caller has returned, in order, and calls once', async () => {
+  it('runs deferred callbacks asynchronously, once each and in order', async () => {
     const called: number[] = [];
     clock.defer(() => called.push(1));
     clock.defer(() => called.push(2));
@@ -38,7 +38,7 @@ describe('the system clock', () => {
     expect(called).toEqual([1, 2]);
   });
 
-  it('puts off to a time before every timer of later', async () => {
+  it('runs a deferred callback before a later timer', async () => {
     const called: string[] = [];
     await new Promise<void>((resolve) => {
       clock.schedule(1, () => {
@@ -54,10 +54,10 @@ describe('the system clock', () => {
 });
 
 describe('a platform without setImmediate', () => {
-  it('puts off by messages, in order, each once', async () => {
+  it('defers through a MessageChannel, once each and in order', async () => {
     const called: number[] = [];
     const channels: Channel[] = [];
-    // Node's, as a browser has it.
+    // Node's MessageChannel stands in for the browser's.
     class Channel extends MessageChannel {
       constructor() {
         super();

@@ -1,25 +1,22 @@
 /**
- * Time, as a port. `monotonicMs` drives timers and leases, `wallMs` only stamps entries; neither is
- * read anywhere else, so that whoever owns the clock owns the run.
+ * The clock port. `monotonicMs` drives timers and leases; `wallMs` only timestamps entries. Time is
+ * read nowhere else, so a simulated clock fully controls a run.
  */
 import { machineCrowd } from './cpuLoad.js';
 
-/** Takes back what was scheduled. */
+/** Cancels a scheduled callback. */
 export type Cancel = () => void;
 
 export interface Clock {
-  /** Never goes back; its zero means nothing. */
+  /** Monotonic time in ms, from an arbitrary origin. */
   monotonicMs(): number;
-  /** Milliseconds since 1970, as far as this machine knows. */
+  /** Wall-clock time in ms since 1970. */
   wallMs(): number;
-  /** Calls `run` once, after `ms`. */
+  /** Calls `run` once, after `ms` milliseconds. */
   schedule(ms: number, run: () => void): Cancel;
-  /**
-   * Calls `run` once, after what is waiting to be read now has been read, and before any timer of
-   * later.
-   */
+  /** Calls `run` once, after pending I/O has been processed and before any later timer. */
   defer(run: () => void): void;
-  /** How many want each processor of this machine lately; without it that is not known. */
+  /** CPU contention: the recent number of runnable tasks per processor. Absent if unknown. */
   crowd?(): number;
 }
 
@@ -29,7 +26,7 @@ interface Platform extends Deferring {
   readonly performance: { now(): number };
 }
 
-/** What a platform has of what it takes to put something off: Node the one, browsers the other. */
+/** The globals used to defer a callback: `setImmediate` in Node, `MessageChannel` in browsers. */
 export interface Deferring {
   setImmediate?(run: () => void): unknown;
   readonly MessageChannel: new () => {
@@ -41,7 +38,7 @@ export interface Deferring {
   };
 }
 
-/** The clock of the machine that this runs on: Node, or a browser. */
+/** Returns the real clock of Node or of the browser. */
 export function systemClock(): Clock {
   const platform = globalThis as unknown as Platform;
   const defer = deferOf(platform);
@@ -57,7 +54,7 @@ export function systemClock(): Clock {
   };
 }
 
-/** Puts off what it is given, in order. A browser would let a timer wait for 4 ms at least. */
+/** Returns a FIFO `defer` function. Avoids `setTimeout`, which browsers delay by at least 4 ms. */
 export function deferOf(platform: Deferring): Clock['defer'] {
   if (platform.setImmediate !== undefined) return (run) => void platform.setImmediate!(run);
   const { port1, port2 } = new platform.MessageChannel();

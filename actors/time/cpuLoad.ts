@@ -1,18 +1,18 @@
 /**
- * How crowded the machine is, as far as the system says. Linux does, at every moment; what others
- * say is a mean over a minute, which tells of a crowd when it may be over.
+ * Measures CPU contention on Linux, which reports the current number of runnable tasks. Other
+ * systems offer only a one-minute average, which lags too much to be useful.
  */
 
 interface Process {
-  /** Of Node from 20.16 on. */
+  /** Available since Node 20.16. */
   getBuiltinModule?(id: 'node:fs'): { readFileSync(path: string, encoding: 'latin1'): string };
   getBuiltinModule?(id: 'node:os'): { availableParallelism(): number };
 }
 
-/** To read it takes 50 µs: not more often than this, ms. */
+/** Minimum interval between samples, in ms. A sample takes 50 µs. */
 const lookMs = 200;
 
-/** Answers how many tasks run or want to run for each processor; 0 where nobody says so. */
+/** Returns a function that reports runnable tasks per processor, or 0 if that is unknown. */
 export function machineCrowd(nowMs: () => number): () => number {
   const { process } = globalThis as { readonly process?: Process };
   const fs = process?.getBuiltinModule?.('node:fs');
@@ -27,7 +27,7 @@ export function machineCrowd(nowMs: () => number): () => number {
   };
 }
 
-/** From a text such as "9.20 7.62 6.80 12/319 18603": 12 of 319 tasks. */
+/** Parses `/proc/loadavg`: in "9.20 7.62 6.80 12/319 18603", 12 of 319 tasks are runnable. */
 function runningIn(fs: { readFileSync(path: string, encoding: 'latin1'): string }): number {
   try {
     return Number(/ (\d+)\//u.exec(fs.readFileSync('/proc/loadavg', 'latin1'))?.[1] ?? 0);

@@ -1,4 +1,4 @@
-/** Tests of what a server makes of the time that others have, when its own clock is wrong. */
+/** Tests of how a server with a wrong clock adopts the cluster's time. */
 import { describe, expect, it } from 'vitest';
 import { type EntryKind, proposal } from '../../machines/entry.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
@@ -9,7 +9,7 @@ import { steadyClock } from './steadyClock.js';
 const day = 24 * 60 * 60 * 1000;
 const right = 1_000 * day;
 
-/** A server whose machine's clock is so far ahead, and whose log ends with that time. */
+/** Creates a server whose clock is `aheadMs` ahead and whose log ends at `lastStampMs`. */
 function start(aheadMs: number, lastStampMs = 0) {
   const machine = new ManualClock();
   machine.wallAheadMs = right + aheadMs;
@@ -29,7 +29,7 @@ function start(aheadMs: number, lastStampMs = 0) {
 }
 
 describe('a server whose clock is wrong from the start', () => {
-  it.each([day, -day])('goes on from the time of the log, with a clock %i ms ahead', (aheadMs) => {
+  it.each([day, -day])('adopts the log time if its clock is %i ms ahead', (aheadMs) => {
     const { machine, clock, told, hears } = start(aheadMs);
     hears(right);
     expect(clock.wallMs()).toBe(right);
@@ -40,16 +40,16 @@ describe('a server whose clock is wrong from the start', () => {
     expect(clock.aheadMs).toBe(aheadMs);
   });
 
-  it('believes no entry that may be old, or that has no time of its own', () => {
+  it('ignores entries that may be old or that repeat an earlier timestamp', () => {
     const { clock, hears } = start(0);
     hears(right - day, 'command', 5);
     hears(right - day, 'noOp');
     hears(right - day, 'configuration');
-    hears(right - 50_000); // it may have been on its way for so long
+    hears(right - 50_000); // within the assumed delivery delay
     expect(clock.wallMs()).toBe(right);
   });
 
-  it('takes the middle one of three clocks, before anything is written', () => {
+  it('adopts the median of three clocks before any entry arrives', () => {
     const { clock, time, told } = start(day);
     time.heardServer('s2', right);
     expect(clock.wallMs()).toBe(right);
@@ -58,20 +58,20 @@ describe('a server whose clock is wrong from the start', () => {
     expect(told).toEqual([day]);
   });
 
-  it('makes nothing of a few seconds, for which a busy server may leave a hello unread', () => {
+  it('tolerates a few seconds of handshake delay', () => {
     const { clock, time, told } = start(0);
     time.heardServer('s2', right - 4_000);
     time.heardServer('s3', right - 4_000);
     expect([clock.wallMs(), told]).toEqual([right, []]);
   });
 
-  it('takes none that is behind the log', () => {
+  it('ignores a clock that is behind the log', () => {
     const { clock, time } = start(0, right - 1_000);
     time.heardServer('s2', right - day);
     expect(clock.wallMs()).toBe(right);
   });
 
-  it('changes no time that it has given to entries itself', () => {
+  it('ignores other clocks once it has been leader', () => {
     const { clock, time } = start(day);
     time.leads();
     time.heardServer('s2', right);

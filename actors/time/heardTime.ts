@@ -1,33 +1,35 @@
 /**
- * The time by which this server would stamp entries, as far as others know it better than the clock
- * of its machine, which may have been set wrong before the server started.
+ * Aligns the time with which this server would stamp entries to the cluster's time, in case the
+ * machine's clock was already wrong at startup.
  *
- * The time of the log counts, once an entry came that the leader had just stamped: the next leader
- * goes on from there. Until then it is the middle one of the clocks that are known and not behind
- * the log; of two the earlier one, since what lives too long does less harm than what expires too
- * soon.
+ * Once a freshly stamped entry arrives from the leader, log time is authoritative, so the next
+ * leader continues from it. Until then the server uses the median of the known clocks that are not
+ * behind the log. Of two middle values it picks the earlier, since expiring late does less harm
+ * than expiring early.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
 import { jumpMinMs, type SteadyClock } from './steadyClock.js';
 
-/** So long an entry may be on its way to a busy server, ms: the time is not set back for less; */
+/**
+ * Maximum assumed delivery delay of an entry, in ms. A smaller lead does not set the clock back.
+ */
 const entryMsMax = 60_000;
-/** and so long what a server says when it connects, which has no more time for that. */
+/** Maximum assumed delay of the time in a handshake, in ms. */
 const helloMsMax = 5_000;
 
 export class HeardTime {
   readonly #clock: SteadyClock;
   readonly #lastStampMs: () => number;
   readonly #tell: (aheadMs: number) => void;
-  /** By how much the clock of each server is ahead of the monotonic one here, ms. */
+  /** Each peer's wall clock minus the local monotonic clock, in ms. */
   readonly #offsets = new Map<ServerId, number>();
   #isOfLog = false;
   #isApart = false;
 
   /**
-   * `lastStampMs`: with what time the log ends. `tell` hears how far the machine's clock is ahead
-   * of that of the cluster, once it is far.
+   * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called with the lead of
+   * the machine's clock over cluster time when that skew becomes large.
    */
   constructor(clock: SteadyClock, lastStampMs: () => number, tell: (aheadMs: number) => void) {
     this.#clock = clock;
@@ -35,7 +37,7 @@ export class HeardTime {
     this.#tell = tell;
   }
 
-  /** The leader has sent this. */
+  /** Adopts the timestamp of a freshly stamped entry from the leader. */
   heardLeader(message: AppendEntriesRequest): void {
     const entry = message.entries.at(-1);
     if (entry === undefined || !isJustStamped(entry, message)) return;
@@ -44,12 +46,12 @@ export class HeardTime {
     if (aheadMs < 0 || aheadMs > entryMsMax) this.#goOnFrom(entry.stampMs);
   }
 
-  /** This server stamps entries itself. */
+  /** Called when this server becomes leader. From then on, peers' clocks are ignored. */
   leads(): void {
     this.#isOfLog = true;
   }
 
-  /** Another server says what time it has. */
+  /** Records the wall time that a peer sent in its handshake. */
   heardServer(id: ServerId, wallMs: number): void {
     const clock = this.#clock;
     const nowMs = clock.monotonicMs();
@@ -72,8 +74,8 @@ export class HeardTime {
 }
 
 /**
- * What was not committed when the leader sent it is new, if it is of the leader's own term. A no-op
- * and a configuration repeat the time of the entry before.
+ * Whether the entry's timestamp is recent: it is from the leader's term and still uncommitted.
+ * No-op and configuration entries do not count, since they repeat the previous timestamp.
  */
 function isJustStamped(entry: Entry, { term, leaderCommit }: AppendEntriesRequest): boolean {
   if (entry.term !== term || entry.index <= leaderCommit) return false;

@@ -7,8 +7,8 @@ function startMeter(crowds: number[] = []) {
   return { meter: new PaceMeter((pace) => told.push(pace), crowd), told };
 }
 
-describe('the pace of a server', () => {
-  it('is no news while disk and process are quick', () => {
+describe('the delay meter', () => {
+  it('reports nothing while disk and process are fast', () => {
     const { meter, told } = startMeter();
     for (let number = 0; number < 100; number++) {
       meter.synced(number % 10);
@@ -17,7 +17,7 @@ describe('the pace of a server', () => {
     expect(told).toEqual([]);
   });
 
-  it('is that of its slowest write at once, and told anew only when it has changed much', () => {
+  it('reports a slow write at once, and again only after a large change', () => {
     const { meter, told } = startMeter();
     for (const ms of [150, 155, 140, 150, 160]) meter.synced(ms);
     expect(told).toEqual([{ syncMs: 150, pauseMs: 0, crowdMs: 0 }]);
@@ -25,14 +25,14 @@ describe('the pace of a server', () => {
     expect(told.at(-1)).toEqual({ syncMs: 300, pauseMs: 0, crowdMs: 0 });
   });
 
-  it('is quick again after some quick writes', () => {
+  it('returns to zero after enough fast writes', () => {
     const { meter, told } = startMeter();
     meter.synced(150);
     for (let number = 0; number < 30; number++) meter.synced(1);
     expect(told.at(-1)).toEqual({ syncMs: 0, pauseMs: 0, crowdMs: 0 });
   });
 
-  it('does not depend on how long a standstill was that is over, and forgets it soon', () => {
+  it('caps a long pause, and lets it decay', () => {
     const { meter, told } = startMeter();
     meter.woke(60_000);
     expect(told).toEqual([{ syncMs: 0, pauseMs: 400, crowdMs: 0 }]);
@@ -40,7 +40,7 @@ describe('the pace of a server', () => {
     expect(told.at(-1)).toEqual({ syncMs: 0, pauseMs: 0, crowdMs: 0 });
   });
 
-  it('follows a crowd that stays, and no moment, and none that servers make themselves', () => {
+  it('reports sustained CPU contention, but not spikes or normal load', () => {
     const { meter, told } = startMeter([9, 1, 9, 9, 1, 3, 3, 3, 7, 8, 9]);
     for (let number = 0; number < 10; number++) meter.woke(0);
     expect(told).toEqual([]);

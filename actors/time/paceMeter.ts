@@ -1,11 +1,10 @@
 /**
- * Measures how slow disk, process and machine are, for the statechart, which has no clock: how long
- * writes take, how late timers wake, and how crowded the processors are. It tells only of what has
- * changed much, so that a quick server never hears of it.
+ * Measures local slowness for the statechart, which has no clock: write latency, timer lateness and
+ * CPU contention. Reports only significant changes, so a fast server gets no reports.
  *
- * The crowd is looked at since a process that mostly sleeps is woken in time on any machine: a
- * follower would learn only by an election that its leader, with megabytes to copy, has to wait for
- * its turn.
+ * Contention is measured separately because a mostly idle process is woken on time even on a busy
+ * machine. Without it, a follower would not notice that a leader with megabytes to copy is starved
+ * of CPU, and would start an election.
  */
 
 export interface MeasuredPace {
@@ -14,19 +13,19 @@ export interface MeasuredPace {
   readonly crowdMs: number;
 }
 
-/** Less is no news, ms: any disk and any process take that long at times. */
+/** Delays below this count as zero, in ms; any disk and any process has them occasionally. */
 const quickMs = 10;
-/** What is slow counts at once; with each later measurement, so much of it is forgotten. */
+/** A peak takes effect at once, and decays by this fraction with each later sample. */
 const forgotten = 1 / 8;
-/** No more of one pause counts than this, ms: one that is over says little of the next. */
+/** Cap on a single pause, in ms. One long pause says little about the next. */
 const pauseMsMax = 400;
-/** So many want each processor where servers and their clients have a machine for themselves; */
+/** Runnable tasks per processor that are normal when servers and clients share a machine. */
 const crowdMin = 3;
-/** and each one more keeps a process waiting that has much to do, ms. */
+/** Estimated scheduling delay for each runnable task above the normal load, in ms. */
 const crowdedMs = 150;
-/** So many times in a row it must be crowded: a moment is none. */
+/** Number of consecutive samples that must show contention, to ignore brief spikes. */
 const looks = 3;
-/** A measure has changed if it is so many times what was told, or so small a part of it. */
+/** A value is reported again once it differs from the last report by this factor. */
 const changeMin = 1.25;
 
 export class PaceMeter {
@@ -37,24 +36,24 @@ export class PaceMeter {
   #pauseMs = 0;
   #told: MeasuredPace = { syncMs: 0, pauseMs: 0, crowdMs: 0 };
 
-  /** `crowd`: how many want each processor of this machine. */
+  /** `sampleCpuLoad` returns the number of runnable tasks per processor. */
   constructor(tell: (pace: MeasuredPace) => void, crowd = () => 0) {
     this.#tell = tell;
     this.#crowd = crowd;
   }
 
-  /** What writes take lately, ms. */
+  /** Decaying maximum of recent write latencies, in ms. */
   get syncMs(): number {
     return this.#syncMs;
   }
 
-  /** A write became durable after so long. */
+  /** Records that a write took `ms` to become durable. */
   synced(ms: number): void {
     this.#syncMs = Math.max(ms, this.#syncMs * (1 - forgotten));
     if (this.#syncMs >= quickMs || this.#told.syncMs > 0) this.#compare();
   }
 
-  /** A timer woke so late. */
+  /** Records that a timer fired `lateMs` late, and samples the CPU load. */
   woke(lateMs: number): void {
     const left = this.#pauseMs * (1 - forgotten);
     this.#pauseMs = Math.max(Math.min(pauseMsMax, lateMs), left);

@@ -1,7 +1,4 @@
-/**
- * Tests of the steady clock: small corrections are followed at once, jumps slowly, and wrong dates
- * not at all.
- */
+/** Tests that small corrections are followed at once, jumps slowly, and wrong dates not at all. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { steadyClock } from './steadyClock.js';
@@ -18,7 +15,7 @@ function startClock() {
 }
 
 describe('a steady clock', () => {
-  it('tells the wall time, and all else as the clock under it', () => {
+  it('delegates to the underlying clock', () => {
     const { clock, jumps, steady } = startClock();
     clock.advance(500);
     expect([steady.monotonicMs(), steady.wallMs()]).toEqual([500, 1_000_500]);
@@ -32,7 +29,7 @@ describe('a steady clock', () => {
     expect(jumps).toEqual([]);
   });
 
-  it('follows the corrections of a time service at once, and each from where it is', () => {
+  it('follows successive small corrections at once', () => {
     const { clock, jumps, steady } = startClock();
     for (const aheadMs of [15, 30, 15, 0, -15]) {
       clock.wallAheadMs = 1_000_000 + aheadMs;
@@ -42,7 +39,7 @@ describe('a steady clock', () => {
   });
 
   it.each([30 * minute, -30 * minute])(
-    'keeps what lasts minutes through a jump of %i ms',
+    'keeps a ten-minute interval accurate across a jump of %i ms',
     (jumpMs) => {
       const { clock, jumps, steady } = startClock();
       clock.wallAheadMs += jumpMs;
@@ -57,7 +54,7 @@ describe('a steady clock', () => {
     },
   );
 
-  it.each([5_000, -5_000])('agrees with the wall clock again after a jump of %i ms', (jumpMs) => {
+  it.each([5_000, -5_000])('converges to the wall clock after a jump of %i ms', (jumpMs) => {
     const { clock, steady } = startClock();
     clock.wallAheadMs += jumpMs;
     let beforeMs = steady.wallMs();
@@ -70,7 +67,7 @@ describe('a steady clock', () => {
     expect(steady.wallMs()).toBe(clock.wallMs());
   });
 
-  it('follows no date that was set wrong, in either direction, and says so once', () => {
+  it('ignores a wrongly set date in either direction, and reports it once', () => {
     for (const jumpMs of [hour + 1, -hour - 1, 1e13]) {
       const { clock, jumps, steady } = startClock();
       clock.wallAheadMs += jumpMs;
@@ -81,7 +78,7 @@ describe('a steady clock', () => {
     }
   });
 
-  it('follows the wall clock again when that is back, and tells of the next jump', () => {
+  it('follows the wall clock again once it is corrected, and reports the next jump', () => {
     const { clock, jumps, steady } = startClock();
     clock.wallAheadMs += 5 * hour;
     steady.wallMs();
@@ -93,7 +90,7 @@ describe('a steady clock', () => {
     expect(jumps).toEqual([5 * hour, -9 * hour]);
   });
 
-  it('gives whole milliseconds also while it is on its own', () => {
+  it('returns whole milliseconds while it ignores the wall clock', () => {
     const { clock, steady } = startClock();
     clock.wallAheadMs += 5 * hour;
     clock.advance(0.7);

@@ -1,33 +1,32 @@
 /**
- * A clock whose wall time does not jump. What was to expire in ten minutes does so in ten minutes,
- * also when somebody sets the machine's clock meanwhile: time goes on by the monotonic clock, a
- * little faster or slower until it agrees with the wall clock again.
+ * A clock whose wall time does not jump. A ten-minute expiry takes about ten minutes even if the
+ * machine's clock is set meanwhile: time follows the monotonic clock, and is slewed until it
+ * matches the wall clock again.
  */
 import type { Clock } from './clock.js';
 
-/** Corrections of a time service are followed at once; they are too small to be noticed. */
+/** Differences up to this size, such as NTP corrections, are followed at once; in ms. */
 const followedMs = 20;
-/** A larger difference is a jump, and a person should know of it. */
+/** A difference above this size is reported as a jump; in ms. */
 export const jumpMinMs = 1_000;
-/** So much faster or slower time goes until it agrees: half an hour takes ten hours. */
+/** Rate at which larger differences are corrected: half an hour takes ten hours. */
 const slewRate = 0.05;
-/** Of a long time without a look at the clock, no more counts for that. */
+/** Cap on the interval between two readings that counts towards slewing, in ms. */
 const lookMaxMs = 1_000;
 
 export interface SteadyClock extends Clock {
-  /** How far the wall clock under it is ahead of its own time, ms. */
+  /** Lead of the underlying wall clock over this clock, in ms. */
   readonly aheadMs: number;
   /**
-   * Goes on from `wallMs`, which others know better, and by which the clock under it is judged from
-   * now on. A difference that would be no jump stays as it is.
+   * Sets this clock to `wallMs`, a more trustworthy time from the cluster. Does nothing if the
+   * difference is at most `jumpMinMs`.
    */
   goOnFrom(wallMs: number): void;
 }
 
 /**
- * `clock`, with such a wall time. `jumped` is called with the size of a jump, ms, once for each.
- * One of more than `jumpMaxMs` is a date that was set wrong, and not followed at all until the wall
- * clock is back.
+ * Wraps `clock` so that its wall time is slewed. Calls `onJump` once per jump, with its size in ms.
+ * A jump above `jumpMaxMs` is treated as a wrongly set date, and is not followed at all.
  */
 export function steadyClock(
   clock: Clock,

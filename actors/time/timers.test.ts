@@ -1,11 +1,11 @@
-/** Tests of the timers: what fires, when, and above all what does not. */
+/** Tests of when the timers fire, and when they must not. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { Timers } from './timers.js';
 
 type Name = 'election' | 'heartbeat';
 
-/** Timers over a clock that is wound by hand, with a chance that always says `drawn`. */
+/** Creates timers on a manual clock, with a random source that always returns `drawn`. */
 function startTimers(drawn = 0) {
   const clock = new ManualClock();
   const fired: string[] = [];
@@ -31,7 +31,7 @@ function startTimers(drawn = 0) {
 }
 
 describe('a timer', () => {
-  it('fires once, when its time has come', () => {
+  it('fires once, at its deadline', () => {
     const { clock, set, fired } = startTimers();
     set('heartbeat', 50);
     clock.advance(49);
@@ -41,7 +41,7 @@ describe('a timer', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('draws its time between both bounds, each of them included', () => {
+  it('draws its duration from the inclusive range', () => {
     const { clock, set, fired, asked } = startTimers(200);
     set('election', 200, 400);
     expect(asked).toEqual(['timer.election below 201']);
@@ -49,20 +49,20 @@ describe('a timer', () => {
     expect(fired).toEqual(['election at 400']);
   });
 
-  it('draws nothing when the bounds leave no choice', () => {
+  it('draws no random number if the bounds are equal', () => {
     const { set, asked } = startTimers();
     set('heartbeat', 50, 50);
     expect(asked).toEqual([]);
   });
 
-  it('fires from its last restart on, and the clock is not troubled for each restart', () => {
+  it('counts from its last reset, without rescheduling on each reset', () => {
     const { clock, set, fired } = startTimers();
     for (let heartbeat = 0; heartbeat < 100; heartbeat++) {
       set('election', 300);
       clock.advance(50);
     }
     expect(fired).toEqual([]);
-    // 5,000 ms of being restarted, and one look at the clock for each 300 of them at most.
+    // 5,000 ms of resets cause at most one wake-up per 250 ms.
     expect(clock.scheduled).toBeLessThanOrEqual(5_000 / 250);
     clock.advance(250);
     expect(fired).toEqual(['election at 5250']);
@@ -90,7 +90,7 @@ describe('a timer', () => {
     expect(fired).toEqual(['election at 1300']);
   });
 
-  it('does not disturb the other one', () => {
+  it('is independent of the other timer', () => {
     const { clock, timers, set, fired } = startTimers();
     set('election', 100);
     set('heartbeat', 50);
@@ -99,7 +99,7 @@ describe('a timer', () => {
     expect(fired).toEqual(['heartbeat at 50']);
   });
 
-  it('may be set anew while it fires', () => {
+  it('can be set again from its own callback', () => {
     const clock = new ManualClock();
     const fired: number[] = [];
     const fire = () => {
@@ -124,13 +124,13 @@ describe('a timer that wakes late', () => {
     expect([late, overdue]).toEqual([[], []]);
   });
 
-  it('lets in what is waiting before an election, however little late it is', () => {
+  it('yields to pending I/O before an election, however small the delay', () => {
     const { clock, set, fired, late } = startTimers();
     set('election', 200);
     clock.stall(201);
     clock.wake();
     expect(fired).toEqual([]);
-    set('election', 200); // the leader's message, which had been waiting
+    set('election', 200); // a pending message from the leader
     clock.turn();
     clock.advance(199);
     expect([fired, late]).toEqual([[], []]);
@@ -138,7 +138,7 @@ describe('a timer that wakes late', () => {
     expect(fired).toEqual(['election at 401']);
   });
 
-  it('tells of an overdue heartbeat before it judges by what is waiting', () => {
+  it('reports an overdue heartbeat before it yields to pending I/O', () => {
     const { clock, set, fired, overdue } = startTimers();
     set('heartbeat', 50);
     clock.stall(80);
@@ -148,7 +148,7 @@ describe('a timer that wakes late', () => {
     expect(fired).toEqual(['heartbeat at 80']);
   });
 
-  it('tells of it to whoever looks meanwhile, as often as heartbeats are due', () => {
+  it('reports an overdue heartbeat when polled, once per heartbeat period', () => {
     const { clock, timers, set, fired, overdue } = startTimers();
     timers.look(0);
     set('heartbeat', 50);
@@ -163,7 +163,7 @@ describe('a timer that wakes late', () => {
     expect(overdue).toHaveLength(3);
   });
 
-  it('is put off by exactly one turn, and then fires', () => {
+  it('is deferred by exactly one tick, and then fires', () => {
     const { clock, set, fired } = startTimers();
     set('election', 200);
     clock.stall(301);
@@ -175,7 +175,7 @@ describe('a timer that wakes late', () => {
     expect(clock.deferred + clock.timers).toBe(0);
   });
 
-  it('says so, and by how much, before anything else happens', () => {
+  it('reports the stall and its length before it fires', () => {
     const { clock, set, fired, late } = startTimers();
     set('election', 200);
     clock.stall(5_200);
@@ -186,7 +186,7 @@ describe('a timer that wakes late', () => {
     expect(late).toEqual([5_000]);
   });
 
-  it('says nothing of less than 50 ms, which a busy machine takes now and then', () => {
+  it('does not report a stall of less than 50 ms', () => {
     const { clock, set, fired, late } = startTimers();
     set('heartbeat', 10);
     clock.stall(59);
@@ -198,7 +198,7 @@ describe('a timer that wakes late', () => {
     expect(late).toEqual([50]);
   });
 
-  it('says nothing where it was cleared, since nobody waited for it', () => {
+  it('does not report a stall if it was cleared', () => {
     const { clock, timers, set, late } = startTimers();
     set('election', 200);
     timers.clear('election');
@@ -207,12 +207,12 @@ describe('a timer that wakes late', () => {
     expect(late).toEqual([]);
   });
 
-  it('does not fire if what came in meanwhile has restarted it', () => {
+  it('does not fire if a pending message resets it', () => {
     const { clock, set, fired } = startTimers();
     set('election', 200);
     clock.stall(5_000);
     clock.wake();
-    set('election', 200); // the leader's message, which had been waiting
+    set('election', 200); // a pending message from the leader
     clock.advance(199);
     expect(fired).toEqual([]);
     clock.advance(1);
@@ -230,7 +230,7 @@ describe('a timer that wakes late', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('fires once, even if it was put off, set anew, and put off again', () => {
+  it('fires once, even if it was deferred, reset and deferred again', () => {
     const { clock, set, fired } = startTimers();
     set('election', 200);
     clock.stall(5_000);
@@ -243,7 +243,7 @@ describe('a timer that wakes late', () => {
     expect(fired).toEqual(['election at 5100']);
   });
 
-  it('counts how late it is from its last restart, not from when it was first set', () => {
+  it('measures lateness from its last reset', () => {
     const { clock, set, fired, late } = startTimers();
     set('election', 200);
     clock.stall(190);
@@ -257,7 +257,7 @@ describe('a timer that wakes late', () => {
 });
 
 describe('stopped timers', () => {
-  it('leave nothing behind and fire no more', () => {
+  it('cancel their wake-ups and do not fire', () => {
     const { clock, timers, set, fired } = startTimers();
     set('election', 200);
     set('heartbeat', 50);
@@ -267,7 +267,7 @@ describe('stopped timers', () => {
     expect(fired).toEqual([]);
   });
 
-  it('leave nothing behind of a longer time that was cut short', () => {
+  it('leave no wake-up from a duration that was shortened', () => {
     const { clock, timers, set } = startTimers();
     set('election', 400);
     set('election', 20);
@@ -276,7 +276,7 @@ describe('stopped timers', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('fire no more even if they were put off just before', () => {
+  it('do not fire even if they were already deferred', () => {
     const { clock, timers, set, fired } = startTimers();
     set('election', 200);
     clock.stall(5_000);
@@ -287,7 +287,7 @@ describe('stopped timers', () => {
     expect(clock.timers).toBe(0);
   });
 
-  it('cannot be set any more', () => {
+  it('cannot be set again', () => {
     const { clock, timers, set, fired } = startTimers();
     timers.stop();
     set('heartbeat', 50);

@@ -1,37 +1,38 @@
 /**
- * The two timers of a server, over a clock.
+ * A server's election and heartbeat timers.
  *
- * An election timer is restarted by every message of the leader and hardly ever fires: a restart
- * only moves the deadline, and a timer that wakes too early sleeps on. Before it fires it lets in
- * what is waiting outside, since that may well be the leader: the event loop comes to its timers
- * first, and may have stood still until now.
+ * The election timer is reset by every leader message and rarely fires, so a reset only moves its
+ * deadline, and a timer that wakes early sleeps again. A late election timer yields to pending I/O
+ * before it fires: the event loop runs timers first, and after a stall a leader message may be
+ * waiting.
  *
- * So does a heartbeat that is much too late, for the answers of followers. These hear of it before.
+ * A very late heartbeat timer also yields, so that follower responses are processed first. The
+ * listener's `overdue` is called beforehand, so that followers are not kept waiting.
  */
 import type { SetTimer, TimerName } from '../../machines/effects.js';
 import type { Random } from '../random.js';
 import type { Cancel, Clock } from './clock.js';
 
 interface Timer {
-  /** When it is to fire, monotonic ms; infinity when it is not set. */
+  /** Monotonic time at which the timer fires, in ms; Infinity if it is not set. */
   deadlineMs: number;
-  /** The period it was set to. */
+  /** The duration that the timer was last set to. */
   periodMs: number;
-  /** When the clock will wake us next; infinity when it will not. */
+  /** Time of the next scheduled wake-up; Infinity if there is none. */
   wakeMs: number;
   cancel: Cancel;
 }
 
-/** A timer that is less late than this is no news, ms. */
+/** Minimum lateness that is reported as a stall, in ms. */
 const stallMsMin = 50;
 
 export interface TimersListener {
   fire(timer: TimerName): void;
-  /** The heartbeat is much too late, and fires once the loop has turned. */
+  /** The heartbeat is late by more than half its period, and its timer has not fired yet. */
   overdue(): void;
-  /** The clock woke a timer so late, ms. */
+  /** Called on every wake-up, with its lateness in ms. */
   woke(lateMs: number): void;
-  /** A timer woke so late, ms, that the process must have stood still. */
+  /** A timer was late by `ms`, which indicates that the process stalled. */
   late(ms: number): void;
 }
 
@@ -40,7 +41,7 @@ export class Timers {
   readonly #random: Random;
   readonly #listener: TimersListener;
   readonly #timers: Record<TimerName, Timer> = { election: unset(), heartbeat: unset() };
-  /** When a heartbeat was last told to be overdue. */
+  /** Time of the last `overdue` notification. */
   #overdueMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
 
@@ -65,9 +66,8 @@ export class Timers {
   }
 
   /**
-   * Tells whether a heartbeat is overdue, each time that another one would be due. To be called
-   * before anything that may take long: the loop comes to its timers only when all that has arrived
-   * is done.
+   * Calls `overdue` and returns true if a heartbeat is overdue, at most once per heartbeat period.
+   * Call this before long work: the event loop runs timers only after all pending I/O.
    */
   look(nowMs: number): boolean {
     const { deadlineMs, periodMs } = this.#timers.heartbeat;
@@ -77,7 +77,7 @@ export class Timers {
     return true;
   }
 
-  /** Stops both, for good. */
+  /** Stops both timers permanently. */
   stop(): void {
     this.#isStopped = true;
     for (const name of ['election', 'heartbeat'] as const) {

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteFeed, type WantingBytes } from './byteFeed.js';
 
-/** Takes as many bytes at a time as `lengths` say. */
+/** A parser that reads the given lengths, in order. */
 function* taking(lengths: readonly number[]): WantingBytes<number[][]> {
   const taken: number[][] = [];
   for (const length of lengths) taken.push([...(yield length)]);
@@ -12,7 +12,7 @@ function* taking(lengths: readonly number[]): WantingBytes<number[][]> {
 const lengths = fc.array(fc.nat(9), { maxLength: 8 });
 
 describe('ByteFeed', () => {
-  it('gives a reader exactly what it asks for, however the bytes are cut', () => {
+  it('gives the parser exactly the requested lengths, however the input is chunked', () => {
     fc.assert(
       fc.property(lengths, lengths, (wanted, cuts) => {
         const total = wanted.reduce((sum, length) => sum + length, 0);
@@ -33,13 +33,13 @@ describe('ByteFeed', () => {
     );
   });
 
-  it('has no result before its reader has', () => {
+  it('has no result until the parser has finished', () => {
     const feed = new ByteFeed(taking([2]));
     feed.push(Uint8Array.of(1));
     expect(feed.result).toBeUndefined();
   });
 
-  it('keeps what came early in storage of its own, since the piece may be used again', () => {
+  it('copies partial reads, since the caller may reuse its chunk', () => {
     const feed = new ByteFeed(taking([3]));
     const piece = Uint8Array.of(1, 2);
     feed.push(piece);
@@ -48,13 +48,13 @@ describe('ByteFeed', () => {
     expect(feed.result).toEqual([[1, 2, 3]]);
   });
 
-  it('refuses bytes after the end', () => {
+  it('rejects bytes after the end', () => {
     const feed = new ByteFeed(taking([1]));
     expect(() => feed.push(Uint8Array.of(1, 2, 3))).toThrow(/^2 bytes after the end$/);
     expect(() => feed.push(Uint8Array.of(4))).toThrow(RangeError);
   });
 
-  it('hands what the reader throws to whoever pushes', () => {
+  it('propagates errors of the parser from push', () => {
     function* refusing(): WantingBytes<void> {
       yield 1;
       throw new Error('not this');

@@ -1,19 +1,18 @@
-/**
- * Bytes that arrive in pieces of any size, for a reader that asks for so many at a time: what the
- * readers of streams are made of.
- */
+/** Incremental parsing: turns chunks of any size into reads of exact lengths for a generator. */
 
 /**
- * A reader: it yields how many bytes it wants next, and is given exactly those. It has checked a
- * length that it read before it asks for so much, since memory for it is allocated then.
+ * A parser coroutine: yields the number of bytes that it needs next, and receives exactly that
+ * many. It must validate a length from the input before yielding it, since that much is allocated.
  */
 export type WantingBytes<T> = Generator<number, T, Uint8Array>;
 
-/** Feeds one reader. What the reader throws reaches whoever pushes, who pushes nothing after. */
+/**
+ * Drives one parser. Errors of the parser propagate from `push`, which must not be called again.
+ */
 export class ByteFeed<T> {
   readonly #reader: WantingBytes<T>;
   #next: IteratorResult<number, T>;
-  /** What the reader wants, as far as it has come, where it came in more than one piece. */
+  /** Accumulates the requested bytes when they span several chunks. */
   #held: Uint8Array | undefined;
   #heldLength = 0;
   #offset = 0;
@@ -23,19 +22,19 @@ export class ByteFeed<T> {
     this.#next = reader.next();
   }
 
-  /** Bytes that the reader was given so far. */
+  /** Number of bytes passed to the parser so far. */
   get offset(): number {
     return this.#offset;
   }
 
-  /** What the reader returned, once it has. */
+  /** The parser's return value; undefined until it has finished. */
   get result(): T | undefined {
     return this.#next.done === true ? this.#next.value : undefined;
   }
 
   /**
-   * Hands on `bytes`. The reader is given views of them where it can be: they must not change
-   * during the call. Throws a RangeError for bytes that come after the reader's end.
+   * Feeds `bytes` to the parser, as views where possible, so they must not change during the call.
+   * Throws a RangeError for bytes that arrive after the parser has finished.
    */
   push(bytes: Uint8Array): void {
     let at = 0;

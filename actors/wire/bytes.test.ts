@@ -28,7 +28,7 @@ function read(reader: ByteReader, { type, value }: Value): number | string | Uin
 }
 
 describe('bytes', () => {
-  it('are read as they were written, however little room there was', () => {
+  it('round-trip with any initial capacity', () => {
     fc.assert(
       fc.property(values, fc.nat(64), (written, capacity) => {
         const writer = new ByteWriter(capacity);
@@ -48,7 +48,7 @@ describe('bytes', () => {
     expect([...writer.finish()]).toEqual([1, 2, 3, 4, 5, 0, 0, 0, 0, 1, 0, 0]);
   });
 
-  it('begin anew after a reset', () => {
+  it('are discarded by a reset', () => {
     const writer = new ByteWriter(4);
     writer.bytes(new Uint8Array(3_000_000).fill(7));
     writer.reset();
@@ -57,7 +57,7 @@ describe('bytes', () => {
     expect([...writer.finish()]).toEqual([1]);
   });
 
-  it('leave room behind something large, so that what follows need not move it', () => {
+  it('get headroom after a large write, so that the next write does not reallocate', () => {
     const writer = new ByteWriter();
     writer.bytes(new Uint8Array(3_000_000));
     const { buffer } = writer.finish();
@@ -66,7 +66,7 @@ describe('bytes', () => {
     expect(buffer.byteLength).toBeLessThan(4_000_000);
   });
 
-  it('can be put in before others', () => {
+  it('can be inserted before written bytes', () => {
     for (const capacity of [4, 100]) {
       const writer = new ByteWriter(capacity);
       writer.bytes(Uint8Array.of(1, 2, 5));
@@ -76,7 +76,7 @@ describe('bytes', () => {
     }
   });
 
-  it('can be filled in later, but only where they were written', () => {
+  it('can be overwritten, but only within the written range', () => {
     const writer = new ByteWriter();
     writer.u32(0);
     writer.u8(9);
@@ -86,7 +86,7 @@ describe('bytes', () => {
     expect(() => writer.u32At(-1, 1)).toThrow(RangeError);
   });
 
-  it('refuse numbers that they could only round', () => {
+  it('reject numbers that a u53 cannot represent', () => {
     const writer = new ByteWriter();
     for (const value of [-1, 0.5, 2 ** 53, Number.NaN, Number.POSITIVE_INFINITY])
       expect(() => writer.u53(value)).toThrow(RangeError);
@@ -113,7 +113,7 @@ describe('bytes', () => {
     expect(new ByteReader(bytes, 1).bytes(2).buffer).toBe(bytes.buffer);
   });
 
-  it('refuse text that is not UTF-8, and numbers beyond 2^53', () => {
+  it('reject invalid UTF-8 and numbers above 2^53 - 1', () => {
     const text = new ByteWriter();
     text.u32(2);
     text.bytes(new Uint8Array([0xc3, 0x28]));

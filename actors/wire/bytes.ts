@@ -1,34 +1,34 @@
 /**
- * Bytes, written and read one after another: what the formats of disk and wire are made of. Numbers
- * are little endian; a u53 is any safe integer from 0 on, as two u32, the low half first.
+ * Sequential binary encoding and decoding, used by the disk and wire formats. Numbers are
+ * little-endian. A u53 is a non-negative safe integer, stored as two u32s, low half first.
  */
 
 const twoTo32 = 2 ** 32;
 const twoTo21 = 2 ** 21;
-/** From this length on, `set` is faster than a loop. */
+/** Length from which `set` is faster than a copy loop. */
 const setFromBytes = 16;
 /**
- * A buffer that grew above this is given back once it was not needed so many times in a row: one
- * large write is not paid for ever, and many do not fill new memory each time, which is slow.
+ * A buffer above this size shrinks after `smallUsesMax` consecutive small uses. One large write
+ * then does not pin memory forever, and repeated large writes avoid slow fresh allocations.
  */
 const keepBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
 
 const encoder = new TextEncoder();
-/** Strict, and with every character kept: the platform's default drops a leading U+FEFF. */
+/** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the default options drop. */
 const decoding = { fatal: true, ignoreBOM: true };
 const decoder = new TextDecoder('utf-8', decoding);
 
-/** A buffer that grows as it is written to, and is used again and again. */
+/** A growable, reusable output buffer. */
 export class ByteWriter {
   #bytes: Uint8Array;
-  /** The same bytes: four of them in one store take two thirds of the time of four stores. */
+  /** A view of `#bytes`. One `setUint32` takes two thirds of the time of four byte stores. */
   #view: DataView;
   #length = 0;
-  /** How many times in a row little was written. */
+  /** Number of consecutive uses that wrote at most `keepBytesMax`. */
   #smallUses = 0;
 
-  /** `capacity` is what it holds before it has to grow, in bytes. */
+  /** `capacity` is the initial buffer size, in bytes. */
   constructor(capacity = 1024) {
     this.#bytes = new Uint8Array(capacity);
     this.#view = new DataView(this.#bytes.buffer);
@@ -39,7 +39,7 @@ export class ByteWriter {
     return this.#length;
   }
 
-  /** Begins anew. Views that `finish` gave are overwritten from now on. */
+  /** Empties the buffer. Later writes overwrite the views that `finish` returned. */
   reset(): void {
     this.#smallUses = this.#length > keepBytesMax ? 0 : this.#smallUses + 1;
     this.#length = 0;
@@ -47,12 +47,12 @@ export class ByteWriter {
     this.#use(new Uint8Array(keepBytesMax));
   }
 
-  /** Takes back what was written from `length` on. */
+  /** Truncates the written data to `length` bytes. */
   cut(length: number): void {
     this.#length = length;
   }
 
-  /** What was written, as a view that lasts until the next `reset`. */
+  /** Returns a view of the written bytes, valid until the next `reset`. */
   finish(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }
@@ -67,23 +67,25 @@ export class ByteWriter {
     this.#view.setUint32(at, value, true);
   }
 
-  /** Writes over four bytes that were written before, such as a length that was not known yet. */
+  /** Overwrites four already written bytes, for example to fill in a length prefix. */
   u32At(offset: number, value: number): void {
     if (offset < 0 || offset + 4 > this.#length)
-      throw new RangeError('u32At beyond what is written');
+      throw new RangeError('u32At is outside the written bytes');
     this.#view.setUint32(offset, value, true);
   }
 
-  /** Throws a RangeError for what is no safe integer from 0 on: rounding would be silent. */
+  /**
+   * Throws a RangeError unless `value` is a non-negative safe integer, to avoid silent rounding.
+   */
   u53(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0)
-      throw new RangeError(`${value} is no integer from 0 to 2^53 - 1`);
+      throw new RangeError(`${value} is not an integer from 0 to 2^53 - 1`);
     const at = this.#take(8);
     this.#view.setUint32(at, value, true);
     this.#view.setUint32(at + 4, value / twoTo32, true);
   }
 
-  /** Writes `value` as it is, without its length. */
+  /** Writes `value` without a length prefix. */
   bytes(value: Uint8Array): void {
     const { length } = value;
     const at = this.#take(length);
@@ -92,7 +94,7 @@ export class ByteWriter {
     else for (let i = 0; i < length; i++) target[at + i] = value[i]!;
   }
 
-  /** Puts `value` in at `offset`, before what was written from there on. */
+  /** Inserts `value` at `offset`, shifting the later bytes. */
   insert(offset: number, value: Uint8Array): void {
     const end = this.#length;
     this.#take(value.length);
@@ -102,7 +104,7 @@ export class ByteWriter {
 
   /** Writes the length in bytes as a u32, then UTF-8. */
   text(value: string): void {
-    // The platform's encoder takes new memory for each text, and every batch of the log has two.
+    // Fast path: TextEncoder allocates on every call, and every log batch contains two strings.
     if (isShortAscii(value)) {
       this.u32(value.length);
       for (let at = 0; at < value.length; at++) this.u8(value.charCodeAt(at));
@@ -113,7 +115,7 @@ export class ByteWriter {
     this.bytes(bytes);
   }
 
-  /** Makes room for `length` bytes, and answers where they begin. */
+  /** Reserves `length` bytes and returns their offset. */
   #take(length: number): number {
     const at = this.#length;
     const end = at + length;
@@ -122,7 +124,7 @@ export class ByteWriter {
     return at;
   }
 
-  /** With some room for what stands behind something large: that must not double it. */
+  /** Adds headroom, so that a small write after a large one does not double the buffer. */
   #grow(lengthMin: number): void {
     const roomy = lengthMin + (lengthMin >>> 3);
     const larger = new Uint8Array(Math.max(roomy, this.#bytes.length * 2));
@@ -137,9 +139,8 @@ export class ByteWriter {
 }
 
 /**
- * Reads what a {@link ByteWriter} wrote, from `offset` up to `end`. Reading past the end, and what
- * no writer can have written, throws a RangeError; whoever reads foreign bytes turns it into an
- * error of its own.
+ * Reads the output of a {@link ByteWriter} from `offset` to `end`. Throws a RangeError on reading
+ * past the end and on invalid values; callers convert it to their own error type.
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
@@ -148,18 +149,20 @@ export class ByteReader {
 
   constructor(bytes: Uint8Array, offset = 0, end = bytes.length) {
     if (offset < 0 || end > bytes.length || offset > end)
-      throw new RangeError(`no bytes ${offset} to ${end} in ${bytes.length}`);
+      throw new RangeError(
+        `range ${offset} to ${end} is outside a buffer of ${bytes.length} bytes`,
+      );
     this.#bytes = bytes;
     this.#offset = offset;
     this.#end = end;
   }
 
-  /** Where the next read begins. */
+  /** Offset of the next read. */
   get offset(): number {
     return this.#offset;
   }
 
-  /** Bytes that are left. */
+  /** Number of unread bytes. */
   get remaining(): number {
     return this.#end - this.#offset;
   }
@@ -177,11 +180,11 @@ export class ByteReader {
     const high = loadU32(this.#bytes, at + 4);
     if (high >= twoTo21) throw new RangeError(`byte ${at}: a number above 2^53 - 1`);
     const low = loadU32(this.#bytes, at);
-    // By arithmetic with floats the engine would hold even 1 as one, in memory of its own.
+    // Float arithmetic would make V8 box even small values as heap numbers.
     return high === 0 ? low : high * twoTo32 + low;
   }
 
-  /** The next `length` bytes, as a view: nothing is copied. */
+  /** Returns the next `length` bytes as a view, without copying. */
   bytes(length: number): Uint8Array {
     const at = this.#take(length);
     return this.#bytes.subarray(at, at + length);
@@ -198,7 +201,8 @@ export class ByteReader {
 
   #take(length: number): number {
     const at = this.#offset;
-    if (length > this.#end - at) throw new RangeError(`byte ${at}: ends ${length} bytes too early`);
+    if (length > this.#end - at)
+      throw new RangeError(`byte ${at}: unexpected end in a field of ${length} bytes`);
     this.#offset = at + length;
     return at;
   }
@@ -210,7 +214,7 @@ function isShortAscii(text: string): boolean {
   return true;
 }
 
-/** Stores the low 32 bits of `value`. */
+/** Writes the low 32 bits of `value` at `offset`. */
 export function storeU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value;
   bytes[at + 1] = value >>> 8;
@@ -218,7 +222,7 @@ export function storeU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >>> 24;
 }
 
-/** The four bytes at `at`, which must exist. */
+/** Reads a u32 at `offset`, without a bounds check. */
 export function loadU32(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0

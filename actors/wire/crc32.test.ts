@@ -6,24 +6,24 @@ const text = (value: string) => new TextEncoder().encode(value);
 const bytes = new Uint8Array(1_000).map((_, i) => (i * i * 31 + i) % 256);
 
 describe('crc32', () => {
-  it('has the check value of the standard', () => {
+  it('produces the standard check values', () => {
     expect(crc32(text('123456789'))).toBe(0xcbf43926);
     expect(crc32(text(''))).toBe(0);
     expect(crc32(text('The quick brown fox jumps over the lazy dog'))).toBe(0x414fa339);
   });
 
-  it('is what one bit after another gives, at every length and offset', () => {
+  it('matches a bitwise implementation at every length and offset', () => {
     for (let start = 0; start < 20; start++)
       for (let end = start; end < 60; end++)
         expect(crc32(bytes, start, end)).toBe(bitwise(bytes.subarray(start, end)));
   });
 
-  it('goes on from the checksum of what came before', () => {
+  it('continues from a seed', () => {
     for (const cut of [0, 1, 7, 8, 9, 500, 1_000])
       expect(crc32(bytes, cut, bytes.length, crc32(bytes, 0, cut))).toBe(crc32(bytes));
   });
 
-  it('is the same where the platform computes that of what is long', () => {
+  it('uses the native implementation for long inputs, with the same result', () => {
     const long = new Uint8Array(5_000).map((_, i) => bytes[i % 1_000]! + i);
     const ranges = [
       [0, 5_000],
@@ -41,7 +41,7 @@ describe('crc32', () => {
     expect(asked).toEqual([5_000, 1_024]);
   });
 
-  it('differs wherever one bit does', () => {
+  it('changes when a single bit is flipped', () => {
     const sum = crc32(bytes);
     for (let at = 0; at < bytes.length; at++)
       expect(crc32(bytes.with(at, bytes[at]! ^ 16))).not.toBe(sum);

@@ -1,15 +1,14 @@
 /**
- * CRC-32 as in Ethernet, zip and PNG (reflected, polynomial EDB88320), in plain code, so that it
- * runs in a browser too.
+ * CRC-32 as in Ethernet, zip and PNG (reflected, polynomial EDB88320), in portable JavaScript.
  *
- * Eight bytes a step, each through a table of its own: 1 GB/s, three times the speed of one byte a
- * step. For the 200 bytes of a usual batch that is no more than a call of `zlib.crc32` costs; for a
- * value of many megabytes Node's is seven times as fast, and is used where it was given.
+ * Uses slicing-by-8: 1 GB/s, three times the speed of a bytewise loop. For a typical batch of 200
+ * bytes that matches `zlib.crc32` with its call overhead. For megabytes zlib is seven times as
+ * fast, so long inputs use a native implementation if one is registered.
  */
 
 const tableCount = 8;
 
-/** Table k says what a byte comes to that is followed by k others of the eight. */
+/** Table k holds the CRC contribution of a byte that is followed by k more bytes. */
 function makeTables(): Int32Array[] {
   const first = new Int32Array(256).map((_, byte) => {
     let crc = byte;
@@ -33,21 +32,21 @@ const [t0, t1, t2, t3, t4, t5, t6, t7] = makeTables() as [
   Int32Array,
 ];
 
-/** The checksum of all of `bytes`, behind what has `seed`. */
+/** A native CRC-32 of `bytes` that continues from the checksum `seed`. */
 export type LongCrc32 = (bytes: Uint8Array, seed: number) => number;
 
-/** From this length on, bytes. */
+/** Minimum input length for the native implementation. */
 const longBytesMin = 1_024;
 let longCrc32: LongCrc32 | undefined;
 
-/** Has the platform's own function compute the checksums of what is long. */
+/** Registers a native implementation for long inputs. */
 export function computeLongBy(platforms: LongCrc32): void {
   longCrc32 = platforms;
 }
 
 /**
- * The checksum of `bytes` from `start` up to `end`, as an unsigned integer. With the checksum of
- * what comes before as `seed`, it is that of both together.
+ * Returns the unsigned CRC-32 of `bytes[start..end)`. Pass the checksum of the preceding data as
+ * `seed` to get the checksum of the concatenation.
  */
 export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   if (longCrc32 !== undefined && end - start >= longBytesMin)

@@ -15,8 +15,8 @@ const entries = fc.record({
   bytes: fc.uint8Array({ maxLength: 300 }),
 });
 
-describe('an entry as bytes', () => {
-  it('is read as it was written', () => {
+describe('an encoded entry', () => {
+  it('round-trips', () => {
     fc.assert(
       fc.property(fc.array(entries), (written) => {
         const writer = new ByteWriter();
@@ -31,7 +31,7 @@ describe('an entry as bytes', () => {
     );
   });
 
-  it('is refused, or is an entry, whatever the bytes are', () => {
+  it('is decoded or rejected with a RangeError, for any input', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), (hostile) => {
         try {
@@ -44,7 +44,7 @@ describe('an entry as bytes', () => {
     );
   });
 
-  it('is refused when it ends early, wherever that is', () => {
+  it('is rejected if it is truncated at any byte', () => {
     const writer = new ByteWriter();
     const bytes = new Uint8Array(10);
     const numbers = { sessionId: 4, sequence: 5, firstUnacknowledged: 6 };
@@ -54,7 +54,7 @@ describe('an entry as bytes', () => {
       expect(() => readEntry(new ByteReader(whole, 0, length))).toThrow(RangeError);
   });
 
-  it('is refused when its kind is unknown', () => {
+  it('is rejected if its kind is unknown', () => {
     const bytes = new Uint8Array(entryHeaderBytes);
     bytes[16] = entryKinds.length;
     expect(() => readEntry(new ByteReader(bytes))).toThrow(/kind/);

@@ -1,19 +1,19 @@
 /**
- * An entry as bytes, alike in the log on disk and in messages: a header of fixed length, then the
- * bytes of the state machine, which nobody looks into.
+ * Binary encoding of a log entry, shared by the disk log and the wire: a fixed-size header,
+ * followed by the opaque payload.
  *
  * | field                                                     | length       |
  * | --------------------------------------------------------- | ------------ |
  * | index, term                                               | u53, u53     |
  * | kind, as its position in `entryKinds`                     | u8           |
  * | stampMs, sessionId, sequence, firstUnacknowledged         | u53 each     |
- * | length of bytes                                           | u32          |
- * | bytes                                                     | as many      |
+ * | payload length                                            | u32          |
+ * | payload (`bytes`)                                         | variable     |
  */
 import { type Entry, type EntryKind, entryKinds } from '../../machines/entry.js';
 import type { ByteReader, ByteWriter } from './bytes.js';
 
-/** Bytes of an entry besides its own `bytes`. */
+/** Encoded size of an entry without its payload. */
 export const entryHeaderBytes = 6 * 8 + 1 + 4;
 
 const kindCodes = Object.fromEntries(entryKinds.map((kind, code) => [kind, code])) as Record<
@@ -27,7 +27,7 @@ export function writeEntry(writer: ByteWriter, entry: Entry): void {
   writer.bytes(entry.bytes);
 }
 
-/** Appends all of an entry but its bytes, which come last. */
+/** Appends the header of an entry. The caller must append the payload. */
 export function writeEntryHead(writer: ByteWriter, entry: Entry): void {
   writer.u53(entry.index);
   writer.u53(entry.term);
@@ -39,14 +39,14 @@ export function writeEntryHead(writer: ByteWriter, entry: Entry): void {
   writer.u32(entry.bytes.length);
 }
 
-/** Reads one entry, whose `bytes` are a view. Throws a RangeError for anything that is none. */
+/** Reads one entry, whose `bytes` are a view. Throws a RangeError for invalid input. */
 export function readEntry(reader: ByteReader): Entry {
   const index = reader.u53();
   const term = reader.u53();
   const code = reader.u8();
   const kind = entryKinds[code];
   if (kind === undefined)
-    throw new RangeError(`byte ${reader.offset - 1}: no kind of entry has the code ${code}`);
+    throw new RangeError(`byte ${reader.offset - 1}: unknown entry kind ${code}`);
   const stampMs = reader.u53();
   const sessionId = reader.u53();
   const sequence = reader.u53();

@@ -5,7 +5,7 @@ import { ByteWriter } from './bytes.js';
 import { expectedBytes } from './expectedBytes.js';
 import { encodeMessage } from './wire.js';
 
-it('is the length of a message with one entry, and unknown of any other', () => {
+it('predicts the length of a message with one entry, and returns 0 for others', () => {
   const entry = { ...proposal('command', new Uint8Array(700)), index: 1, term: 1, stampMs: 0 };
   const encoded = (entries: AppendEntriesRequest['entries']) => {
     const writer = new ByteWriter();

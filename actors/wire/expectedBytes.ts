@@ -3,15 +3,15 @@ import { loadU32 } from './bytes.js';
 import { entryHeaderBytes } from './entryFormat.js';
 import { bytesWithEntryMin, typeCodes } from './wire.js';
 
-/** Bytes of a forwarded request before those of its command, */
+/** Size of a forwarded request without its command. */
 const requestHeaderBytes = 42;
-/** and where it says its session; and, where it has none, how long its command is. */
+/** Offsets in a forwarded request of the session id and, if that is 0, of the command length. */
 const sessionAt = 18;
 const lengthAt = 34;
 
 /**
- * How long a message will be that begins so, if it is one with a single entry, or a long command
- * without a session; else 0. Of other bytes it may be any number.
+ * Predicts the total length of a message from its first bytes, if it carries a single entry or a
+ * command without a session; otherwise returns 0. Only a hint: other input may give any number.
  */
 export function expectedBytes(first: Uint8Array): number {
   if (first.length < bytesWithEntryMin) return 0;

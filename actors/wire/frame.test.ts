@@ -25,7 +25,7 @@ function* chunksOf(stream: Uint8Array, bytes: number): Generator<Uint8Array> {
 }
 
 describe('FrameReader', () => {
-  it('gives back the frames of a stream, however it is cut into chunks', () => {
+  it('returns the frames of a stream, however it is chunked', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
     const cuts = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 10 });
     fc.assert(
@@ -43,7 +43,7 @@ describe('FrameReader', () => {
     );
   });
 
-  it('hands on a view where a frame lies inside one chunk, and a copy where it does not', () => {
+  it('delivers a view for a frame within one chunk, and a copy otherwise', () => {
     const stream = streamOf([Uint8Array.of(1), Uint8Array.of(2, 3, 4), Uint8Array.of(5)]);
     const chunks = [stream.slice(0, 11), stream.slice(11)];
     const [first, second, third] = framesOf(new FrameReader(), chunks);
@@ -53,7 +53,7 @@ describe('FrameReader', () => {
     expect(third!.buffer).toBe(chunks[1]!.buffer);
   });
 
-  it('does not change a frame that it has handed on', () => {
+  it('does not overwrite a frame that it has delivered', () => {
     const reader = new FrameReader();
     const bodies = framesOf(
       reader,
@@ -62,7 +62,7 @@ describe('FrameReader', () => {
     expect(bodies).toEqual([Uint8Array.of(1, 2), Uint8Array.of(3, 4)]);
   });
 
-  it('refuses a length above the largest allowed, and takes that one', () => {
+  it('accepts a body of the maximum size and rejects a larger one', () => {
     const reader = new FrameReader(3);
     expect(framesOf(reader, [streamOf([Uint8Array.of(1, 2, 3)])])).toHaveLength(1);
     const tooLong = streamOf([Uint8Array.of(1, 2, 3, 4)]);
@@ -74,7 +74,7 @@ describe('FrameReader', () => {
     expect(() => framesOf(new FrameReader(), [highest])).toThrow(/16777215 bytes/);
   });
 
-  it('applies another limit from the next frame on, even within one chunk', () => {
+  it('applies a new limit from the next frame on, even within one chunk', () => {
     const reader = new FrameReader(2);
     const stream = streamOf([Uint8Array.of(1, 2), Uint8Array.of(1, 2, 3)]);
     let count = 0;
@@ -85,17 +85,17 @@ describe('FrameReader', () => {
     expect(count).toBe(2);
   });
 
-  it('says which part of a message a frame is, and refuses a part that there is not', () => {
+  it('reports the kind of each frame, and rejects an unknown kind', () => {
     const parts: string[] = [];
     const bytes = [0, 1, 2].flatMap((code) => [1, 0, 0, code, 7]);
     new FrameReader().push(Uint8Array.from(bytes), (_, part) => parts.push(part));
     expect(parts).toEqual(['whole', 'fragment', 'lastFragment']);
     const unknown = Uint8Array.of(1, 0, 0, 3, 7);
-    expect(() => framesOf(new FrameReader(), [unknown])).toThrow(/no frame has the part 3/);
+    expect(() => framesOf(new FrameReader(), [unknown])).toThrow(/unknown frame kind 3/);
     expect(() => framesOf(new FrameReader(), chunksOf(unknown, 1))).toThrow(WireError);
   });
 
-  it('hands on a fragment as it comes, as fragments of their own', () => {
+  it('delivers a partial fragment as soon as it arrives', () => {
     const reader = new FrameReader();
     const seen: [number[], string][] = [];
     const stream = Uint8Array.of(3, 0, 0, 1, 1, 2, 3, 3, 0, 0, 2, 4, 5, 6, 1, 0, 0, 0, 7);
@@ -110,8 +110,8 @@ describe('FrameReader', () => {
     ]);
   });
 
-  it('needs time in proportion to the bytes, also when they come one by one', () => {
-    // A reader that copied what it has with every chunk would move 10^11 bytes here.
+  it('takes linear time even if bytes arrive one by one', () => {
+    // A reader that recopied its buffer for every chunk would move 10^11 bytes here.
     const body = new Uint8Array(250_000).map((_, i) => i);
     const [read] = framesOf(new FrameReader(), chunksOf(streamOf([body]), 1));
     expect(read!.length).toBe(body.length);

@@ -1,40 +1,39 @@
 /**
- * Frames in a stream of bytes: a length in three bytes, one byte that says which part of a message
- * it is, then as many bytes of body.
+ * Framing of a byte stream. A frame is a 3-byte length, one byte for its kind (a whole message or a
+ * fragment), and the body.
  *
- * A frame that lies inside one chunk is handed on as a view of the chunk. Only a whole message that
- * straddles chunks is copied, once: whoever takes fragments puts them together anyway, and is given
- * them as they come.
+ * A frame that lies within one chunk is delivered as a view. A whole message that spans chunks is
+ * copied once. Fragments are delivered as they arrive, since the receiver reassembles them anyway.
  */
 import { type ByteWriter, loadU32 } from './bytes.js';
 import { WireError } from './wireError.js';
 
-/** Bytes of a frame before its body. */
+/** Size of a frame header. */
 export const frameHeaderBytes = 4;
 
-/** The longest body of any frame, in bytes; a longer message is sent in fragments. */
+/** Maximum size of a frame body, in bytes. Longer messages are fragmented. */
 export const frameBytesMax = 256 * 1024;
 
-/** Default for the longest message that is read or sent: 16 MiB, twice the largest command. */
+/** Default maximum message size: 16 MiB, twice the largest command. */
 export const messageBytesMaxDefault = 16 * 1024 * 1024;
 
-/** Which part of a message a frame is. The position in this list is its code on the wire. */
+/** The kinds of frame. The index in this list is the code on the wire. */
 export const frameParts = [
-  'whole', //        the message itself
-  'fragment', //     the next piece of a long message, with more to follow
-  'lastFragment', // its last piece
+  'whole', // a complete message
+  'fragment', // a fragment of a long message, with more to follow
+  'lastFragment', // the final fragment
 ] as const;
 
 /** One of {@link frameParts}. */
 export type FramePart = (typeof frameParts)[number];
 
-/** Takes the body of a frame, or as much of a fragment as has come, as a fragment of its own. */
+/** Receives a frame body. A partially received fragment is delivered as a smaller fragment. */
 export type TakeFrame = (body: Uint8Array, part: FramePart) => void;
 
-/** The code of a part stands above the 24 bits of the length. */
+/** The header word holds the length in its low 24 bits and the frame kind above them. */
 const lengthBits = 24;
 
-/** Begins a frame; answers what {@link endFrame} needs. */
+/** Reserves a frame header, and returns its offset for {@link endFrame}. */
 export function beginFrame(writer: ByteWriter): number {
   const start = writer.length;
   writer.u32(0);
@@ -42,8 +41,8 @@ export function beginFrame(writer: ByteWriter): number {
 }
 
 /**
- * Ends the frame that began at `start`, as a whole message, by writing its length. Answers the
- * bytes of its body; with more than {@link frameBytesMax} it must not be sent.
+ * Completes the frame at `start` as a whole message by writing its length, and returns the body
+ * size. A frame larger than {@link frameBytesMax} must not be sent.
  */
 export function endFrame(writer: ByteWriter, start: number): number {
   const bodyBytes = writer.length - start - frameHeaderBytes;
@@ -51,21 +50,21 @@ export function endFrame(writer: ByteWriter, start: number): number {
   return bodyBytes;
 }
 
-/** What stands before a body of `bodyBytes`, as the first word of its frame. */
+/** Returns a frame header as a 32-bit word. */
 export function frameWord(bodyBytes: number, part: FramePart): number {
   return bodyBytes + frameParts.indexOf(part) * 2 ** lengthBits;
 }
 
-/** Cuts chunks into frames. */
+/** Splits a stream of chunks into frames. */
 export class FrameReader {
-  /** The longest body that is let in, in bytes. Takes effect with the next frame. */
+  /** Maximum accepted body size, in bytes. A change applies from the next frame on. */
   bodyBytesMax: number;
   readonly #header = new Uint8Array(frameHeaderBytes);
   #headerFilled = 0;
   #part: FramePart = 'whole';
   #body: Uint8Array | undefined;
   #bodyFilled = 0;
-  /** Bytes of a fragment that are still to come. */
+  /** Bytes of the current fragment that have not arrived yet. */
   #fragmentLeft = 0;
 
   constructor(bodyBytesMax = frameBytesMax) {
@@ -73,9 +72,9 @@ export class FrameReader {
   }
 
   /**
-   * Calls `onFrame` with each frame that `chunk` completes, in order. Throws a WireError for a
-   * length above `bodyBytesMax` and for an unknown part, and whatever `onFrame` throws; the reader
-   * is of no use after that.
+   * Calls `onFrame` for each frame that `chunk` completes, in order. Throws a WireError for a
+   * length above `bodyBytesMax` or an unknown frame kind, and propagates errors from `onFrame`. The
+   * reader is unusable after an error.
    */
   push(chunk: Uint8Array, onFrame: TakeFrame): void {
     let at = 0;
@@ -88,7 +87,7 @@ export class FrameReader {
     }
   }
 
-  /** A header that lies whole at `at`: the frame is a view, if the chunk has all of it. */
+  /** Reads a frame whose header lies within the chunk. Avoids a copy if the body does too. */
   #frameAt(chunk: Uint8Array, at: number, onFrame: TakeFrame): number {
     const bodyBytes = this.#accept(loadU32(chunk, at));
     const start = at + frameHeaderBytes;
@@ -139,11 +138,11 @@ export class FrameReader {
     return end;
   }
 
-  /** Notes the part that the first word of a frame names, and answers the length. */
+  /** Validates a header word, stores its frame kind and returns the body length. */
   #accept(word: number): number {
     const code = word >>> lengthBits;
     const part = frameParts[code];
-    if (part === undefined) throw new WireError(`no frame has the part ${code}`);
+    if (part === undefined) throw new WireError(`unknown frame kind ${code}`);
     const bodyBytes = word & (2 ** lengthBits - 1);
     if (bodyBytes > this.bodyBytesMax)
       throw new WireError(`a frame of ${bodyBytes} bytes, above the ${this.bodyBytesMax} allowed`);

@@ -5,8 +5,8 @@ import { Allowance, FrameFragments } from './frameFragments.js';
 import { encodeMessage } from './wire.js';
 import { WireError } from './wireError.js';
 
-describe('FrameFragments', () => {
-  it('puts the fragments of one message after another together', () => {
+describe('FragmentAssembler', () => {
+  it('reassembles consecutive messages', () => {
     const fragments = new FrameFragments(10);
     for (const first of [1, 5]) {
       fragments.add(Uint8Array.of(first, 2));
@@ -15,14 +15,14 @@ describe('FrameFragments', () => {
     }
   });
 
-  it('does not touch a message that it has handed out', () => {
+  it('does not modify a message that it has returned', () => {
     const fragments = new FrameFragments(10);
     const message = fragments.end(Uint8Array.of(1));
     fragments.add(Uint8Array.of(2));
     expect(message).toEqual(Uint8Array.of(1));
   });
 
-  it('takes a message of exactly the longest length, and no longer one', () => {
+  it('accepts a message of the maximum size and rejects a larger one', () => {
     const fragments = new FrameFragments(3);
     fragments.add(Uint8Array.of(1, 2));
     expect(fragments.end(Uint8Array.of(3))).toHaveLength(3);
@@ -31,13 +31,13 @@ describe('FrameFragments', () => {
     expect(() => fragments.end(Uint8Array.of(3, 4))).toThrow(WireError);
   });
 
-  it('refuses fragments without bytes, of which there could be any number', () => {
+  it('rejects empty fragments', () => {
     const fragments = new FrameFragments(3);
     expect(() => fragments.add(new Uint8Array(0))).toThrow(WireError);
     expect(() => fragments.end(new Uint8Array(0))).toThrow(WireError);
   });
 
-  it('takes memory only within the allowance that it shares, and gives it back', () => {
+  it('reserves memory from the shared budget, and releases it', () => {
     const allowance = new Allowance(100);
     const [one, other] = [new FrameFragments(90, allowance), new FrameFragments(90, allowance)];
     one.add(new Uint8Array(60));
@@ -51,7 +51,7 @@ describe('FrameFragments', () => {
     expect(allowance.take(100)).toBe(true);
   });
 
-  it('reads how long the message will be, however its beginning is cut', () => {
+  it('predicts the message length, however its first bytes are fragmented', () => {
     const bytes = new Uint8Array(2_000_000).fill(7);
     const positions = { index: 2, term: 1, stampMs: 0, sessionId: 0, sequence: 0 };
     const entry = { ...positions, firstUnacknowledged: 0, kind: 'command', bytes } as const;
@@ -67,13 +67,13 @@ describe('FrameFragments', () => {
       }
       const message = fragments.end(sent.slice(at));
       expect(Buffer.compare(message, sent)).toBe(0);
-      // Memory was taken for that long before all was there.
+      // The buffer was allocated at its final size before the last fragment arrived.
       expect(message.buffer.byteLength).toBe(sent.length);
     }
   });
 
   it('copies each byte a bounded number of times, however small the fragments are', () => {
-    // A copy of all that is there with every fragment would move 10^11 bytes here.
+    // Recopying everything for each fragment would move 10^11 bytes here.
     const fragments = new FrameFragments(1_000_000);
     const fragment = Uint8Array.of(7, 8);
     for (let i = 0; i < 400_000; i++) fragments.add(fragment);

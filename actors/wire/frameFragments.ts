@@ -1,13 +1,13 @@
 /**
- * The long message of a connection, while it arrives in fragments: in memory that grows with what
- * has arrived, never with what somebody announces.
+ * Reassembles a fragmented message. Memory use is bounded by a multiple of the bytes received, so a
+ * peer cannot force a large allocation merely by announcing a length.
  */
 import { expectedBytes } from './expectedBytes.js';
 import { GatheredBytes } from './gatheredBytes.js';
 import { bytesWithEntryMin } from './wire.js';
 import { WireError } from './wireError.js';
 
-/** Memory that several connections share for what has arrived in part. */
+/** A memory budget that several connections share for partially received messages. */
 export class Allowance {
   readonly bytesMax: number;
   #taken = 0;
@@ -16,7 +16,7 @@ export class Allowance {
     this.bytesMax = bytesMax;
   }
 
-  /** Whether there was as much left; then it is taken. */
+  /** Reserves `bytes` if the budget allows it, and returns whether it did. */
   take(bytes: number): boolean {
     if (this.#taken + bytes > this.bytesMax) return false;
     this.#taken += bytes;
@@ -28,30 +28,30 @@ export class Allowance {
   }
 }
 
-/** Puts the fragments of one message after another together. */
+/** Reassembles the fragments of one message at a time. */
 export class FrameFragments {
   readonly #messageBytesMax: number;
   readonly #allowance: Allowance | undefined;
   readonly #arrived = new GatheredBytes();
-  /** How the message begins, and how long it will be, as far as that says so. */
+  /** The first bytes of the message, and the total length predicted from them (0 if unknown). */
   readonly #beginning = new Uint8Array(bytesWithEntryMin);
   #expected = 0;
 
-  /** `messageBytesMax`: the longest message that is let in, in bytes. */
+  /** `messageBytesMax` is the maximum accepted message size. */
   constructor(messageBytesMax: number, allowance?: Allowance) {
     this.#messageBytesMax = messageBytesMax;
     this.#allowance = allowance;
   }
 
   /**
-   * Takes the next fragment. Throws a WireError for one without bytes, of which there could be any
-   * number, for one that makes the message too long, and when the allowance is used up.
+   * Adds a fragment. Throws a WireError if the fragment is empty (a peer could send those forever),
+   * if the message becomes too long, or if the memory budget is exhausted.
    */
   add(fragment: Uint8Array): void {
-    if (fragment.length === 0) throw new WireError('a fragment without bytes');
+    if (fragment.length === 0) throw new WireError('empty fragment');
     if (this.#arrived.length + fragment.length > this.#messageBytesMax)
       throw new WireError(
-        `a message in fragments of more than the ${this.#messageBytesMax} bytes allowed`,
+        `a fragmented message of more than the ${this.#messageBytesMax} bytes allowed`,
       );
     const allowance = this.#allowance;
     if (allowance?.take(fragment.length) === false)
@@ -70,14 +70,14 @@ export class FrameFragments {
     this.#expected = Math.min(expected, this.#messageBytesMax);
   }
 
-  /** Takes the last fragment, and answers the message. Throws as `add` does. */
+  /** Adds the last fragment and returns the message. Throws like `add`. */
   end(fragment: Uint8Array): Uint8Array {
     this.add(fragment);
     this.#allowance?.give(this.#arrived.length);
     return this.#arrived.take();
   }
 
-  /** Forgets what has arrived, and gives back what it took. */
+  /** Discards the partial message and releases its share of the budget. */
   drop(): void {
     this.#allowance?.give(this.#arrived.length);
     this.#arrived.clear();

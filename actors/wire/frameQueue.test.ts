@@ -11,14 +11,14 @@ function put(queue: FrameQueue, body: Uint8Array, standsOn = 0): void {
   queue.endFrame(messageBytesMax);
 }
 
-/** Body number `i`: its first and last byte tell. */
+/** Returns a body whose first and last bytes are `i`. */
 function bodyOf(length: number, i: number): Uint8Array {
   const body = new Uint8Array(length);
   if (length > 0) body[0] = body[length - 1] = i;
   return body;
 }
 
-/** All messages that the queue still holds, as whoever reads the stream gets them. */
+/** Drains the queue and decodes the messages as a receiver would. */
 function drained(queue: FrameQueue): Uint8Array[] {
   const messages: Uint8Array[] = [];
   const reader = new FrameReader();
@@ -41,7 +41,7 @@ const lengths = fc.oneof(
 );
 
 describe('FrameQueue', () => {
-  it('gives out what was put in, in order, and counts every byte of it', () => {
+  it('preserves the order of messages and counts their bytes', () => {
     fc.assert(
       fc.property(fc.array(lengths, { maxLength: 8 }), fc.nat(8), (sizes, taken) => {
         const queue = new FrameQueue();
@@ -62,7 +62,7 @@ describe('FrameQueue', () => {
     );
   });
 
-  it('gives out a long message in fragments, each no longer than a frame may be', () => {
+  it('splits a long message into fragments of the maximum frame size', () => {
     const queue = new FrameQueue();
     put(queue, bodyOf(frameBytesMax * 2 + 1, 9));
     const pieces: number[][] = [];
@@ -74,7 +74,7 @@ describe('FrameQueue', () => {
     ]);
   });
 
-  it('gives out many small frames as one piece', () => {
+  it('coalesces small frames into one buffer', () => {
     const queue = new FrameQueue();
     for (let i = 0; i < 100; i++) put(queue, bodyOf(100, i));
     expect(queue.shift().map(({ length }) => length)).toEqual([100 * 104]);
@@ -89,7 +89,7 @@ describe('FrameQueue', () => {
     expect(drained(queue).map(({ length }) => length)).toEqual([3, 5]);
   });
 
-  it('tells what the oldest stands on, until its last byte is given out', () => {
+  it('reports the tag of the oldest frame until its last byte is dequeued', () => {
     const queue = new FrameQueue();
     expect(queue.standsOn).toBe(Number.POSITIVE_INFINITY);
     put(queue, bodyOf(10, 1), 40);

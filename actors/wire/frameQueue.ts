@@ -1,31 +1,31 @@
 /**
- * What a connection has to send and cannot send yet: frames in their order, and long messages cut
- * into fragments one at a time, so that whoever empties it can send something urgent in between.
+ * The send queue of a connection. Long messages are fragmented lazily, one fragment per `shift`, so
+ * that the connection can send urgent frames in between.
  */
 import { ByteWriter, storeU32 } from './bytes.js';
 import { beginFrame, endFrame, frameBytesMax, frameHeaderBytes, frameWord } from './frame.js';
 
-/** So many bytes of small frames are handed out as one piece. */
+/** Small frames are coalesced into chunks of about this size. */
 const pieceBytes = 64 * 1024;
 
 const none: Uint8Array = new Uint8Array(0);
 
 interface Waiting {
-  /** Frames as they are on the wire, or the body of one long message, */
+  /** Encoded frames, or the start of the body of one long message. */
   readonly bytes: Uint8Array;
-  /** and how that goes on: what is sent to several servers is one in memory. */
+  /** The rest of a long message. Not copied, so several connections can share it. */
   readonly more: Uint8Array;
   readonly isLong: boolean;
   readonly standsOn: number;
 }
 
-/** Frames on their way to the socket. The first in is the first out. */
+/** A FIFO queue of outgoing frames. Each frame carries a numeric tag chosen by the caller. */
 export class FrameQueue {
   readonly #waiting: Waiting[] = [];
-  /** How much of the first one, which is long, has been handed out. */
+  /** Bytes of the first item, a long message, that have already been dequeued. */
   #handedOut = 0;
   #bytes = 0;
-  /** Small frames behind all that waits. */
+  /** Small frames that follow all queued items. */
   #tail = new ByteWriter();
   #tailStandsOn = 0;
   #frameStart = 0;
@@ -35,18 +35,18 @@ export class FrameQueue {
     return this.#waiting.length === 0 && this.#tail.length === 0;
   }
 
-  /** How much waits. */
+  /** Total size of the queued data. */
   get bytes(): number {
     return this.#bytes + this.#tail.length;
   }
 
-  /** What the first of those that wait stands on; infinite if none waits. */
+  /** The tag of the oldest queued frame, or Infinity if the queue is empty. */
   get standsOn(): number {
     if (this.#waiting.length > 0) return this.#waiting[0]!.standsOn;
     return this.#tail.length > 0 ? this.#tailStandsOn : Number.POSITIVE_INFINITY;
   }
 
-  /** Where to write the body of the next frame. */
+  /** Starts a frame and returns the writer for its body. */
   beginFrame(standsOn: number): ByteWriter {
     this.#standsOn = standsOn;
     if (this.#tail.length === 0) this.#tailStandsOn = standsOn;
@@ -54,7 +54,7 @@ export class FrameQueue {
     return this.#tail;
   }
 
-  /** Ends the frame. Answers the bytes of its body; above `bytesMax` it has been dropped again. */
+  /** Completes the frame and returns its body size. Drops the frame if that exceeds `bytesMax`. */
   endFrame(bytesMax: number): number {
     const bodyBytes = endFrame(this.#tail, this.#frameStart);
     if (bodyBytes > frameBytesMax || bodyBytes > bytesMax) {
@@ -67,30 +67,30 @@ export class FrameQueue {
     return bodyBytes;
   }
 
-  /** Bytes of the body of the frame that was begun. */
+  /** Body size of the frame being written. */
   get frameBytes(): number {
     return this.#tail.length - this.#frameStart - frameHeaderBytes;
   }
 
-  /** Takes back the frame that was begun. */
+  /** Discards the frame being written. */
   dropFrame(): void {
     this.#tail.cut(this.#frameStart);
   }
 
-  /** Ends the frame as a message that goes on with `more`, which nobody changes any more. */
+  /** Completes the frame as a long message that ends with `payload`, which must not change. */
   endLongFrame(more: Uint8Array): void {
     const body = this.#tail.finish().slice(this.#frameStart + frameHeaderBytes);
     this.#tail.cut(this.#frameStart);
     this.pushMessage(body, this.#standsOn, more);
   }
 
-  /** Takes the body of a message that is longer than a frame; from now on it is the queue's. */
+  /** Enqueues the body of a message that must be fragmented, and takes ownership of it. */
   pushMessage(body: Uint8Array, standsOn: number, more = none): void {
     this.#seal();
     this.#push(body, true, standsOn, more);
   }
 
-  /** Takes out the next piece of the stream, as up to three runs of bytes. There must be one. */
+  /** Dequeues the next part of the stream, as up to three buffers. The queue must not be empty. */
   shift(): readonly Uint8Array[] {
     if (this.#waiting.length === 0) this.#seal();
     const first = this.#waiting[0]!;
@@ -119,7 +119,7 @@ export class FrameQueue {
     this.#bytes -= bytes;
   }
 
-  /** The tail becomes a piece of its own. */
+  /** Moves the coalesced small frames into a queue item. */
   #seal(): void {
     const bytes = this.#tail.finish();
     if (bytes.length > 0) this.#tail = new ByteWriter();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { GatheredBytes } from './gatheredBytes.js';
 
-describe('GatheredBytes', () => {
-  it('puts short and long pieces together in their order, and begins anew', () => {
+describe('ByteAccumulator', () => {
+  it('joins small and large chunks in order, and can be reused', () => {
     const gathered = new GatheredBytes();
     for (const expected of [0, 20_000]) {
       const pieces = [1, 2, 5_000, 3, 6_000, 7_000, 4].map((length, i) =>
@@ -14,7 +14,7 @@ describe('GatheredBytes', () => {
     }
   });
 
-  it('copies a view of much larger memory, which it would keep', () => {
+  it('copies a small view instead of retaining its large buffer', () => {
     const gathered = new GatheredBytes();
     const memory = new Uint8Array(100_000).fill(1);
     gathered.add(memory.subarray(0, 5_000));
@@ -22,12 +22,12 @@ describe('GatheredBytes', () => {
     expect(gathered.take()[0]).toBe(1);
   });
 
-  it('takes memory for what is announced once an eighth is there, and copies no more then', () => {
+  it('allocates the expected size once an eighth has arrived, and copies each byte once', () => {
     const gathered = new GatheredBytes();
     const piece = new Uint8Array(100_000).fill(1);
     for (let n = 0; n < 20; n++) {
       gathered.add(piece, 2_000_000);
-      // What was put in its place is not looked at again: before, pieces are kept as they are.
+      // Chunks are copied from here on, so changing the source affects only later chunks.
       if (n === 3) piece.fill(2);
     }
     const whole = gathered.take();
@@ -36,7 +36,7 @@ describe('GatheredBytes', () => {
     expect([whole[0], whole[250_000], whole[400_000]]).toEqual([1, 1, 2]);
   });
 
-  it('takes what comes beyond what was announced', () => {
+  it('accepts more bytes than expected', () => {
     const gathered = new GatheredBytes();
     for (let n = 0; n < 13; n++) gathered.add(new Uint8Array(100_000).fill(n), 1_100_000);
     const whole = gathered.take();

@@ -1,26 +1,25 @@
 /**
- * Bytes that arrive in pieces and are needed as one. Memory grows with what has arrived, however
- * small the pieces are and whatever was announced.
+ * Concatenates chunks as they arrive. Memory use is proportional to the bytes received, however
+ * small the chunks and whatever length was announced.
  *
- * They are put together once, when all are there. Where it is known how many will come, that begins
- * earlier: memory that was never used is slow, and a process that fills megabytes of it in one turn
- * of its event loop does not hear anybody meanwhile.
+ * Normally the chunks are joined once, at the end. If the total length is known, copying starts
+ * earlier: touching megabytes of fresh memory in one event-loop tick would stall the process.
  */
 import { ByteWriter } from './bytes.js';
 
-/** Shorter pieces are copied together at once: each that is kept takes memory besides its bytes. */
+/** Smaller chunks are copied at once, since each retained chunk has a memory overhead. */
 const keptBytesMin = 4096;
-/** So much is put together in no time worth mentioning. */
+/** Below this total size, joining at the end is fast enough. */
 const longBytesMin = 1024 * 1024;
-/** Memory is taken for so many times what has arrived, if as much is to come. */
+/** The final buffer is allocated only if it is at most this many times the bytes received. */
 const trustMax = 8;
 
 export class GatheredBytes {
   #pieces: Uint8Array[] = [];
-  /** The short ones behind these. */
+  /** Small chunks that follow `#chunks`, copied together. */
   #short: ByteWriter | undefined;
   #length = 0;
-  /** Where all are put, once that has begun. */
+  /** The final buffer, once it has been allocated. */
   #place: Uint8Array | undefined;
 
   get length(): number {
@@ -28,8 +27,8 @@ export class GatheredBytes {
   }
 
   /**
-   * Adds a piece, which nobody may change afterwards. `expected` is how many bytes there will be in
-   * all, as far as that is known: more may come, and less.
+   * Adds a chunk, which must not be modified afterwards. `expectedBytes` is a hint for the total
+   * length, and may be wrong in either direction.
    */
   add(piece: Uint8Array, expected = 0): void {
     const at = this.#length;
@@ -39,7 +38,7 @@ export class GatheredBytes {
       this.#pieces = [this.#place.subarray(0, at)];
       this.#place = undefined;
     }
-    // A view would keep all of the memory that it is a part of.
+    // Retaining a small view would keep its whole underlying buffer alive.
     const isSmallPart = piece.buffer.byteLength > 2 * piece.length;
     if (piece.length < keptBytesMin || isSmallPart) {
       this.#short ??= new ByteWriter();
@@ -52,7 +51,7 @@ export class GatheredBytes {
     if (isToCome && expected <= this.#length * trustMax) this.#place = this.#together(expected);
   }
 
-  /** Answers all as one, in memory that nobody else has, and forgets them. */
+  /** Returns all bytes in a buffer that the caller owns, and resets the accumulator. */
   take(): Uint8Array {
     const whole = this.#place?.subarray(0, this.#length) ?? this.#together(this.#length);
     this.clear();

@@ -37,7 +37,7 @@ const appendEntriesRequest = fc
   })
   .map((message) => ({ ...message, entries: numbered(message.entries, message.prevLogIndex + 1) }));
 
-/** Entries that follow one another, as those of a leader do. */
+/** Gives the entries consecutive indexes, starting at `first`. */
 function numbered(entries: readonly Entry[], first: number): Entry[] {
   return entries.map((entry, i) => ({ ...entry, index: first + i }));
 }
@@ -109,7 +109,7 @@ function decoded(bytes: Uint8Array): Message {
   return decodeMessage(new ByteReader(bytes), 's1');
 }
 
-/** The message in `bytes`, or undefined if they were refused as they must be. */
+/** Returns the decoded message, or undefined if decoding threw a WireError. */
 function decodedOrRefused(bytes: Uint8Array): Message | undefined {
   try {
     return decoded(bytes);
@@ -144,7 +144,7 @@ const entry: Entry = {
 };
 
 describe('messages on the wire', () => {
-  it('come back as they were, but for who sent them and when they were taken up', () => {
+  it('round-trip, except for the sender and the arrival time', () => {
     fc.assert(
       fc.property(messages, (message) => {
         expect(decoded(encoded(message))).toEqual(message);
@@ -155,7 +155,7 @@ describe('messages on the wire', () => {
     expect(decoded(encoded(elsewhere))).toEqual(heartbeat);
   });
 
-  it('have the layout that is documented', () => {
+  it('have the documented layout', () => {
     const bytes = encoded(heartbeat);
     const eight = (low: number, high = 0) => [
       low & 255,
@@ -182,7 +182,7 @@ describe('messages on the wire', () => {
     ]);
   });
 
-  it('of a snapshot hold a view of what was received', () => {
+  it('decode a snapshot chunk as a view of the received bytes', () => {
     const piece: Message = {
       type: 'InstallSnapshotRequest',
       from: 's1',
@@ -202,7 +202,7 @@ describe('messages on the wire', () => {
     expect(() => decoded(tooLong)).toThrow(WireError);
   });
 
-  it('end with their entries, whose bytes are views of what was received', () => {
+  it('end with their entries, which are decoded as views', () => {
     const bytes = encoded({ ...heartbeat, entries: [entry] });
     const message = decoded(bytes);
     expect(message.type === 'AppendEntriesRequest' && message.entries[0]!.bytes.buffer).toBe(
@@ -211,14 +211,14 @@ describe('messages on the wire', () => {
     expect([...bytes.subarray(-3)]).toEqual([1, 2, 3]);
   });
 
-  it('are known by their length when they may carry entries', () => {
+  it('are recognized by their length as possibly carrying entries', () => {
     const empty = { ...entry, bytes: new Uint8Array(0) };
     expect(mayCarryEntries(encoded({ ...heartbeat, entries: [empty] }))).toBe(true);
     fc.assert(
       fc.property(messages, (message) => {
         const carriesEntries = 'entries' in message && message.entries.length > 0;
         if (carriesEntries) expect(mayCarryEntries(encoded(message))).toBe(true);
-        // A piece of a snapshot may be as long; nothing else is.
+        // Only a snapshot chunk can be as long as a message with entries.
         else if (message.type !== 'InstallSnapshotRequest') {
           expect(mayCarryEntries(encoded(message))).toBe(false);
         }
@@ -228,8 +228,8 @@ describe('messages on the wire', () => {
   });
 });
 
-describe('hostile bytes on the wire', () => {
-  it('are refused wherever a message is cut off', () => {
+describe('malformed bytes on the wire', () => {
+  it('are rejected wherever a message is truncated', () => {
     fc.assert(
       fc.property(messages, fc.double({ min: 0, max: 1, maxExcluded: true }), (message, part) => {
         const bytes = encoded(message);
@@ -240,7 +240,7 @@ describe('hostile bytes on the wire', () => {
     );
   });
 
-  it('are refused, or are some message, when bytes of one are changed', () => {
+  it('are rejected or decoded faithfully when a message is corrupted', () => {
     const change = fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 }));
     fc.assert(
       fc.property(
@@ -250,7 +250,7 @@ describe('hostile bytes on the wire', () => {
           const bytes = encoded(message);
           for (const [at, by] of changes) bytes[at % bytes.length]! ^= by;
           const other = decodedOrRefused(bytes);
-          // What is let through must mean what its bytes say, and nothing must have been skipped.
+          // An accepted message must re-encode to the same bytes, so nothing was ignored.
           if (other !== undefined) expect(encoded(other)).toEqual(bytes);
         },
       ),
@@ -258,7 +258,7 @@ describe('hostile bytes on the wire', () => {
     );
   });
 
-  it('are refused when they are random', () => {
+  it('cause no error other than WireError when they are random', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void decodedOrRefused(bytes)),
       { seed: 1, numRuns: 500 },
@@ -267,14 +267,14 @@ describe('hostile bytes on the wire', () => {
 
   const refused: readonly [string, (bytes: Uint8Array) => Uint8Array, RegExp][] = [
     ['another version', (bytes) => bytes.with(0, 2), /version 2/],
-    ['a type that there is not', (bytes) => bytes.with(1, 10), /type 10/],
-    ['a group that lives elsewhere', (bytes) => bytes.with(2, 9), /group 9/],
+    ['an unknown type', (bytes) => bytes.with(1, 10), /type 10/],
+    ['a nonzero group', (bytes) => bytes.with(2, 9), /group 9/],
     ['more entries than its bytes can hold', (bytes) => bytes.with(57, 255), /entries announced/],
     ['a number above 2^53', (bytes) => bytes.with(13, 255), /2\^53/],
-    ['something after its end', (bytes) => Uint8Array.of(...bytes, 0), /1 bytes after/],
-    ['an entry that does not follow', (bytes) => bytes.with(58, 9), /index 1099511627785/],
+    ['trailing bytes', (bytes) => Uint8Array.of(...bytes, 0), /1 bytes after/],
+    ['an entry with the wrong index', (bytes) => bytes.with(58, 9), /index 1099511627785/],
   ];
-  it.each(refused)('are refused when a message has %s', (_, change, what) => {
+  it.each(refused)('are rejected when a message has %s', (_, change, what) => {
     const bytes = change(encoded({ ...heartbeat, entries: [entry] }));
     expect(() => decoded(bytes)).toThrow(WireError);
     expect(() => decoded(bytes)).toThrow(what);

@@ -1,9 +1,9 @@
 /**
- * Messages as bytes, and back: the layout that `docs/wire.md` draws.
+ * Binary encoding of Raft messages, as specified in `docs/wire.md`.
  *
- * A message is a version, a type, a group, and the fields of its type in the order of
- * `machines/messages.ts`; every field has a fixed length, and the entries come last. Who sent it is
- * known from the connection, and when it was taken up is the receiver's to say: neither is in it.
+ * A message is a version, a type, a reserved group field, and the fields of its type in the order
+ * of `machines/messages.ts`. Fields have fixed lengths, and entries come last. The sender is known
+ * from the connection and the receiver sets the arrival time, so neither is encoded.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type {
@@ -18,7 +18,7 @@ import type { ByteReader, ByteWriter } from './bytes.js';
 import { entryHeaderBytes, readEntry, writeEntry, writeEntryHead } from './entryFormat.js';
 import { asWireError } from './wireError.js';
 
-/** The version of the layout below; a handshake agrees on it before the first message. */
+/** Version of the message layout, negotiated in the handshake. */
 export const wireVersion = 1;
 
 export const typeCodes: Readonly<Record<MessageType, number>> = {
@@ -34,30 +34,33 @@ export const typeCodes: Readonly<Record<MessageType, number>> = {
 };
 
 /**
- * Bytes of an AppendEntriesRequest with one empty entry; but for pieces of snapshots, none is as
- * long.
+ * Size of an AppendEntriesRequest with one empty entry. Of the other messages, only snapshot chunks
+ * can be as long.
  */
 export const bytesWithEntryMin = 1 + 1 + 4 + 6 * 8 + 4 + entryHeaderBytes;
 
-/** Whether `body` is long enough to be a message with entries. */
+/** Whether `body` is long enough to contain an entry. */
 export function mayCarryEntries(body: Uint8Array): boolean {
   return body.length >= bytesWithEntryMin;
 }
 
 /**
- * From this length on, what a message ends with is not copied: that takes a new buffer whenever the
- * system does not take all at once.
+ * Payloads of this size or more are sent by reference. Copying them would need a new buffer
+ * whenever the socket does not accept the whole write.
  */
 export const longBytesMin = 64 * 1024;
 
-/** The bytes with which a message ends, if they are long. */
+/** Returns the payload of a single-entry message if it is large enough to send by reference. */
 export function longBytesOf(message: Message): Uint8Array | undefined {
   if (message.type !== 'AppendEntriesRequest' || message.entries.length !== 1) return undefined;
   const { bytes } = message.entries[0]!;
   return bytes.length >= longBytesMin ? bytes : undefined;
 }
 
-/** Appends `message` to `writer`, as the body of one frame; `isWhole`: with its long bytes. */
+/**
+ * Appends `message` to `writer` as a frame body. If `includesPayload` is false, the caller must
+ * append the result of {@link largePayloadOf}.
+ */
 export function encodeMessage(writer: ByteWriter, message: Message, isWhole = true): void {
   writer.u8(wireVersion);
   writer.u8(typeCodes[message.type]);
@@ -90,8 +93,8 @@ export function encodeMessage(writer: ByteWriter, message: Message, isWhole = tr
 }
 
 /**
- * The message that fills the rest of `reader`, sent by `from`; its `atMs` is 0, and the bytes of
- * its entries are views. Throws a WireError, and nothing else, for bytes that are no message.
+ * Decodes the rest of `reader` as a message from `from`. Its `atMs` is 0, and its entry payloads
+ * are views. Throws only WireError for invalid input.
  */
 export function decodeMessage(reader: ByteReader, from: ServerId): Message {
   try {
@@ -155,8 +158,8 @@ function readMessage(reader: ByteReader, from: ServerId): Message {
     throw new RangeError(`a message of wire version ${version}, where ${wireVersion} was agreed`);
   const code = reader.u8();
   const group = reader.u32();
-  // A `Message` does not say its group, so one for another group would be taken for one of group 0.
-  if (group !== 0) throw new RangeError(`a message for group ${group}, where only group 0 lives`);
+  // A `Message` has no group field, so a message for another group must not be accepted.
+  if (group !== 0) throw new RangeError(`a message for group ${group}; expected group 0`);
   const term = reader.u53();
   switch (code) {
     case typeCodes.AppendEntriesRequest:
@@ -194,7 +197,7 @@ function readMessage(reader: ByteReader, from: ServerId): Message {
     case typeCodes.TimeoutNowRequest:
       return { type: 'TimeoutNowRequest', from, atMs: 0, term };
     default:
-      throw new RangeError(`no message has the type ${code}`);
+      throw new RangeError(`unknown message type ${code}`);
   }
 }
 
@@ -269,15 +272,15 @@ const noEntries: readonly Entry[] = [];
 function readEntries(reader: ByteReader, prevLogIndex: number): readonly Entry[] {
   const count = reader.u32();
   if (count === 0) return noEntries;
-  // Before anything is allocated: the count may be a lie.
+  // Validate the untrusted count before allocating.
   if (count * entryHeaderBytes > reader.remaining)
     throw new RangeError(`${count} entries announced, with ${reader.remaining} bytes for them`);
   const entries: Entry[] = [];
   for (let index = prevLogIndex + 1; index <= prevLogIndex + count; index++) {
     const entry = readEntry(reader);
-    // A gap would break the log of whoever believed it.
+    // A gap in the indexes would corrupt the receiver's log.
     if (entry.index !== index)
-      throw new RangeError(`an entry with index ${entry.index} in the place of ${index}`);
+      throw new RangeError(`an entry with index ${entry.index}; expected ${index}`);
     entries.push(entry);
   }
   return entries;
@@ -285,6 +288,6 @@ function readEntries(reader: ByteReader, prevLogIndex: number): readonly Entry[]
 
 function readFlag(reader: ByteReader): boolean {
   const code = reader.u8();
-  if (code > 1) throw new RangeError(`byte ${reader.offset - 1}: a flag of ${code}`);
+  if (code > 1) throw new RangeError(`byte ${reader.offset - 1}: invalid flag ${code}`);
   return code === 1;
 }

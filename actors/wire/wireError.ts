@@ -1,12 +1,6 @@
-/**
- * What is wrong with bytes that came over the wire. Whoever reads them closes the connection, and
- * says so.
- */
+/** The error for malformed data from the network. The receiver reports it and disconnects. */
 
-/**
- * Bytes that no server of this version can have sent. The message says what was expected, and
- * where.
- */
+/** Bytes that violate the wire protocol. The message describes the violation. */
 export class WireError extends Error {
   readonly code = 'RAFT_WIRE';
   constructor(what: string) {
@@ -25,8 +19,7 @@ export function readingWire<T>(read: () => T): T {
 }
 
 /**
- * The same error as a {@link WireError}, if it is about the bytes; a fault of the program stays
- * what it is.
+ * Converts a RangeError to a {@link WireError}. Other errors are bugs, and are returned unchanged.
  */
 export function asWireError(error: unknown): unknown {
   return error instanceof RangeError ? new WireError(error.message) : error;
