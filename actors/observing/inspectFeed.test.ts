@@ -7,12 +7,12 @@ import { appendEntries } from '../../properties/support/script.js';
 import { type InspectionEvent, inspectFeed } from './inspectFeed.js';
 
 /** Creates a leader, and collects its inspection events. */
-function inspected() {
+function inspectLeader() {
   const stage = new ActorStage();
-  const told: InspectionEvent[] = [];
-  const watching = inspectFeed(stage.actor, (event) => told.push(event));
+  const events: InspectionEvent[] = [];
+  const subscription = inspectFeed(stage.actor, (event) => events.push(event));
   stage.asServing();
-  return { stage, told, watching };
+  return { stage, events, subscription };
 }
 
 const ofType = <T extends InspectionEvent['type']>(events: readonly InspectionEvent[], type: T) =>
@@ -20,62 +20,62 @@ const ofType = <T extends InspectionEvent['type']>(events: readonly InspectionEv
 
 describe('the inspection of a server', () => {
   it('starts with an actor whose logic is the statechart', () => {
-    const { told } = inspected();
-    expect(told[0]).toMatchObject({ type: '@xstate.actor', rootId: 'raft:S1' });
-    expect(told[0]!.actorRef).toMatchObject({ sessionId: 'raft:S1', logic: server });
-    expect(ofType(told, '@xstate.actor')).toHaveLength(1);
+    const { events } = inspectLeader();
+    expect(events[0]).toMatchObject({ type: '@xstate.actor', rootId: 'raft:S1' });
+    expect(events[0]!.actorRef).toMatchObject({ sessionId: 'raft:S1', logic: server });
+    expect(ofType(events, '@xstate.actor')).toHaveLength(1);
   });
 
   it('reports the event, transitions, effects and snapshot of each step', () => {
-    const { stage, told } = inspected();
-    told.length = 0;
+    const { stage, events } = inspectLeader();
+    events.length = 0;
     stage.proposes(7);
     stage.clock.settle();
-    const [first] = ofType(told, '@xstate.event');
+    const [first] = ofType(events, '@xstate.event');
     expect(first!.event).toMatchObject({ type: 'ClientRequest' });
-    const [line] = ofType(told, '@xstate.microstep')[0]!._transitions;
-    expect(line).toMatchObject({ eventType: 'ClientRequest' });
-    const effects = ofType(told, '@xstate.action').map(({ action }) => action.type);
+    const [transition] = ofType(events, '@xstate.microstep')[0]!._transitions;
+    expect(transition).toMatchObject({ eventType: 'ClientRequest' });
+    const effects = ofType(events, '@xstate.action').map(({ action }) => action.type);
     expect(effects).toContain('persist');
-    const snapshots = ofType(told, '@xstate.snapshot');
-    expect(snapshots).toHaveLength(ofType(told, '@xstate.event').length);
+    const snapshots = ofType(events, '@xstate.snapshot');
+    expect(snapshots).toHaveLength(ofType(events, '@xstate.event').length);
     expect(snapshots[0]!.snapshot).toMatchObject({ value: { leader: 'serving' } });
-    expect(told[0]!.actorRef.getSnapshot()).toBe(snapshots.at(-1)!.snapshot);
+    expect(events[0]!.actorRef.getSnapshot()).toBe(snapshots.at(-1)!.snapshot);
   });
 
   it('names the sender of a message', () => {
-    const { stage, told } = inspected();
-    told.length = 0;
+    const { stage, events } = inspectLeader();
+    events.length = 0;
     stage.hears(appendEntries({ from: 'S2', term: 9 }));
-    const [heard] = ofType(told, '@xstate.event');
-    expect(heard!.sourceRef).toMatchObject({ sessionId: 'raft:S2' });
+    const [received] = ofType(events, '@xstate.event');
+    expect(received!.sourceRef).toMatchObject({ sessionId: 'raft:S2' });
   });
 
   it('contains only JSON values, with byte arrays replaced by their length', () => {
-    const { stage, told } = inspected();
+    const { stage, events } = inspectLeader();
     stage.proposes(7);
     stage.clock.settle();
-    for (const { event } of ofType(told, '@xstate.event')) {
+    for (const { event } of ofType(events, '@xstate.event')) {
       expect(JSON.parse(JSON.stringify(event))).toEqual(event);
     }
-    for (const { snapshot } of ofType(told, '@xstate.snapshot')) {
+    for (const { snapshot } of ofType(events, '@xstate.snapshot')) {
       expect(JSON.parse(JSON.stringify(snapshot))).toEqual(snapshot);
     }
-    const text = JSON.stringify(ofType(told, '@xstate.event').map(({ event }) => event));
+    const text = JSON.stringify(ofType(events, '@xstate.event').map(({ event }) => event));
     expect(text).toContain('"1 bytes"');
   });
 
   it('ends on unsubscribe, and can be attached to a running server', () => {
-    const { stage, told, watching } = inspected();
-    watching.unsubscribe();
-    told.length = 0;
+    const { stage, events, subscription } = inspectLeader();
+    subscription.unsubscribe();
+    events.length = 0;
     stage.proposes(7);
     stage.clock.settle();
-    expect(told).toEqual([]);
-    inspectFeed(stage.actor, (event) => told.push(event));
+    expect(events).toEqual([]);
+    inspectFeed(stage.actor, (event) => events.push(event));
     stage.proposes(7);
     stage.clock.settle();
-    expect(told[0]!.type).toBe('@xstate.actor');
+    expect(events[0]!.type).toBe('@xstate.actor');
   });
 
   it('works with XState consumers such as the Stately inspector', async () => {
@@ -87,8 +87,8 @@ describe('the inspection of a server', () => {
     inspectFeed(stage.actor, observer);
     stage.asServing();
     // The inspector sends asynchronously, when idle.
-    const isTold = () => expect(sent.at(-1)?.type).toBe('@xstate.snapshot');
-    await eventually(isTold);
+    const expectSnapshotSent = () => expect(sent.at(-1)?.type).toBe('@xstate.snapshot');
+    await eventually(expectSnapshotSent);
     expect(sent[0]).toMatchObject({ type: '@xstate.actor', name: 'S1', sessionId: 'raft:S1' });
     expect(JSON.parse((sent[0] as unknown as { definition: string }).definition).id).toBe('raft');
     const last = sent.findLast(({ type }) => type === '@xstate.snapshot');

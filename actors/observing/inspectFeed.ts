@@ -18,37 +18,37 @@ export type Inspect =
 
 /** The subset of XState's inspection events that a server emits. */
 export type InspectionEvent =
-  | (About & { readonly type: '@xstate.actor' })
+  | (EventOrigin & { readonly type: '@xstate.actor' })
   /** The server received an event. For a message, `sourceRef` is the sender. */
-  | (About & {
+  | (EventOrigin & {
       readonly type: '@xstate.event';
       readonly sourceRef: InspectedServer | undefined;
       readonly event: PlainEvent;
     })
   /** The transitions taken; empty if the event was ignored. */
-  | (About & {
+  | (EventOrigin & {
       readonly type: '@xstate.microstep';
       readonly event: PlainEvent;
       readonly snapshot: PlainSnapshot;
-      readonly _transitions: Lines;
+      readonly _transitions: Transitions;
     })
   /** An effect of the step, reported as an action. */
-  | (About & {
+  | (EventOrigin & {
       readonly type: '@xstate.action';
       readonly action: { readonly type: string; readonly params: unknown };
     })
-  | (About & {
+  | (EventOrigin & {
       readonly type: '@xstate.snapshot';
       readonly event: PlainEvent;
       readonly snapshot: PlainSnapshot;
     });
 
-interface About {
+interface EventOrigin {
   readonly rootId: string;
   readonly actorRef: InspectedServer;
 }
 
-type Lines = ReturnType<typeof server.getTransitionData>;
+type Transitions = ReturnType<typeof server.getTransitionData>;
 
 /** A server in the shape of the actor reference that inspectors expect. */
 export interface InspectedServer {
@@ -75,7 +75,7 @@ interface PlainEvent {
 }
 
 /** The part of a server actor that inspection needs. */
-interface Stepping {
+interface InspectableActor {
   readonly id: ServerId;
   readonly steps$: Observable<Step>;
 }
@@ -84,11 +84,11 @@ interface Stepping {
  * Reports every step to an inspector until it unsubscribes or the server stops. An error thrown by
  * the inspector is reported as uncaught, and does not affect the server.
  */
-export function inspectFeed({ id, steps$ }: Stepping, inspect: Inspect): Subscription {
+export function inspectFeed({ id, steps$ }: InspectableActor, inspect: Inspect): Subscription {
   let snapshot: PlainSnapshot | undefined;
-  const actorRef = referenceTo(id, () => snapshot);
-  const about = { rootId: actorRef.sessionId, actorRef };
-  const tell = (event: InspectionEvent) => {
+  const actorRef = createActorRef(id, () => snapshot);
+  const origin = { rootId: actorRef.sessionId, actorRef };
+  const emit = (event: InspectionEvent) => {
     if (typeof inspect === 'function') inspect(event);
     else inspect.next?.(event);
   };
@@ -96,32 +96,35 @@ export function inspectFeed({ id, steps$ }: Stepping, inspect: Inspect): Subscri
     const isFirst = snapshot === undefined;
     if (isFirst) {
       snapshot = plainSnapshot(before ?? after);
-      tell({ ...about, type: '@xstate.actor' });
+      emit({ ...origin, type: '@xstate.actor' });
     }
-    const given = event === undefined ? { type: 'xstate.init' } : plainEvent(event);
-    tell({ ...about, type: '@xstate.event', sourceRef: sourceOf(event), event: given });
+    const inspectedEvent = event === undefined ? { type: 'xstate.init' } : plainEvent(event);
+    emit({ ...origin, type: '@xstate.event', sourceRef: sourceOf(event), event: inspectedEvent });
     snapshot = plainSnapshot(after);
     if (event !== undefined && before !== undefined) {
       const _transitions = server.getTransitionData(before, event);
-      tell({ ...about, type: '@xstate.microstep', event: given, snapshot, _transitions });
+      emit({ ...origin, type: '@xstate.microstep', event: inspectedEvent, snapshot, _transitions });
     }
     for (const effect of effects) {
-      const action = { type: effect.type, params: plain(effect) };
-      tell({ ...about, type: '@xstate.action', action });
+      const action = { type: effect.type, params: toPlain(effect) };
+      emit({ ...origin, type: '@xstate.action', action });
     }
-    tell({ ...about, type: '@xstate.snapshot', event: given, snapshot });
+    emit({ ...origin, type: '@xstate.snapshot', event: inspectedEvent, snapshot });
   });
 }
 
 /** Inspectors display an actor's id only if it differs from its session id. */
-function sessionOf(id: ServerId): string {
+function sessionIdOf(id: ServerId): string {
   return `raft:${id}`;
 }
 
-function referenceTo(id: ServerId, snapshotOf: () => PlainSnapshot | undefined): InspectedServer {
+function createActorRef(
+  id: ServerId,
+  snapshotOf: () => PlainSnapshot | undefined,
+): InspectedServer {
   return {
     id,
-    sessionId: sessionOf(id),
+    sessionId: sessionIdOf(id),
     logic: server,
     getSnapshot: () => snapshotOf()!,
     send: () => {},
@@ -131,18 +134,18 @@ function referenceTo(id: ServerId, snapshotOf: () => PlainSnapshot | undefined):
 /** Returns the sender of a message, or undefined for other events. */
 function sourceOf(event: ServerEvent | undefined): InspectedServer | undefined {
   if (event === undefined || !('from' in event)) return undefined;
-  return referenceTo(event.from, () => undefined);
+  return createActorRef(event.from, () => undefined);
 }
 
 function plainSnapshot({ value, context }: ServerSnapshot): PlainSnapshot {
-  let copied: unknown;
+  let contextCopy: unknown;
   return {
     status: 'active',
     value,
     // Copied lazily: this is the expensive part, and many inspectors read only a few snapshots.
     get context() {
-      copied ??= plain(context);
-      return copied;
+      contextCopy ??= toPlain(context);
+      return contextCopy;
     },
     output: undefined,
     error: undefined,
@@ -150,20 +153,20 @@ function plainSnapshot({ value, context }: ServerSnapshot): PlainSnapshot {
 }
 
 function plainEvent(event: ServerEvent): PlainEvent {
-  return plain(event) as PlainEvent;
+  return toPlain(event) as PlainEvent;
 }
 
 /** Deep-copies a value to JSON-compatible data. Byte arrays are replaced by their length. */
-function plain(value: unknown): unknown {
+function toPlain(value: unknown): unknown {
   if (ArrayBuffer.isView(value)) return `${value.byteLength} bytes`;
   if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);
   if (typeof value !== 'object' || value === null) {
     return typeof value === 'function' ? undefined : value;
   }
-  if (Array.isArray(value)) return value.map(plain);
-  if (value instanceof Map) return Object.fromEntries([...value].map(([k, v]) => [k, plain(v)]));
-  if (value instanceof Set) return [...value].map(plain);
+  if (Array.isArray(value)) return value.map(toPlain);
+  if (value instanceof Map) return Object.fromEntries([...value].map(([k, v]) => [k, toPlain(v)]));
+  if (value instanceof Set) return [...value].map(toPlain);
   const { toJSON } = value as { toJSON?: () => unknown };
-  if (typeof toJSON === 'function') return plain(toJSON.call(value));
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, plain(part)]));
+  if (typeof toJSON === 'function') return toPlain(toJSON.call(value));
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, toPlain(part)]));
 }

@@ -4,8 +4,8 @@ import { ActorStage } from '../../properties/support/actorStage.js';
 import { type DiagnosticsMessage, eventsChannelName, publishEvents } from './nodeDiagnostics.js';
 
 describe('the diagnostics channel', () => {
-  const heard: DiagnosticsMessage[] = [];
-  const listen = (message: unknown) => void heard.push(message as DiagnosticsMessage);
+  const messages: DiagnosticsMessage[] = [];
+  const listen = (message: unknown) => void messages.push(message as DiagnosticsMessage);
 
   it('publishes the events of a server until it is stopped', () => {
     const stage = new ActorStage();
@@ -13,12 +13,12 @@ describe('the diagnostics channel', () => {
     diagnosticsChannel.subscribe(eventsChannelName, listen);
     try {
       stage.asServing();
-      expect(heard.map(({ event }) => event.type)).toContain('electionWon');
-      expect(new Set(heard.map(({ serverId }) => serverId))).toEqual(new Set(['S1']));
+      expect(messages.map(({ event }) => event.type)).toContain('electionWon');
+      expect(new Set(messages.map(({ serverId }) => serverId))).toEqual(new Set(['S1']));
       stop();
-      heard.length = 0;
+      messages.length = 0;
       stage.clock.advance(10_000);
-      expect(heard).toEqual([]);
+      expect(messages).toEqual([]);
     } finally {
       diagnosticsChannel.unsubscribe(eventsChannelName, listen);
     }

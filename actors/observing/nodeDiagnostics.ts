@@ -16,7 +16,7 @@ export interface DiagnosticsMessage {
 }
 
 /** The part of a server that publishing needs. */
-interface Watched {
+interface EventSource {
   readonly id: ServerId;
   readonly events$: { subscribe(next: (event: RaftEvent) => void): { unsubscribe(): void } };
 }
@@ -25,7 +25,7 @@ interface Watched {
  * Publishes a server's events on `raftchart:event` until the returned function is called or the
  * server stops. Without subscribers, an event costs one check.
  */
-export function publishEvents({ id, events$ }: Watched): () => void {
+export function publishEvents({ id, events$ }: EventSource): () => void {
   const channel = diagnosticsChannel.channel(eventsChannelName);
   const subscription = events$.subscribe((event) => {
     if (!channel.hasSubscribers) return;

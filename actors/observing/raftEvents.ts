@@ -80,34 +80,34 @@ export function forgettingOf(
   if (event.type !== 'AppendEntriesResponse' || event.success) return undefined;
   const { from: by } = event;
   const index = before.context.leadership?.progress[by]?.matchIndex ?? 0;
-  const left = after.context.leadership?.progress[by]?.matchIndex ?? index;
-  return left < index ? { type: 'entriesForgotten', by, index } : undefined;
+  const remainingIndex = after.context.leadership?.progress[by]?.matchIndex ?? index;
+  return remainingIndex < index ? { type: 'entriesForgotten', by, index } : undefined;
 }
 
 /** Returns the election and leadership events that a statechart step implies. */
-export function eventsOf(
+export function leadershipEventsOf(
   event: ServerEvent,
   before: ServerSnapshot,
   after: ServerSnapshot,
 ): readonly RaftEvent[] {
   const events: RaftEvent[] = [];
-  const [was, is] = [roleOf(before), roleOf(after)];
+  const [roleBefore, roleAfter] = [roleOf(before), roleOf(after)];
   const { currentTerm: term } = after.context;
   const transfer = after.context.leadership?.transfer;
   const transferBefore = before.context.leadership?.transfer;
-  if (is === 'candidate' && was !== 'candidate') {
+  if (roleAfter === 'candidate' && roleBefore !== 'candidate') {
     const reason = event.type === 'TimeoutNowRequest' ? 'transfer' : 'leaderSilent';
     events.push({ type: 'electionStarted', term, reason });
   }
-  if (is === 'leader' && was !== 'leader') events.push({ type: 'electionWon', term });
-  if (was === 'leader' && is !== 'leader') {
+  if (roleAfter === 'leader' && roleBefore !== 'leader') events.push({ type: 'electionWon', term });
+  if (roleBefore === 'leader' && roleAfter !== 'leader') {
     const reason = term > before.context.currentTerm ? 'newerTerm' : 'noQuorum';
     events.push({ type: 'leadershipLost', term: before.context.currentTerm, reason });
   }
   if (transfer !== undefined && transferBefore === undefined) {
     events.push({ type: 'transferStarted', to: transfer.to });
   }
-  if (is === 'leader' && transfer === undefined && transferBefore !== undefined) {
+  if (roleAfter === 'leader' && transfer === undefined && transferBefore !== undefined) {
     events.push({ type: 'transferAborted', to: transferBefore.to });
   }
   return events;

@@ -5,7 +5,7 @@
 import type { ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { type Role, roleOf, type ServerSnapshot } from '../../machines/server.js';
-import { eventsOf, type RaftEvent } from './raftEvents.js';
+import { leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 export interface RoleWatchOptions {
   readonly tookOffice: () => void;
@@ -39,23 +39,29 @@ export class RoleWatch {
       before.context.leaderId !== after.context.leaderId ||
       before.context.currentTerm !== after.context.currentTerm
     ) {
-      this.#notice(event, before, after);
+      this.#handleChange(event, before, after);
     }
   }
 
-  #notice(event: ServerEvent, before: ServerSnapshot, after: ServerSnapshot): void {
-    const { tookOffice, leftOffice, tell, changed } = this.#options;
+  #handleChange(event: ServerEvent, before: ServerSnapshot, after: ServerSnapshot): void {
+    const {
+      tookOffice: onLeadershipGained,
+      leftOffice: onLeadershipLost,
+      tell: emit,
+      changed,
+    } = this.#options;
     const role = roleOf(after);
     const { leaderId, currentTerm } = after.context;
-    const happened = eventsOf(event, before, after);
-    const isSame = leaderId === this.#leaderId && currentTerm === this.#term && role === this.#role;
-    const led = this.#role === 'leader';
+    const events = leadershipEventsOf(event, before, after);
+    const isUnchanged =
+      leaderId === this.#leaderId && currentTerm === this.#term && role === this.#role;
+    const wasLeader = this.#role === 'leader';
     this.#role = role;
     this.#leaderId = leaderId;
     this.#term = currentTerm;
-    if (led && role !== 'leader') leftOffice();
-    else if (!led && role === 'leader') tookOffice();
-    for (const one of happened) tell(one);
-    if (!isSame) changed();
+    if (wasLeader && role !== 'leader') onLeadershipLost();
+    else if (!wasLeader && role === 'leader') onLeadershipGained();
+    for (const raftEvent of events) emit(raftEvent);
+    if (!isUnchanged) changed();
   }
 }

@@ -60,9 +60,9 @@ describe('the status of a follower', () => {
   it('shows no lag if it has all entries', () => {
     const s1 = leaderOf([100, 200]).isReplicated();
     const { S2, S3 } = statusOf(s1.context, 0, 99_000).followers;
-    const nothing = { lagEntries: 0, lagBytes: 0, lagMs: 0, snapshotOffset: undefined };
-    expect(S2).toMatchObject({ state: 'replicating', matchIndex: 4, ...nothing });
-    expect(S3).toMatchObject({ state: 'replicating', matchIndex: 4, ...nothing });
+    const noLag = { lagEntries: 0, lagBytes: 0, lagMs: 0, snapshotOffset: undefined };
+    expect(S2).toMatchObject({ state: 'replicating', matchIndex: 4, ...noLag });
+    expect(S3).toMatchObject({ state: 'replicating', matchIndex: 4, ...noLag });
   });
 
   it('shows the lag in entries, bytes and time', () => {
@@ -78,8 +78,8 @@ describe('the status of a follower', () => {
     s1.receives(appended({ term: 2, match: 3 }));
     const lags = statusOf(s1.context, 0, 0).members.map(({ id, lagEntries }) => [id, lagEntries]);
     expect(Object.fromEntries(lags)).toEqual({ S1: 0, S2: 2, S3: 3 });
-    const [own] = statusOf(new Stage().context, 0, 0).members;
-    expect(own).not.toHaveProperty('lagEntries');
+    const [ownStatus] = statusOf(new Stage().context, 0, 0).members;
+    expect(ownStatus).not.toHaveProperty('lagEntries');
   });
 
   it('measures lag from the first command, since earlier entries have no timestamp', () => {
@@ -87,7 +87,7 @@ describe('the status of a follower', () => {
     const { leadership, ...context } = leaderOf([]).context;
     // The log of a new cluster: the configuration, a no-op, and the first command.
     const log = [0, 0, wallMs - 700].reduce(
-      (before, stampMs, at) => before.append([{ ...entry(at + 1, 1), stampMs }]),
+      (before, stampMs, position) => before.append([{ ...entry(position + 1, 1), stampMs }]),
       Log.empty(),
     );
     const S2 = { ...leadership!.progress.S2!, matchIndex: 0 };
@@ -111,8 +111,8 @@ describe('the status of a follower', () => {
 
   it('shows a match index of 0 while it is being probed', () => {
     const s1 = new Stage({ log: [1, 1, 1] }).asLeader();
-    const refusal = { term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 1 };
-    s1.receives(conflicted(refusal));
+    const rejection = { term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 1 };
+    s1.receives(conflicted(rejection));
     expect(statusOf(s1.context, 0, 0).followers['S2']).toMatchObject({
       state: 'probing',
       matchIndex: 0,
@@ -128,14 +128,14 @@ describe('the status of a follower', () => {
 
   it('shows lag in bytes and time if some missing entries are compacted', () => {
     const s1 = new Stage({ settings: { trailingEntriesMax: 0 } }).asServing();
-    const ask = (count: number, wallMs: number) => {
+    const propose = (count: number, wallMs: number) => {
       const proposals = Array.from({ length: count }, () =>
         proposal('command', new Uint8Array(10)),
       );
       s1.step({ type: 'ClientRequest', proposals, wallMs, atMs: 0 });
       s1.isReplicated(['S2']);
     };
-    ask(6_000, 1_000);
+    propose(6_000, 1_000);
     const base = { index: 5_002, term: 2, stampMs: 1_000 };
     const { configuration } = s1.context;
     s1.step({ type: 'snapshotTaken', snapshot: { base, configuration }, atMs: 0 });

@@ -71,7 +71,7 @@ export interface FollowerStatus {
 /** Derives the status fields from the Raft state. Returns zeros if the server has not started. */
 export function statusOf(context: ServerContext | undefined, monotonicMs: number, wallMs: number) {
   const followers = context === undefined ? {} : followersOf(context, monotonicMs, wallMs);
-  const { members, ...change } = membersStatusOf(context?.configuration ?? noConfiguration);
+  const { members, ...membership } = membersStatusOf(context?.configuration ?? noConfiguration);
   return {
     term: context?.currentTerm ?? 0,
     leaderId: context?.leaderId,
@@ -80,7 +80,7 @@ export function statusOf(context: ServerContext | undefined, monotonicMs: number
     baseIndex: context?.log.base.index ?? 0,
     snapshotIndex: context?.snapshot.base.index ?? 0,
     transferTo: context?.leadership?.transfer?.to,
-    ...change,
+    ...membership,
     members: context?.leadership === undefined ? members : withLag(members, followers),
     followers,
   };
@@ -98,15 +98,22 @@ function withLag(
 }
 
 /** Derives the membership fields of a status from a configuration. */
-export function membersStatusOf(c: Configuration) {
-  return { members: membersOf(c), membersIndex: c.index, membersWanted: c.wanted };
+export function membersStatusOf(configuration: Configuration) {
+  return {
+    members: membersOf(configuration),
+    membersIndex: configuration.index,
+    membersWanted: configuration.wanted,
+  };
 }
 
 /** Lists all servers that receive the log, with their roles. */
 export function membersOf({ members, outgoing }: Configuration): readonly MemberStatus[] {
-  const stay = members.map(({ id, address, role }) => ({ id, address, role }));
-  const leave = outgoing.filter(({ id }) => !members.some((member) => member.id === id));
-  return [...stay, ...leave.map(({ id, address }) => ({ id, address, role: 'leaving' as const }))];
+  const current = members.map(({ id, address, role }) => ({ id, address, role }));
+  const leaving = outgoing.filter(({ id }) => !members.some((member) => member.id === id));
+  return [
+    ...current,
+    ...leaving.map(({ id, address }) => ({ id, address, role: 'leaving' as const })),
+  ];
 }
 
 /** Returns the status of each follower; empty unless this server is the leader. */
@@ -142,9 +149,9 @@ function stampAfter(log: Log, index: number): number | undefined {
 const measuredEntriesMax = 4_096;
 
 function bytesAfter(log: Log, index: number): number {
-  const lag = log.lastIndex - index;
+  const lagEntries = log.lastIndex - index;
   const entries = log.slice(index + 1, measuredEntriesMax);
   if (entries.length === 0) return 0;
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, 0);
-  return Math.round((bytes / entries.length) * lag);
+  return Math.round((bytes / entries.length) * lagEntries);
 }

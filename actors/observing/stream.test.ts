@@ -8,10 +8,10 @@ describe('a stream', () => {
     const source = new Subject<number>();
     const stream = toStream(source);
     const seen: unknown[] = [];
-    const one = stream.subscribe((value) => seen.push(value));
+    const subscription = stream.subscribe((value) => seen.push(value));
     stream.subscribe({ next: (value) => seen.push(-value), complete: () => seen.push('end') });
     source.next(1);
-    one.unsubscribe();
+    subscription.unsubscribe();
     source.next(2);
     source.complete();
     expect(seen).toEqual([1, -1, -2, 'end']);

@@ -20,7 +20,7 @@ export interface Stream<T> extends AsyncIterable<T> {
 }
 
 /** Values buffered for a slow `for await` loop before it fails with RAFT_SLOW_CONSUMER. */
-const bufferMax = 1_024;
+const bufferedValuesMax = 1_024;
 
 export function toStream<T>(source: Observable<T>): Stream<T> {
   const stream = {
@@ -55,7 +55,7 @@ class ValueQueue<T> {
   readonly #values: T[] = [];
   readonly #readers: ((result: IteratorResult<T>) => void)[] = [];
   #failure: RaftError | undefined;
-  #isOver = false;
+  #isEnded = false;
 
   /**
    * Returns false on overflow. The loop then receives the buffered values, followed by an error.
@@ -63,19 +63,19 @@ class ValueQueue<T> {
   put(value: T): boolean {
     const reader = this.#readers.shift();
     if (reader !== undefined) reader({ done: false, value });
-    else if (this.#values.length < bufferMax) this.#values.push(value);
+    else if (this.#values.length < bufferedValuesMax) this.#values.push(value);
     else {
-      const message = `the consumer fell more than ${bufferMax} values behind`;
+      const message = `the consumer fell more than ${bufferedValuesMax} values behind`;
       this.#failure = new RaftError('RAFT_SLOW_CONSUMER', 'notDone', message);
-      this.#isOver = true;
+      this.#isEnded = true;
     }
-    return !this.#isOver;
+    return !this.#isEnded;
   }
 
   /** Marks the end of the stream. */
   end(): void {
-    this.#isOver = true;
-    for (const reader of this.#readers.splice(0)) reader(over);
+    this.#isEnded = true;
+    for (const reader of this.#readers.splice(0)) reader(endResult);
   }
 
   /** Discards the buffered values and ends the stream. */
@@ -92,9 +92,9 @@ class ValueQueue<T> {
     const failure = this.#failure;
     this.#failure = undefined;
     if (failure !== undefined) return Promise.reject(failure);
-    if (this.#isOver) return Promise.resolve(over);
+    if (this.#isEnded) return Promise.resolve(endResult);
     return new Promise((resolve) => this.#readers.push(resolve));
   }
 }
 
-const over: IteratorResult<never> = { done: true, value: undefined };
+const endResult: IteratorResult<never> = { done: true, value: undefined };

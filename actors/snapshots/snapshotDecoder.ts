@@ -4,9 +4,9 @@ import { decodeSessions } from '../applying/sessionsFormat.js';
 import { ByteFeed, type WantingBytes } from '../wire/byteFeed.js';
 import { ByteReader, ByteWriter, loadU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
-import { frameCrc, type SnapshotHead, section, snapshotFormat } from './snapshotFormat.js';
+import { frameCrc, type SnapshotHead, sectionCodes, snapshotFormat } from './snapshotFormat.js';
 
-const { magic, version, prologueBytes, frameHeadBytes } = snapshotFormat;
+const { magic, version, prologueBytes, frameHeaderBytes: frameHeadBytes } = snapshotFormat;
 const { bodyBytesMax, configurationBytesMax } = snapshotFormat;
 
 /** Callbacks of the decoder, in the order of their calls. Their errors propagate from `push`. */
@@ -24,11 +24,11 @@ export class SnapshotDamaged extends Error {
   readonly offset: number;
   /** Description of the problem, without the offset. */
   readonly what: string;
-  constructor(offset: number, what: string) {
-    super(`the snapshot is damaged: byte ${offset}: ${what}`);
+  constructor(offset: number, problem: string) {
+    super(`the snapshot is damaged: byte ${offset}: ${problem}`);
     this.name = 'SnapshotDamaged';
     this.offset = offset;
-    this.what = what;
+    this.what = problem;
   }
 }
 
@@ -39,19 +39,19 @@ export class SnapshotDamaged extends Error {
 export class SnapshotDecoder {
   readonly #listener: SnapshotListener;
   readonly #feed: ByteFeed<never>;
-  #frameAt = 0;
+  #frameOffset = 0;
   #crc = 0;
-  #isWhole = false;
+  #isComplete = false;
   #failure: Error | undefined;
   #head: Omit<SnapshotHead, 'configuration' | 'sessions'> | undefined;
   #configurationIndex = 0;
   readonly #configuration = new ByteWriter();
   readonly #sessions = new ByteFeed(decodeSessions());
-  #isHeadTold = false;
+  #isHeadEmitted = false;
 
   constructor(listener: SnapshotListener) {
     this.#listener = listener;
-    this.#feed = new ByteFeed(this.#read());
+    this.#feed = new ByteFeed(this.#parse());
   }
 
   /** Throws {@link SnapshotDamaged} or a listener's error. Later calls rethrow the same error. */
@@ -68,68 +68,76 @@ export class SnapshotDecoder {
   /** Call after the last chunk. Throws {@link SnapshotDamaged} if the snapshot is truncated. */
   finish(): void {
     if (this.#failure !== undefined) throw this.#failure;
-    if (!this.#isWhole) throw this.#damage('its end is missing');
+    if (!this.#isComplete) throw this.#damagedError('its end is missing');
   }
 
-  #damage(what: string, at = this.#frameAt): SnapshotDamaged {
-    return new SnapshotDamaged(at, what);
+  #damagedError(problem: string, offset = this.#frameOffset): SnapshotDamaged {
+    return new SnapshotDamaged(offset, problem);
   }
 
-  *#read(): WantingBytes<never> {
+  *#parse(): WantingBytes<never> {
     this.#readPrologue(yield prologueBytes);
-    for (let last = 0; last !== section.end; ) {
-      this.#frameAt = this.#feed.offset;
-      const head = yield frameHeadBytes;
-      const [length, code, crc] = [loadU32(head, 0), head[4]!, loadU32(head, 5)];
-      this.#checkHead(length, code, last);
+    for (let previousCode = 0; previousCode !== sectionCodes.end; ) {
+      this.#frameOffset = this.#feed.offset;
+      const frameHeader = yield frameHeadBytes;
+      const [length, code, crc] = [
+        loadU32(frameHeader, 0),
+        frameHeader[4]!,
+        loadU32(frameHeader, 5),
+      ];
+      this.#checkFrameHeader(length, code, previousCode);
       // Copy the header: it may be a view of a chunk that is reused before the body arrives.
-      const ownHead = new Uint8Array(head);
+      const headerCopy = new Uint8Array(frameHeader);
       const body = yield length;
-      this.#crc = frameCrc(ownHead, body, this.#crc);
-      if (this.#crc !== crc) throw this.#damage(`section ${code}: its CRC-32 is wrong`);
+      this.#crc = frameCrc(headerCopy, body, this.#crc);
+      if (this.#crc !== crc) throw this.#damagedError(`section ${code}: its CRC-32 is wrong`);
       this.#readBody(code, body);
-      last = code;
+      previousCode = code;
     }
     yield 1;
-    throw this.#damage('more bytes follow the end', this.#feed.offset - 1);
+    throw this.#damagedError('more bytes follow the end', this.#feed.offset - 1);
   }
 
   #readPrologue(prologue: Uint8Array): void {
-    if (magic.some((byte, at) => prologue[at] !== byte))
-      throw this.#damage('this is not a snapshot');
-    const written = loadU32(prologue, magic.length);
-    if (written !== version) {
+    if (magic.some((byte, index) => prologue[index] !== byte))
+      throw this.#damagedError('this is not a snapshot');
+    const formatVersion = loadU32(prologue, magic.length);
+    if (formatVersion !== version) {
       const remedy = `this release reads ${version}; use the release that wrote it, or a later one`;
-      throw this.#damage(`its format is ${written}, and ${remedy}`);
+      throw this.#damagedError(`its format is ${formatVersion}, and ${remedy}`);
     }
     this.#crc = crc32(prologue);
   }
 
-  #checkHead(length: number, code: number, last: number): void {
+  #checkFrameHeader(length: number, code: number, previousCode: number): void {
     if (length > bodyBytesMax)
-      throw this.#damage(`a frame of ${length} bytes, where ${bodyBytesMax} are allowed`);
-    const isSingle = code === section.head || code === section.end;
-    const isNext = isSingle ? code > last : code >= last;
-    if (!isNext || (last === 0) !== (code === section.head) || code > section.end)
-      throw this.#damage(`section ${code} cannot follow section ${last}`);
+      throw this.#damagedError(`a frame of ${length} bytes, where ${bodyBytesMax} are allowed`);
+    const isSingleFrameSection = code === sectionCodes.head || code === sectionCodes.end;
+    const isInOrder = isSingleFrameSection ? code > previousCode : code >= previousCode;
+    if (
+      !isInOrder ||
+      (previousCode === 0) !== (code === sectionCodes.head) ||
+      code > sectionCodes.end
+    )
+      throw this.#damagedError(`section ${code} cannot follow section ${previousCode}`);
   }
 
   #readBody(code: number, body: Uint8Array): void {
     switch (code) {
-      case section.head:
-        return this.#reading(() => this.#readHead(new ByteReader(body)));
-      case section.configuration:
+      case sectionCodes.head:
+        return this.#withDamageErrors(() => this.#readHead(new ByteReader(body)));
+      case sectionCodes.configuration:
         if (this.#configuration.length + body.length > configurationBytesMax)
-          throw this.#damage(`a configuration of more than ${configurationBytesMax} bytes`);
+          throw this.#damagedError(`a configuration of more than ${configurationBytesMax} bytes`);
         return this.#configuration.bytes(body);
-      case section.sessions:
-        return this.#reading(() => this.#sessions.push(body));
-      case section.state:
-        this.#tellHead();
+      case sectionCodes.sessions:
+        return this.#withDamageErrors(() => this.#sessions.push(body));
+      case sectionCodes.state:
+        this.#emitHead();
         return this.#listener.state(body);
       default:
-        this.#tellHead();
-        return this.#reading(() => this.#readEnd(new ByteReader(body)));
+        this.#emitHead();
+        return this.#withDamageErrors(() => this.#readEnd(new ByteReader(body)));
     }
   }
 
@@ -142,29 +150,29 @@ export class SnapshotDecoder {
   }
 
   #readEnd(reader: ByteReader): void {
-    const total = reader.u53();
-    if (total !== this.#frameAt || reader.remaining > 0)
-      throw new RangeError(`${this.#frameAt} bytes, where ${total} were written`);
-    this.#isWhole = true;
+    const totalBytes = reader.u53();
+    if (totalBytes !== this.#frameOffset || reader.remaining > 0)
+      throw new RangeError(`${this.#frameOffset} bytes, where ${totalBytes} were written`);
+    this.#isComplete = true;
   }
 
-  #tellHead(): void {
-    if (this.#isHeadTold) return;
-    this.#isHeadTold = true;
-    const configuration = this.#reading(() =>
+  #emitHead(): void {
+    if (this.#isHeadEmitted) return;
+    this.#isHeadEmitted = true;
+    const configuration = this.#withDamageErrors(() =>
       decodeConfiguration(this.#configurationIndex, this.#configuration.finish()),
     );
     const sessions = this.#sessions.result;
-    if (sessions === undefined) throw this.#damage('the end of the sessions is missing');
+    if (sessions === undefined) throw this.#damagedError('the end of the sessions is missing');
     this.#listener.head({ ...this.#head!, configuration, sessions });
   }
 
   /** Runs `read`, and converts any error to a {@link SnapshotDamaged} at the current frame. */
-  #reading<T>(read: () => T): T {
+  #withDamageErrors<T>(read: () => T): T {
     try {
       return read();
     } catch (error) {
-      throw this.#damage(error instanceof Error ? error.message : String(error));
+      throw this.#damagedError(error instanceof Error ? error.message : String(error));
     }
   }
 }

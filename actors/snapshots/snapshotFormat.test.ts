@@ -9,8 +9,8 @@ describe('a snapshot', () => {
   it('round-trips, however the stream is chunked', () => {
     const chunks = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 6 });
     fc.assert(
-      fc.property(chunks, fc.integer({ min: 1, max: 200 }), (state, pieceBytes) => {
-        const { heads, state: restored } = read(written(content(...state)), pieceBytes);
+      fc.property(chunks, fc.integer({ min: 1, max: 200 }), (state, chunkBytes) => {
+        const { heads, state: restored } = read(written(content(...state)), chunkBytes);
         expect(heads).toEqual([head]);
         expect(Buffer.concat(state).equals(restored)).toBe(true);
       }),
@@ -19,16 +19,16 @@ describe('a snapshot', () => {
   });
 
   it('can be decoded from a buffer that is reused for each chunk', () => {
-    const state = new Uint8Array(70_000).map((_, at) => at % 251);
+    const state = new Uint8Array(70_000).map((_, index) => index % 251);
     const bytes = written(content(state));
     const chunks: Uint8Array[] = [];
     const decoder = new SnapshotDecoder({
-      head: (told) => expect(told).toEqual(head),
+      head: (decodedHead) => expect(decodedHead).toEqual(head),
       state: (chunk) => chunks.push(new Uint8Array(chunk)),
     });
     const buffer = Buffer.alloc(50);
-    for (let at = 0; at < bytes.length; at += buffer.length) {
-      const length = buffer.fill(0xff) && Buffer.from(bytes.buffer).copy(buffer, 0, at);
+    for (let index = 0; index < bytes.length; index += buffer.length) {
+      const length = buffer.fill(0xff) && Buffer.from(bytes.buffer).copy(buffer, 0, index);
       decoder.push(buffer.subarray(0, length));
     }
     decoder.finish();
@@ -41,27 +41,27 @@ describe('a snapshot', () => {
   });
 
   it('delivers its head before its state', () => {
-    const told: string[] = [];
+    const calls: string[] = [];
     const decoder = new SnapshotDecoder({
-      head: () => told.push('head'),
-      state: () => told.push('state'),
+      head: () => calls.push('head'),
+      state: () => calls.push('state'),
     });
     decoder.push(written(content(new Uint8Array(100_000))));
-    expect(told).toEqual(['head', 'state', 'state']);
+    expect(calls).toEqual(['head', 'state', 'state']);
   });
 
   it('encodes identically however the state machine chunks its state', () => {
-    const state = Uint8Array.from({ length: 1_000 }, (_, at) => at);
+    const state = Uint8Array.from({ length: 1_000 }, (_, index) => index);
     const cut = [state.subarray(0, 1), state.subarray(1, 1), state.subarray(1)];
     expect(written(content(...cut))).toEqual(written(content(state)));
   });
 
   it('is encoded in frames of at most 64 KiB plus the header', () => {
-    const state = new Uint8Array(1_000_000).map((_, at) => at % 251);
-    const pieces = [...encodeSnapshot(content(state))];
-    const bound = snapshotFormat.bodyBytesMax + snapshotFormat.frameHeadBytes;
-    expect(Math.max(...pieces.map(({ length }) => length))).toBe(bound);
-    expect(read(Buffer.concat(pieces)).state.equals(state)).toBe(true);
+    const state = new Uint8Array(1_000_000).map((_, index) => index % 251);
+    const frames = [...encodeSnapshot(content(state))];
+    const bound = snapshotFormat.bodyBytesMax + snapshotFormat.frameHeaderBytes;
+    expect(Math.max(...frames.map(({ length }) => length))).toBe(bound);
+    expect(read(Buffer.concat(frames)).state.equals(state)).toBe(true);
   });
 
   it('coalesces small chunks', () => {
@@ -70,29 +70,29 @@ describe('a snapshot', () => {
   });
 
   it('pulls the state lazily, and closes its iterator when encoding is abandoned', () => {
-    let taken = 0;
+    let pulledCount = 0;
     let isReleased = false;
     function* state(): Generator<Uint8Array> {
       try {
         for (;;) {
-          taken++;
+          pulledCount++;
           yield new Uint8Array(snapshotFormat.bodyBytesMax);
         }
       } finally {
         isReleased = true;
       }
     }
-    const pieces = encodeSnapshot({ ...head, state: state() });
-    for (let count = 0; count < 6; count++) pieces.next();
-    expect(taken).toBe(2);
-    pieces.return(undefined);
+    const frames = encodeSnapshot({ ...head, state: state() });
+    for (let count = 0; count < 6; count++) frames.next();
+    expect(pulledCount).toBe(2);
+    frames.return(undefined);
     expect(isReleased).toBe(true);
   });
 
   it('is encoded into separate buffers, which can be queued for writing', () => {
-    const pieces = encodeSnapshot(content(new Uint8Array(200_000).fill(1)));
-    const kept = [...pieces];
-    expect(read(Buffer.concat(kept)).state.length).toBe(200_000);
-    expect(new Set(kept.map(({ buffer }) => buffer)).size).toBe(kept.length);
+    const frames = encodeSnapshot(content(new Uint8Array(200_000).fill(1)));
+    const collected = [...frames];
+    expect(read(Buffer.concat(collected)).state.length).toBe(200_000);
+    expect(new Set(collected.map(({ buffer }) => buffer)).size).toBe(collected.length);
   });
 });

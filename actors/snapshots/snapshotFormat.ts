@@ -52,14 +52,14 @@ export const snapshotFormat = {
   magic: [0x52, 0x53, 0x4e, 0x50], // RSNP
   version: 1,
   prologueBytes: 8,
-  frameHeadBytes: 4 + 1 + 4,
+  frameHeaderBytes: 4 + 1 + 4,
   bodyBytesMax: 64 * 1024,
   configurationBytesMax: 1024 * 1024,
 } as const;
 
-export const section = { head: 1, configuration: 2, sessions: 3, state: 4, end: 5 } as const;
+export const sectionCodes = { head: 1, configuration: 2, sessions: 3, state: 4, end: 5 } as const;
 
-const { magic, version, prologueBytes, frameHeadBytes, bodyBytesMax } = snapshotFormat;
+const { magic, version, prologueBytes, frameHeaderBytes, bodyBytesMax } = snapshotFormat;
 
 /**
  * Encodes a snapshot lazily, one frame (at most 64 KiB plus its header) at a time. The state is
@@ -68,13 +68,13 @@ const { magic, version, prologueBytes, frameHeadBytes, bodyBytesMax } = snapshot
 export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array> {
   const frames = new FrameWriter();
   yield frames.prologue();
-  yield* frames.section(section.head, [encodeHead(content)]);
-  yield* frames.section(section.configuration, [encodeConfiguration(content.configuration)]);
-  yield* frames.section(section.sessions, encodeSessions(content.sessions));
-  yield* frames.section(section.state, content.state);
+  yield* frames.section(sectionCodes.head, [encodeHead(content)]);
+  yield* frames.section(sectionCodes.configuration, [encodeConfiguration(content.configuration)]);
+  yield* frames.section(sectionCodes.sessions, encodeSessions(content.sessions));
+  yield* frames.section(sectionCodes.state, content.state);
   const total = new ByteWriter(8);
-  total.u53(frames.written);
-  yield* frames.section(section.end, [total.finish()]);
+  total.u53(frames.bytesWritten);
+  yield* frames.section(sectionCodes.end, [total.finish()]);
 }
 
 function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
@@ -89,24 +89,24 @@ function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
 
 /** Splits sections into checksummed frames. */
 class FrameWriter {
-  readonly #frame = new Uint8Array(frameHeadBytes + bodyBytesMax);
+  readonly #frame = new Uint8Array(frameHeaderBytes + bodyBytesMax);
   #crc = 0;
   /** Total size of the output so far. */
-  written = 0;
+  bytesWritten = 0;
 
   prologue(): Uint8Array {
     const prologue = new Uint8Array(prologueBytes);
     prologue.set(magic);
     storeU32(prologue, magic.length, version);
     this.#crc = crc32(prologue);
-    this.written = prologueBytes;
+    this.bytesWritten = prologueBytes;
     return prologue;
   }
 
   /** Yields the frames of a section. Small chunks are coalesced, and large ones are split. */
   *section(code: number, chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
     const frame = this.#frame;
-    let end = frameHeadBytes;
+    let end = frameHeaderBytes;
     for (const chunk of chunks) {
       for (let from = 0; from < chunk.length; ) {
         const to = Math.min(chunk.length, from + frame.length - end);
@@ -114,25 +114,25 @@ class FrameWriter {
         end += to - from;
         from = to;
         if (end < frame.length) break;
-        yield this.#sealed(code, end);
-        end = frameHeadBytes;
+        yield this.#sealFrame(code, end);
+        end = frameHeaderBytes;
       }
     }
-    if (end > frameHeadBytes) yield this.#sealed(code, end);
+    if (end > frameHeaderBytes) yield this.#sealFrame(code, end);
   }
 
-  #sealed(code: number, end: number): Uint8Array {
+  #sealFrame(code: number, end: number): Uint8Array {
     const frame = this.#frame.slice(0, end);
-    storeU32(frame, 0, end - frameHeadBytes);
+    storeU32(frame, 0, end - frameHeaderBytes);
     frame[4] = code;
-    this.#crc = frameCrc(frame, frame.subarray(frameHeadBytes), this.#crc);
+    this.#crc = frameCrc(frame, frame.subarray(frameHeaderBytes), this.#crc);
     storeU32(frame, 5, this.#crc);
-    this.written += end;
+    this.bytesWritten += end;
     return frame;
   }
 }
 
 /** Returns the CRC of a frame, seeded with the CRC of the previous frame. */
-export function frameCrc(head: Uint8Array, body: Uint8Array, before: number): number {
-  return crc32(body, 0, body.length, crc32(head, 0, 5, before));
+export function frameCrc(header: Uint8Array, body: Uint8Array, previousCrc: number): number {
+  return crc32(body, 0, body.length, crc32(header, 0, 5, previousCrc));
 }

@@ -8,7 +8,7 @@ import type { LogBase } from '../../machines/log.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
-export interface SnapshotReceivingOptions {
+export interface SnapshotReceiverOptions {
   readonly store: LogStore;
   /** All bytes before `offset` have been written. */
   readonly chunkStored: (base: LogBase, offset: number) => void;
@@ -18,10 +18,10 @@ export interface SnapshotReceivingOptions {
   readonly failed: (base: LogBase, error: Error) => void;
 }
 
-class Receiving {
+class IncomingTransfer {
   readonly base: LogBase;
   writer: SnapshotWriter | undefined;
-  isOver = false;
+  isAbandoned = false;
   snapshot: Snapshot | undefined;
   readonly decoder = new SnapshotDecoder({
     head: ({ base, configuration }) => {
@@ -38,68 +38,68 @@ class Receiving {
   }
 }
 
-export class SnapshotReceiving {
-  readonly #options: SnapshotReceivingOptions;
-  #receiving: Receiving | undefined;
+export class SnapshotReceiver {
+  readonly #options: SnapshotReceiverOptions;
+  #transfer: IncomingTransfer | undefined;
 
-  constructor(options: SnapshotReceivingOptions) {
+  constructor(options: SnapshotReceiverOptions) {
     this.#options = options;
   }
 
   /** Writes a chunk. Offset 0 starts a new transfer. Calls must not overlap. */
   store(chunk: StoreChunk): void {
     if (chunk.offset > 0) {
-      if (this.#receiving !== undefined) this.#put(this.#receiving, chunk);
+      if (this.#transfer !== undefined) this.#writeChunk(this.#transfer, chunk);
       return;
     }
     this.stop();
-    const receiving = new Receiving(chunk.base);
-    this.#receiving = receiving;
+    const transfer = new IncomingTransfer(chunk.base);
+    this.#transfer = transfer;
     this.#options.store.createSnapshot(chunk.base, (error, writer) => {
-      if (error !== undefined) return this.#fail(receiving, error);
-      receiving.writer = writer;
-      if (receiving.isOver) writer.abandon();
-      else this.#put(receiving, chunk);
+      if (error !== undefined) return this.#fail(transfer, error);
+      transfer.writer = writer;
+      if (transfer.isAbandoned) writer.abandon();
+      else this.#writeChunk(transfer, chunk);
     });
   }
 
   /** Abandons the current transfer, if any. */
   stop(): void {
-    const receiving = this.#receiving;
-    if (receiving === undefined) return;
-    this.#receiving = undefined;
-    receiving.isOver = true;
-    receiving.writer?.abandon();
+    const transfer = this.#transfer;
+    if (transfer === undefined) return;
+    this.#transfer = undefined;
+    transfer.isAbandoned = true;
+    transfer.writer?.abandon();
   }
 
-  #put(receiving: Receiving, { base, offset, bytes, isLast }: StoreChunk): void {
+  #writeChunk(transfer: IncomingTransfer, { base, offset, bytes, isLast }: StoreChunk): void {
     try {
-      receiving.decoder.push(bytes);
-      if (isLast) receiving.decoder.finish();
+      transfer.decoder.push(bytes);
+      if (isLast) transfer.decoder.finish();
     } catch (error) {
-      return this.#fail(receiving, error as Error);
+      return this.#fail(transfer, error as Error);
     }
-    receiving.writer!.write(bytes, (error) => {
-      if (receiving.isOver) return;
-      if (error !== undefined) return this.#fail(receiving, error);
+    transfer.writer!.write(bytes, (error) => {
+      if (transfer.isAbandoned) return;
+      if (error !== undefined) return this.#fail(transfer, error);
       const end = offset + bytes.length;
-      if (isLast) this.#complete(receiving);
+      if (isLast) this.#commit(transfer);
       else this.#options.chunkStored(base, end);
     });
   }
 
-  #complete(receiving: Receiving): void {
-    receiving.writer!.commit((error) => {
-      if (receiving.isOver) return;
-      if (error !== undefined) return this.#fail(receiving, error);
-      this.#receiving = undefined;
-      this.#options.snapshotStored(receiving.snapshot!);
+  #commit(transfer: IncomingTransfer): void {
+    transfer.writer!.commit((error) => {
+      if (transfer.isAbandoned) return;
+      if (error !== undefined) return this.#fail(transfer, error);
+      this.#transfer = undefined;
+      this.#options.snapshotStored(transfer.snapshot!);
     });
   }
 
-  #fail(receiving: Receiving, error: Error): void {
-    if (receiving.isOver) return;
+  #fail(transfer: IncomingTransfer, error: Error): void {
+    if (transfer.isAbandoned) return;
     this.stop();
-    this.#options.failed(receiving.base, error);
+    this.#options.failed(transfer.base, error);
   }
 }

@@ -18,18 +18,18 @@ function snapshotBytes(): Uint8Array {
   const state = [Uint8Array.from({ length: stateBytes }, (_, i) => i % 251)];
   const sessions = [{ id: 4, touchedMs: 2, firstUnacknowledged: 1, answers: new Map() }];
   const content = { base, configuration: noConfiguration, sessions, state };
-  const pieces = [...encodeSnapshot(content)];
-  const whole = new Uint8Array(pieces.reduce((length, piece) => length + piece.length, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
+  const chunks = [...encodeSnapshot(content)];
+  const encoded = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
+  let offset = 0;
+  for (const chunk of chunks) {
+    encoded.set(chunk, offset);
+    offset += chunk.length;
   }
-  return whole;
+  return encoded;
 }
 
 /** Returns a one-shot and an incremental state machine that record the chunks they receive. */
-function machines() {
+function createStateMachines() {
   const restored: Uint8Array[] = [];
   const steps: string[] = [];
   const atOnce = stateMachineOf({
@@ -57,24 +57,24 @@ function machines() {
 function startRestoring(
   stateMachine: BytesStateMachine,
   bytes = snapshotBytes(),
-  answersAtOnce = false,
+  isSynchronous = false,
 ) {
   const clock = new ManualClock();
-  const answer = (run: () => void) => (answersAtOnce ? run() : clock.defer(run));
-  const store = new WatchedStore(memoryStore({ defer: answer }));
+  const deferStore = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
+  const store = new WatchedStore(memoryStore({ defer: deferStore }));
   store.putSnapshot(base, [bytes], () => clock.settle());
-  const answers: [Error | undefined, SnapshotHead | undefined][] = [];
+  const results: [Error | undefined, SnapshotHead | undefined][] = [];
   const sizes: (number | undefined)[] = [];
-  const now = { isCancelled: false };
+  const cancellation = { isCancelled: false };
   const defer = (run: () => void) => clock.defer(run);
-  const isCancelled = () => now.isCancelled;
+  const isCancelled = () => cancellation.isCancelled;
   const options = { store, stateMachine, base, defer, isCancelled };
   const start = () =>
     restoreSnapshot(options, (error, restored) => {
-      answers.push([error, restored?.head]);
+      results.push([error, restored?.head]);
       sizes.push(restored?.bytes);
     });
-  return { clock, store, answers, sizes, now, start };
+  return { clock, store, results, sizes, cancellation, start };
 }
 
 function lengthOf(chunks: readonly Uint8Array[]): number {
@@ -83,13 +83,13 @@ function lengthOf(chunks: readonly Uint8Array[]): number {
 
 describe('restoring', () => {
   it('passes the whole state to a one-shot state machine, and returns the head', () => {
-    const { restored, atOnce } = machines();
-    const { clock, store, answers, sizes, start } = startRestoring(atOnce);
+    const { restored, atOnce } = createStateMachines();
+    const { clock, store, results, sizes, start } = startRestoring(atOnce);
     start();
     clock.settle();
-    expect(answers).toHaveLength(1);
+    expect(results).toHaveLength(1);
     expect(sizes).toEqual([snapshotBytes().length]);
-    const [error, head] = answers[0]!;
+    const [error, head] = results[0]!;
     expect(error).toBeUndefined();
     expect(head).toMatchObject({ base, sessions: [{ id: 4, touchedMs: 2 }] });
     expect(lengthOf(restored)).toBe(stateBytes);
@@ -99,10 +99,10 @@ describe('restoring', () => {
   });
 
   it('yields to the event loop between chunks', () => {
-    for (const answersAtOnce of [false, true]) {
-      const { restored, steps, inSteps } = machines();
-      const all = startRestoring(inSteps, snapshotBytes(), answersAtOnce);
-      const { clock, store, answers, start } = all;
+    for (const isSynchronous of [false, true]) {
+      const { restored, steps, inSteps } = createStateMachines();
+      const harness = startRestoring(inSteps, snapshotBytes(), isSynchronous);
+      const { clock, store, results, start } = harness;
       start();
       const pushes = [steps.length];
       while (clock.deferred > 0) {
@@ -114,42 +114,42 @@ describe('restoring', () => {
       expect(Math.max(...pushes)).toBeLessThanOrEqual(5); // 256 KiB in frames of 64 KiB
       expect(steps.at(-1)).toBe('finish');
       expect(lengthOf(restored)).toBe(stateBytes);
-      expect([answers.length, store.openSnapshots]).toEqual([1, 0]);
+      expect([results.length, store.openSnapshots]).toEqual([1, 0]);
     }
   });
 
   it('reports corruption, and leaves the state unchanged', () => {
-    const whole = snapshotBytes();
-    for (const at of [3, 60, 70_000, whole.length - 1]) {
+    const encoded = snapshotBytes();
+    for (const offset of [3, 60, 70_000, encoded.length - 1]) {
       for (const kind of ['atOnce', 'inSteps'] as const) {
-        const all = machines();
-        const damaged = whole.with(at, whole[at]! ^ 1);
-        const { clock, store, answers, start } = startRestoring(all[kind], damaged);
+        const stateMachines = createStateMachines();
+        const damaged = encoded.with(offset, encoded[offset]! ^ 1);
+        const { clock, store, results, start } = startRestoring(stateMachines[kind], damaged);
         start();
         clock.settle();
-        expect(answers).toEqual([[expect.any(SnapshotDamaged), undefined]]);
-        expect([all.restored.length, store.openSnapshots]).toEqual([0, 0]);
+        expect(results).toEqual([[expect.any(SnapshotDamaged), undefined]]);
+        expect([stateMachines.restored.length, store.openSnapshots]).toEqual([0, 0]);
       }
     }
   });
 
   it('reports truncation, and leaves the state unchanged', () => {
-    const whole = snapshotBytes();
-    const { restored, inSteps } = machines();
-    const { clock, answers, start } = startRestoring(inSteps, whole.slice(0, -20));
+    const encoded = snapshotBytes();
+    const { restored, inSteps } = createStateMachines();
+    const { clock, results, start } = startRestoring(inSteps, encoded.slice(0, -20));
     start();
     clock.settle();
-    expect(answers).toEqual([[expect.any(SnapshotDamaged), undefined]]);
+    expect(results).toEqual([[expect.any(SnapshotDamaged), undefined]]);
     expect(restored).toEqual([]);
   });
 
   it('reports errors of the disk and of the state machine', () => {
     for (const call of ['openSnapshot', 'read'] as const) {
-      const { clock, store, answers, start } = startRestoring(machines().atOnce);
+      const { clock, store, results, start } = startRestoring(createStateMachines().atOnce);
       store.failing.add(call);
       start();
       clock.settle();
-      expect(answers).toEqual([[new Error(`${call} failed`), undefined]]);
+      expect(results).toEqual([[new Error(`${call} failed`), undefined]]);
       expect(store.openSnapshots).toBe(0);
     }
     const stateMachine = stateMachineOf({
@@ -157,25 +157,25 @@ describe('restoring', () => {
         throw new Error('from another release');
       },
     });
-    const { clock, store, answers, start } = startRestoring(stateMachine);
+    const { clock, store, results, start } = startRestoring(stateMachine);
     start();
     clock.settle();
-    expect(answers).toEqual([[new Error('from another release'), undefined]]);
+    expect(results).toEqual([[new Error('from another release'), undefined]]);
     expect(store.openSnapshots).toBe(0);
   });
 
   it('can be cancelled at any tick, keeping the old state and no open files', () => {
     for (let turns = 0; turns < 8; turns++) {
-      const { restored, inSteps } = machines();
-      const { clock, store, now, answers, start } = startRestoring(inSteps);
+      const { restored, inSteps } = createStateMachines();
+      const { clock, store, cancellation, results, start } = startRestoring(inSteps);
       start();
       for (let turn = 0; turn < turns && clock.deferred > 0; turn++) clock.turn();
-      const isDone = answers.length > 0;
-      now.isCancelled = true;
+      const isDone = results.length > 0;
+      cancellation.isCancelled = true;
       clock.settle();
       expect(restored.length > 0).toBe(isDone);
-      expect(answers).toHaveLength(1);
-      expect([answers[0]![0] === undefined, store.openSnapshots]).toEqual([isDone, 0]);
+      expect(results).toHaveLength(1);
+      expect([results[0]![0] === undefined, store.openSnapshots]).toEqual([isDone, 0]);
     }
   });
 });

@@ -15,16 +15,19 @@ export interface RestoreOptions {
   readonly stateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'>;
   readonly base: LogBase;
   /** Bytes to read per event-loop tick. */
-  readonly pieceBytes?: number | undefined;
+  readonly chunkBytes?: number | undefined;
   /** Yields to the event loop between chunks. */
   readonly defer: (run: () => void) => void;
   /** Whether the caller has cancelled the restore. */
   readonly isCancelled: () => boolean;
 }
 
-export type RestoreDone = (error: Error | undefined, restored: Restored | undefined) => void;
+export type RestoreCallback = (
+  error: Error | undefined,
+  restored: RestoredSnapshot | undefined,
+) => void;
 
-export interface Restored {
+export interface RestoredSnapshot {
   readonly head: SnapshotHead;
   /** Size of the snapshot, in bytes. */
   readonly bytes: number;
@@ -35,52 +38,52 @@ export interface Restored {
  * snapshot has been read and verified. If cancelled, leaves the state unchanged and reports an
  * error.
  */
-export function restoreSnapshot(options: RestoreOptions, done: RestoreDone): void {
+export function restoreSnapshot(options: RestoreOptions, done: RestoreCallback): void {
   options.store.openSnapshot(options.base, (error, reader) => {
     if (error !== undefined) return done(error, undefined);
     readAll(options, reader, done);
   });
 }
 
-function readAll(options: RestoreOptions, reader: SnapshotReader, done: RestoreDone): void {
-  const restoring = beginRestore(options.stateMachine);
+function readAll(options: RestoreOptions, reader: SnapshotReader, done: RestoreCallback): void {
+  const restorer = beginRestore(options.stateMachine);
   let head: SnapshotHead | undefined;
   const decoder = new SnapshotDecoder({
-    head: (read) => {
-      head = read;
+    head: (decodedHead) => {
+      head = decodedHead;
     },
-    state: (chunk) => restoring.push(chunk),
+    state: (chunk) => restorer.push(chunk),
   });
-  const end = (error: Error | undefined): void => {
+  const finish = (error: Error | undefined): void => {
     const bytes = reader.length;
     reader.close();
     done(error, error === undefined ? { head: head!, bytes } : undefined);
   };
-  const { pieceBytes = turnLimits.restoredBytesPerTurnMax } = options;
-  const next = (offset: number): void => {
-    reader.read(offset, pieceBytes, (error, bytes) => {
-      if (error !== undefined) return end(error);
-      if (options.isCancelled()) return end(new Error('restoring was cancelled'));
+  const { chunkBytes = turnLimits.restoredBytesPerTurnMax } = options;
+  const readFrom = (offset: number): void => {
+    reader.read(offset, chunkBytes, (error, bytes) => {
+      if (error !== undefined) return finish(error);
+      if (options.isCancelled()) return finish(new Error('restoring was cancelled'));
       try {
         decoder.push(bytes);
         if (offset + bytes.length < reader.length) {
-          return options.defer(() => next(offset + bytes.length));
+          return options.defer(() => readFrom(offset + bytes.length));
         }
         decoder.finish();
-        restoring.finish();
-      } catch (unreadable) {
-        return end(unreadable as Error);
+        restorer.finish();
+      } catch (restoreError) {
+        return finish(restoreError as Error);
       }
-      end(undefined);
+      finish(undefined);
     });
   };
-  next(0);
+  readFrom(0);
 }
 
 /** Restores incrementally if the state machine supports it; otherwise buffers all chunks. */
 function beginRestore(stateMachine: RestoreOptions['stateMachine']): Restoring {
-  const inSteps = stateMachine.beginRestore?.();
-  if (inSteps !== undefined) return inSteps;
+  const incremental = stateMachine.beginRestore?.();
+  if (incremental !== undefined) return incremental;
   const chunks: Uint8Array[] = [];
   return {
     push: (chunk) => chunks.push(chunk.slice()),

@@ -6,10 +6,10 @@ import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { WatchedStore } from '../../properties/support/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
-import { SnapshotSending } from './snapshotSending.js';
+import { SnapshotSender } from './snapshotSending.js';
 
-const seven: LogBase = { index: 7, term: 2, stampMs: 3 };
-const nine: LogBase = { index: 9, term: 2, stampMs: 3 };
+const base7: LogBase = { index: 7, term: 2, stampMs: 3 };
+const base9: LogBase = { index: 9, term: 2, stampMs: 3 };
 
 /** The statechart's request for the chunk of `base` at `offset`. */
 function request(base: LogBase, offset: number): InstallSnapshotRequest {
@@ -19,32 +19,32 @@ function request(base: LogBase, offset: number): InstallSnapshotRequest {
 }
 
 /** Stores snapshots at index 7 (bytes 0 to 9) and 9 (bytes 90 to 94); chunks are 4 bytes. */
-function startSending({ answersAtOnce = false } = {}) {
+function startSending({ answersAtOnce: isSynchronous = false } = {}) {
   const clock = new ManualClock();
-  const defer = (run: () => void) => (answersAtOnce ? run() : clock.defer(run));
+  const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
   const settle = () => clock.settle();
-  store.putSnapshot(seven, [Uint8Array.from({ length: 10 }, (_, i) => i)], settle);
-  store.putSnapshot(nine, [Uint8Array.from({ length: 5 }, (_, i) => 90 + i)], settle);
+  store.putSnapshot(base7, [Uint8Array.from({ length: 10 }, (_, i) => i)], settle);
+  store.putSnapshot(base9, [Uint8Array.from({ length: 5 }, (_, i) => 90 + i)], settle);
   const sent: [ServerId, number, number[], boolean][] = [];
   const failures: string[] = [];
-  const sending = new SnapshotSending({
+  const sender = new SnapshotSender({
     store,
     chunkBytesMax: 4,
     send: (to, { offset, bytes, isLast }) => sent.push([to, offset, [...bytes], isLast]),
     failed: ({ message }) => failures.push(message),
   });
-  const ask = (to: ServerId, base: LogBase, offset: number) =>
-    sending.send({ type: 'sendChunk', to, message: request(base, offset) });
-  return { clock, store, sending, sent, failures, ask };
+  const requestChunk = (to: ServerId, base: LogBase, offset: number) =>
+    sender.send({ type: 'sendChunk', to, message: request(base, offset) });
+  return { clock, store, sender, sent, failures, requestChunk };
 }
 
 describe('sending a snapshot', () => {
   it('sends the bytes at the requested offset, and marks the last chunk', () => {
-    for (const answersAtOnce of [false, true]) {
-      const { clock, store, sent, ask } = startSending({ answersAtOnce });
+    for (const isSynchronous of [false, true]) {
+      const { clock, store, sent, requestChunk } = startSending({ answersAtOnce: isSynchronous });
       for (const offset of [0, 4, 8]) {
-        ask('S2', seven, offset);
+        requestChunk('S2', base7, offset);
         clock.settle();
       }
       expect(sent).toEqual([
@@ -57,54 +57,54 @@ describe('sending a snapshot', () => {
   });
 
   it('marks a full chunk as the last if it ends the snapshot', () => {
-    const { clock, sent, ask } = startSending();
-    ask('S2', nine, 1);
+    const { clock, sent, requestChunk } = startSending();
+    requestChunk('S2', base9, 1);
     clock.settle();
     expect(sent).toEqual([['S2', 1, [91, 92, 93, 94], true]]);
   });
 
   it('sends only the latest of several overlapping requests', () => {
-    const { clock, sent, ask } = startSending();
-    ask('S2', seven, 0);
-    ask('S2', seven, 4);
+    const { clock, sent, requestChunk } = startSending();
+    requestChunk('S2', base7, 0);
+    requestChunk('S2', base7, 4);
     clock.settle();
     expect(sent).toEqual([['S2', 4, [4, 5, 6, 7], false]]);
-    ask('S2', seven, 8);
-    ask('S2', seven, 4); // the follower asked for an earlier offset
+    requestChunk('S2', base7, 8);
+    requestChunk('S2', base7, 4); // the follower asked for an earlier offset
     clock.settle();
     expect(sent.slice(1)).toEqual([['S2', 4, [4, 5, 6, 7], false]]);
   });
 
   it('serves each follower independently', () => {
-    const { clock, store, sent, ask, sending } = startSending();
-    ask('S2', seven, 0);
-    ask('S3', nine, 4);
+    const { clock, store, sent, requestChunk, sender } = startSending();
+    requestChunk('S2', base7, 0);
+    requestChunk('S3', base9, 4);
     clock.settle();
     expect(sent).toEqual([
       ['S2', 0, [0, 1, 2, 3], false],
       ['S3', 4, [94], true],
     ]);
-    expect([sending.lengthFor('S2'), sending.lengthFor('S3')]).toEqual([10, 5]);
+    expect([sender.lengthFor('S2'), sender.lengthFor('S3')]).toEqual([10, 5]);
     expect(store.openSnapshots).toBe(2);
-    sending.end('S2');
-    expect([sending.lengthFor('S2'), store.openSnapshots]).toEqual([undefined, 1]);
+    sender.end('S2');
+    expect([sender.lengthFor('S2'), store.openSnapshots]).toEqual([undefined, 1]);
   });
 
   it('keeps reading an open snapshot after the store has deleted it', () => {
-    const { clock, store, sent, ask } = startSending();
-    ask('S2', seven, 0);
+    const { clock, store, sent, requestChunk } = startSending();
+    requestChunk('S2', base7, 0);
     clock.settle();
     store.compact(9);
-    ask('S2', seven, 4);
+    requestChunk('S2', base7, 4);
     clock.settle();
     expect(sent).toHaveLength(2);
   });
 
   it('closes the previous snapshot when another is requested', () => {
-    const { clock, store, sent, ask } = startSending();
-    ask('S2', seven, 0);
+    const { clock, store, sent, requestChunk } = startSending();
+    requestChunk('S2', base7, 0);
     clock.settle();
-    ask('S2', nine, 0);
+    requestChunk('S2', base9, 0);
     clock.settle();
     expect(sent.at(-1)).toEqual(['S2', 0, [90, 91, 92, 93], false]);
     expect(store.openSnapshots).toBe(1);
@@ -113,11 +113,11 @@ describe('sending a snapshot', () => {
   it('can be ended at any tick, without further messages, open files or errors', () => {
     for (const end of ['end', 'stop'] as const) {
       for (let turns = 0; turns < 6; turns++) {
-        const { clock, store, sending, sent, failures, ask } = startSending();
-        ask('S2', seven, 0);
+        const { clock, store, sender, sent, failures, requestChunk } = startSending();
+        requestChunk('S2', base7, 0);
         for (let turn = 0; turn < turns; turn++) clock.turn();
         const before = sent.length;
-        sending[end]('S2');
+        sender[end]('S2');
         clock.settle();
         expect([sent.length, failures.length, store.openSnapshots]).toEqual([before, 0, 0]);
       }
@@ -126,22 +126,22 @@ describe('sending a snapshot', () => {
 
   it('reports a failed open or read, closes the reader, and can be retried', () => {
     for (const call of ['openSnapshot', 'read'] as const) {
-      const { clock, store, sent, failures, ask } = startSending();
+      const { clock, store, sent, failures, requestChunk } = startSending();
       store.failing.add(call);
-      ask('S2', seven, 0);
+      requestChunk('S2', base7, 0);
       clock.settle();
       expect(failures).toEqual([`${call} failed`]);
       expect([sent.length, store.openSnapshots]).toEqual([0, 0]);
       store.failing.clear();
-      ask('S2', seven, 0);
+      requestChunk('S2', base7, 0);
       clock.settle();
       expect(sent).toHaveLength(1);
     }
   });
 
   it('reports a missing snapshot', () => {
-    const { clock, sent, failures, ask } = startSending();
-    ask('S2', { index: 8, term: 2, stampMs: 3 }, 0);
+    const { clock, sent, failures, requestChunk } = startSending();
+    requestChunk('S2', { index: 8, term: 2, stampMs: 3 }, 0);
     clock.settle();
     expect(sent).toEqual([]);
     expect(failures).toHaveLength(1);
@@ -149,11 +149,11 @@ describe('sending a snapshot', () => {
 
   it('does not report a failure after the transfer has ended', () => {
     for (const call of ['openSnapshot', 'read'] as const) {
-      const { clock, store, sending, failures, ask } = startSending();
+      const { clock, store, sender, failures, requestChunk } = startSending();
       store.failing.add(call);
-      ask('S2', seven, 0);
+      requestChunk('S2', base7, 0);
       if (call === 'read') clock.turn();
-      sending.end('S2');
+      sender.end('S2');
       clock.settle();
       expect([failures, store.openSnapshots]).toEqual([[], 0]);
     }

@@ -7,7 +7,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import type { LogStore, SnapshotReader } from '../store/logStore.js';
 
-export interface SnapshotSendingOptions {
+export interface SnapshotSenderOptions {
   readonly store: LogStore;
   /** Maximum size of a chunk. */
   readonly chunkBytesMax: number;
@@ -16,104 +16,104 @@ export interface SnapshotSendingOptions {
   readonly failed: (error: Error) => void;
 }
 
-interface Sending {
+interface OutgoingTransfer {
   readonly baseIndex: number;
   reader: SnapshotReader | undefined;
   /** The next chunk request to serve. A newer request replaces it. */
   message: InstallSnapshotRequest | undefined;
   isBusy: boolean;
-  isOver: boolean;
+  isEnded: boolean;
 }
 
-export class SnapshotSending {
-  readonly #options: SnapshotSendingOptions;
-  readonly #sendings = new Map<ServerId, Sending>();
+export class SnapshotSender {
+  readonly #options: SnapshotSenderOptions;
+  readonly #transfers = new Map<ServerId, OutgoingTransfer>();
 
-  constructor(options: SnapshotSendingOptions) {
+  constructor(options: SnapshotSenderOptions) {
     this.#options = options;
   }
 
   /** Reads and sends a chunk, unless a newer request for the same follower supersedes it. */
   send({ to, message }: SendChunk): void {
-    const sending = this.#sendingOf(to, message);
-    sending.message = message;
-    this.#proceed(to, sending);
+    const transfer = this.#transferFor(to, message);
+    transfer.message = message;
+    this.#serveNextRequest(to, transfer);
   }
 
   /** Size in bytes of the snapshot being sent to `to`, once it is open. */
   lengthFor(to: ServerId): number | undefined {
-    return this.#sendings.get(to)?.reader?.length;
+    return this.#transfers.get(to)?.reader?.length;
   }
 
   /** Ends the transfer to a follower. */
   end(to: ServerId): void {
-    const sending = this.#sendings.get(to);
-    if (sending === undefined) return;
-    this.#sendings.delete(to);
-    sending.isOver = true;
-    if (!sending.isBusy) sending.reader?.close();
+    const transfer = this.#transfers.get(to);
+    if (transfer === undefined) return;
+    this.#transfers.delete(to);
+    transfer.isEnded = true;
+    if (!transfer.isBusy) transfer.reader?.close();
   }
 
   /** Ends all transfers. */
   stop(): void {
-    for (const to of this.#sendings.keys()) this.end(to);
+    for (const to of this.#transfers.keys()) this.end(to);
   }
 
-  #sendingOf(to: ServerId, { base }: InstallSnapshotRequest): Sending {
-    const known = this.#sendings.get(to);
-    if (known?.baseIndex === base.index) return known;
+  #transferFor(to: ServerId, { base }: InstallSnapshotRequest): OutgoingTransfer {
+    const existing = this.#transfers.get(to);
+    if (existing?.baseIndex === base.index) return existing;
     this.end(to);
     const reader = undefined;
     const message = undefined;
-    const sending: Sending = {
+    const transfer: OutgoingTransfer = {
       baseIndex: base.index,
       reader,
       message,
       isBusy: false,
-      isOver: false,
+      isEnded: false,
     };
-    this.#sendings.set(to, sending);
-    return sending;
+    this.#transfers.set(to, transfer);
+    return transfer;
   }
 
-  #proceed(to: ServerId, sending: Sending): void {
-    if (sending.isBusy || sending.isOver || sending.message === undefined) return;
-    sending.isBusy = true;
-    if (sending.reader === undefined) this.#open(to, sending, sending.message);
-    else this.#read(to, sending, sending.reader, sending.message);
+  #serveNextRequest(to: ServerId, transfer: OutgoingTransfer): void {
+    if (transfer.isBusy || transfer.isEnded || transfer.message === undefined) return;
+    transfer.isBusy = true;
+    if (transfer.reader === undefined) this.#open(to, transfer, transfer.message);
+    else this.#read(to, transfer, transfer.reader, transfer.message);
   }
 
-  #open(to: ServerId, sending: Sending, { base }: InstallSnapshotRequest): void {
+  #open(to: ServerId, transfer: OutgoingTransfer, { base }: InstallSnapshotRequest): void {
     this.#options.store.openSnapshot(base, (error, reader) => {
-      sending.isBusy = false;
-      if (error !== undefined) return this.#fail(to, sending, error);
-      sending.reader = reader;
-      if (sending.isOver) reader.close();
-      else this.#proceed(to, sending);
+      transfer.isBusy = false;
+      if (error !== undefined) return this.#fail(to, transfer, error);
+      transfer.reader = reader;
+      if (transfer.isEnded) reader.close();
+      else this.#serveNextRequest(to, transfer);
     });
   }
 
   #read(
     to: ServerId,
-    sending: Sending,
+    transfer: OutgoingTransfer,
     reader: SnapshotReader,
     message: InstallSnapshotRequest,
   ): void {
-    sending.message = undefined;
+    transfer.message = undefined;
     const { offset } = message;
     reader.read(offset, this.#options.chunkBytesMax, (error, bytes) => {
-      sending.isBusy = false;
-      if (sending.isOver) return reader.close();
-      if (error !== undefined) return this.#fail(to, sending, error);
+      transfer.isBusy = false;
+      if (transfer.isEnded) return reader.close();
+      if (error !== undefined) return this.#fail(to, transfer, error);
       const isLast = offset + bytes.length >= reader.length;
       // Skip this chunk if a newer request arrived during the read.
-      if (sending.message === undefined) this.#options.send(to, { ...message, bytes, isLast });
-      this.#proceed(to, sending);
+      if (transfer.message === undefined) this.#options.send(to, { ...message, bytes, isLast });
+      this.#serveNextRequest(to, transfer);
     });
   }
 
-  #fail(to: ServerId, sending: Sending, error: Error): void {
-    if (sending.isOver) return;
+  #fail(to: ServerId, transfer: OutgoingTransfer, error: Error): void {
+    if (transfer.isEnded) return;
     this.end(to);
     this.#options.failed(error);
   }

@@ -6,25 +6,25 @@ import { ManualClock } from '../../properties/support/manualClock.js';
 import { type FailingCall, WatchedStore } from '../../properties/support/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
-import { SnapshotTaking } from './snapshotTaking.js';
+import { SnapshotTaker } from './snapshotTaking.js';
 
-const kib64 = 64 * 1024;
+const sliceBytes = 64 * 1024;
 
 /** Creates a taker, and a state generator that counts the slices pulled from it. */
-function startTaking({ answersAtOnce = false } = {}) {
+function startTaking({ answersAtOnce: isSynchronous = false } = {}) {
   const clock = new ManualClock();
-  const defer = (run: () => void) => (answersAtOnce ? run() : clock.defer(run));
+  const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
   const taken: [Snapshot, number][] = [];
   const failures: string[] = [];
-  const taking = new SnapshotTaking({
+  const taker = new SnapshotTaker({
     store,
     clock,
     taken: (snapshot, bytes) => taken.push([snapshot, bytes]),
     failed: ({ message }) => failures.push(message),
   });
   const pulled = { slices: 0 };
-  const contentOf = (index: number, slices: number, bytes = kib64): SnapshotContent => ({
+  const contentOf = (index: number, slices: number, bytes = sliceBytes): SnapshotContent => ({
     base: { index, term: 2, stampMs: 3 },
     configuration: noConfiguration,
     sessions: [],
@@ -37,27 +37,29 @@ function startTaking({ answersAtOnce = false } = {}) {
   });
   const bytesOf = (index: number) =>
     store.readSnapshot({ index, term: 2, stampMs: 3 }, () => clock.settle());
-  return { clock, store, taking, taken, failures, pulled, contentOf, bytesOf };
+  return { clock, store, taker, taken, failures, pulled, contentOf, bytesOf };
 }
 
 describe('taking a snapshot', () => {
   it('commits the frozen state and reports its size once', () => {
-    const { clock, store, taking, taken, contentOf, bytesOf } = startTaking();
-    taking.take(contentOf(7, 3, 1_000));
-    expect(taking.isUnderWay).toBe(true);
+    const { clock, store, taker, taken, contentOf, bytesOf } = startTaking();
+    taker.take(contentOf(7, 3, 1_000));
+    expect(taker.isInProgress).toBe(true);
     clock.settle();
-    const pieces = [...encodeSnapshot(contentOf(7, 3, 1_000))];
-    const expected = Uint8Array.from(pieces.flatMap((piece) => [...piece]));
+    const frames = [...encodeSnapshot(contentOf(7, 3, 1_000))];
+    const expected = Uint8Array.from(frames.flatMap((frame) => [...frame]));
     expect(bytesOf(7)).toEqual(expected);
     const base = { index: 7, term: 2, stampMs: 3 };
     expect(taken).toEqual([[{ base, configuration: noConfiguration }, expected.length]]);
-    expect([taking.isUnderWay, store.openSnapshots]).toEqual([false, 0]);
+    expect([taker.isInProgress, store.openSnapshots]).toEqual([false, 0]);
   });
 
   it('pulls at most one slice of the state per tick, however fast the disk is', () => {
-    for (const answersAtOnce of [false, true]) {
-      const { clock, taking, taken, pulled, contentOf } = startTaking({ answersAtOnce });
-      taking.take(contentOf(7, 20));
+    for (const isSynchronous of [false, true]) {
+      const { clock, taker, taken, pulled, contentOf } = startTaking({
+        answersAtOnce: isSynchronous,
+      });
+      taker.take(contentOf(7, 20));
       let turns = 0;
       for (; taken.length === 0 && turns < 1_000; turns++) {
         const before = pulled.slices;
@@ -71,25 +73,25 @@ describe('taking a snapshot', () => {
 
   const failing: readonly FailingCall[] = ['createSnapshot', 'write', 'commit'];
   it.each(failing)('keeps the previous snapshot if %s fails, and can be retried', (call) => {
-    const { clock, store, taking, taken, failures, contentOf, bytesOf } = startTaking();
-    taking.take(contentOf(7, 1, 1_000));
+    const { clock, store, taker, taken, failures, contentOf, bytesOf } = startTaking();
+    taker.take(contentOf(7, 1, 1_000));
     clock.settle();
     const before = bytesOf(7);
     store.failing.add(call);
-    taking.take(contentOf(7, 2, 1_000));
+    taker.take(contentOf(7, 2, 1_000));
     clock.settle();
     expect(failures).toEqual([`${call} failed`]);
-    expect([taking.isUnderWay, taken.length, store.openSnapshots]).toEqual([false, 1, 0]);
+    expect([taker.isInProgress, taken.length, store.openSnapshots]).toEqual([false, 1, 0]);
     expect(bytesOf(7)).toEqual(before);
     store.failing.clear();
-    taking.take(contentOf(8, 1, 1_000));
+    taker.take(contentOf(8, 1, 1_000));
     clock.settle();
     expect(taken.map(([{ base }]) => base.index)).toEqual([7, 8]);
   });
 
   it('discards the partial snapshot if a later write fails', () => {
-    const { clock, store, taking, taken, failures, contentOf, bytesOf } = startTaking();
-    taking.take(contentOf(7, 9));
+    const { clock, store, taker, taken, failures, contentOf, bytesOf } = startTaking();
+    taker.take(contentOf(7, 9));
     while (store.pieces < 4) clock.turn();
     store.failing.add('write');
     clock.settle();
@@ -99,25 +101,25 @@ describe('taking a snapshot', () => {
   });
 
   it('fails and is abandoned if the state machine throws', () => {
-    const { clock, store, taking, failures, contentOf, bytesOf } = startTaking();
+    const { clock, store, taker, failures, contentOf, bytesOf } = startTaking();
     const state = (function* () {
-      yield new Uint8Array(kib64);
+      yield new Uint8Array(sliceBytes);
       throw new Error('the view is broken');
     })();
-    taking.take({ ...contentOf(7, 0), state });
+    taker.take({ ...contentOf(7, 0), state });
     clock.settle();
     expect(failures).toEqual(['the view is broken']);
-    expect([taking.isUnderWay, store.openSnapshots]).toEqual([false, 0]);
+    expect([taker.isInProgress, store.openSnapshots]).toEqual([false, 0]);
     expect(bytesOf(7)).toBeUndefined();
   });
 
   it('can be stopped at any tick, without further writes, open files or notifications', () => {
     for (let turns = 0; turns < 14; turns++) {
-      const { clock, store, taking, taken, failures, contentOf } = startTaking();
-      taking.take(contentOf(7, 3));
+      const { clock, store, taker, taken, failures, contentOf } = startTaking();
+      taker.take(contentOf(7, 3));
       for (let turn = 0; turn < turns; turn++) clock.turn();
       const before = [taken.length, store.pieces, 0, 0];
-      taking.stop();
+      taker.stop();
       clock.settle();
       expect([taken.length, store.pieces, failures.length, store.openSnapshots]).toEqual(before);
       expect(clock.timers).toBe(0);

@@ -7,7 +7,7 @@ import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';
 import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
 
-export interface SnapshotTakingOptions {
+export interface SnapshotTakerOptions {
   readonly store: LogStore;
   readonly clock: Clock;
   /** The snapshot is durable. `bytes` is its size. */
@@ -16,23 +16,23 @@ export interface SnapshotTakingOptions {
   readonly failed: (error: Error) => void;
 }
 
-export class SnapshotTaking {
-  readonly #options: SnapshotTakingOptions;
+export class SnapshotTaker {
+  readonly #options: SnapshotTakerOptions;
   #writer: SnapshotWriter | undefined;
-  #isUnderWay = false;
+  #isInProgress = false;
   #isStopped = false;
 
-  constructor(options: SnapshotTakingOptions) {
+  constructor(options: SnapshotTakerOptions) {
     this.#options = options;
   }
 
-  get isUnderWay(): boolean {
-    return this.#isUnderWay;
+  get isInProgress(): boolean {
+    return this.#isInProgress;
   }
 
   /** Starts writing the frozen `content`. Must not be called while `isInProgress`. */
   take(content: SnapshotContent): void {
-    this.#isUnderWay = true;
+    this.#isInProgress = true;
     this.#options.store.createSnapshot(content.base, (error, writer) => {
       if (error !== undefined) return this.#end(() => this.#options.failed(error));
       if (this.#isStopped) return writer.abandon();
@@ -50,42 +50,42 @@ export class SnapshotTaking {
   #write(
     writer: SnapshotWriter,
     { base, configuration }: SnapshotContent,
-    pieces: Iterator<Uint8Array>,
-    written: number,
+    frames: Iterator<Uint8Array>,
+    initialBytes: number,
   ): void {
     const { clock, taken } = this.#options;
-    const ended = (error: Error) => {
+    const fail = (error: Error) => {
       // Close the iterator so that the state machine can release its frozen view.
-      pieces.return?.();
+      frames.return?.();
       this.#end(() => this.#options.failed(error));
     };
-    const next = (bytes: number): void => {
+    const writeNext = (bytesWritten: number): void => {
       if (this.#isStopped) return;
-      let piece: IteratorResult<Uint8Array>;
+      let frame: IteratorResult<Uint8Array>;
       try {
-        piece = pieces.next();
+        frame = frames.next();
       } catch (error) {
         writer.abandon();
-        return ended(error as Error);
+        return fail(error as Error);
       }
-      if (piece.done === true) {
+      if (frame.done === true) {
         return writer.commit((failure) => {
-          if (failure === undefined) this.#end(() => taken({ base, configuration }, bytes));
-          else ended(failure);
+          if (failure === undefined) this.#end(() => taken({ base, configuration }, bytesWritten));
+          else fail(failure);
         });
       }
-      const after = bytes + piece.value.length;
-      writer.write(piece.value, (failure) => {
-        if (failure === undefined) clock.defer(() => next(after));
-        else ended(failure);
+      const totalBytes = bytesWritten + frame.value.length;
+      writer.write(frame.value, (failure) => {
+        if (failure === undefined) clock.defer(() => writeNext(totalBytes));
+        else fail(failure);
       });
     };
-    next(written);
+    writeNext(initialBytes);
   }
 
-  #end(tell: () => void): void {
+  #end(notify: () => void): void {
     this.#writer = undefined;
-    this.#isUnderWay = false;
-    if (!this.#isStopped) tell();
+    this.#isInProgress = false;
+    if (!this.#isStopped) notify();
   }
 }

@@ -10,7 +10,7 @@ import { SnapshotDecoder } from './snapshotDecoder.js';
 const command = (length: number) => new Uint8Array(length).fill(7);
 const commands = (count: number, length = 1) =>
   Array.from({ length: count }, () => command(length));
-const at = (index: number): LogBase => ({ index, term: 1, stampMs: index });
+const baseAt = (index: number): LogBase => ({ index, term: 1, stampMs: index });
 
 describe('a snapshot is taken', () => {
   it('every snapshotAfterEntries entries', () => {
@@ -21,7 +21,7 @@ describe('a snapshot is taken', () => {
     apply(command(1));
     clock.settle();
     expect(taken()).toEqual([10]);
-    expect(posted).toMatchObject([{ type: 'snapshotTaken', snapshot: { base: at(10) } }]);
+    expect(posted).toMatchObject([{ type: 'snapshotTaken', snapshot: { base: baseAt(10) } }]);
     apply(...commands(9));
     clock.settle();
     expect(taken()).toEqual([10]);
@@ -74,10 +74,13 @@ describe('a snapshot is taken', () => {
     snapshots.take();
     apply(Uint8Array.of(3));
     clock.settle();
-    const held: number[] = [];
-    const reader = new SnapshotDecoder({ head: () => {}, state: (chunk) => held.push(...chunk) });
-    reader.push(store.readSnapshot(at(2), () => clock.settle())!);
-    expect([held, state]).toEqual([
+    const snapshotState: number[] = [];
+    const reader = new SnapshotDecoder({
+      head: () => {},
+      state: (chunk) => snapshotState.push(...chunk),
+    });
+    reader.push(store.readSnapshot(baseAt(2), () => clock.settle())!);
+    expect([snapshotState, state]).toEqual([
       [1, 2],
       [1, 2, 3],
     ]);
@@ -96,15 +99,24 @@ describe('a snapshot is taken', () => {
   });
 
   it('again one second after a write failure, without stopping the server', () => {
-    const all = startSnapshots({ snapshotAfterEntries: 10 });
-    const { clock, store, apply, taken, told, posted, snapshots, happened } = all;
+    const harness = startSnapshots({ snapshotAfterEntries: 10 });
+    const {
+      clock,
+      store,
+      apply,
+      taken,
+      told: events,
+      posted,
+      snapshots,
+      happened: calls,
+    } = harness;
     store.failing.add('write');
     apply(...commands(10));
     clock.settle();
-    expect(told).toEqual([
+    expect(events).toEqual([
       { type: 'snapshotFailed', during: 'taking', error: new Error('write failed') },
     ]);
-    expect([posted, happened, snapshots.isBusy]).toEqual([[], [], false]);
+    expect([posted, calls, snapshots.isBusy]).toEqual([[], [], false]);
     store.failing.clear();
     clock.advance(999);
     apply(command(1));
@@ -117,14 +129,14 @@ describe('a snapshot is taken', () => {
   });
 
   it('at most once per second while attempts keep failing', () => {
-    const { clock, store, apply, told } = startSnapshots({ snapshotAfterEntries: 10 });
+    const { clock, store, apply, told: events } = startSnapshots({ snapshotAfterEntries: 10 });
     store.failing.add('createSnapshot');
     for (let second = 1; second <= 3; second++) {
       for (let entry = 0; entry < 20; entry++) {
         apply(command(1));
         clock.settle();
       }
-      expect(told.filter(({ type }) => type === 'snapshotFailed')).toHaveLength(second);
+      expect(events.filter(({ type }) => type === 'snapshotFailed')).toHaveLength(second);
       clock.advance(1_000);
     }
   });
@@ -144,85 +156,85 @@ describe('a snapshot is taken', () => {
 describe('a starting server', () => {
   it('restores the state and the configuration from its snapshot', () => {
     const { clock, state, applier, snapshots, put } = startSnapshots();
-    put(at(7), [4, 5]);
-    const answers: unknown[][] = [];
-    snapshots.restoreFirst(at(7), (...answer) => answers.push(answer));
+    put(baseAt(7), [4, 5]);
+    const results: unknown[][] = [];
+    snapshots.restoreFirst(baseAt(7), (...result) => results.push(result));
     clock.settle();
     const configuration = { ...noConfiguration, index: 1 };
-    expect(answers).toEqual([[undefined, { base: at(7), configuration }]]);
+    expect(results).toEqual([[undefined, { base: baseAt(7), configuration }]]);
     expect([state, applier.lastApplied, applier.logTimeMs]).toEqual([[4, 5], 7, 7]);
   });
 
   it('fails on a damaged snapshot, naming the entry, the offset and a remedy', () => {
     const { clock, store, state, snapshots } = startSnapshots();
-    store.putSnapshot(at(7), [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)], () => clock.settle());
+    store.putSnapshot(baseAt(7), [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)], () => clock.settle());
     const errors: unknown[] = [];
-    snapshots.restoreFirst(at(7), (error) => errors.push(error));
+    snapshots.restoreFirst(baseAt(7), (error) => errors.push(error));
     clock.settle();
     expect(errors).toMatchObject([{ code: 'RAFT_STORE_DAMAGED' }]);
     const [{ message }] = errors as [Error];
-    for (const said of ['entry 7', 'byte 0', 'backup']) expect(message).toContain(said);
+    for (const fragment of ['entry 7', 'byte 0', 'backup']) expect(message).toContain(fragment);
     expect(message).not.toContain('\n');
     expect(state).toEqual([]);
   });
 
   it('gets its callback even if it is stopped during the restore', () => {
     const { clock, store, state, snapshots, put } = startSnapshots();
-    put(at(7), [4, 5]);
-    const answers: (Error | undefined)[] = [];
-    snapshots.restoreFirst(at(7), (error) => answers.push(error));
+    put(baseAt(7), [4, 5]);
+    const results: (Error | undefined)[] = [];
+    snapshots.restoreFirst(baseAt(7), (error) => results.push(error));
     snapshots.stop();
     clock.settle();
-    expect(answers).toEqual([expect.any(Error)]);
+    expect(results).toEqual([expect.any(Error)]);
     expect([state, store.openSnapshots]).toEqual([[], 0]);
   });
 });
 
 describe('a follower that has received a snapshot', () => {
   it('reports the covered index first, then restores the state', () => {
-    const { clock, state, snapshots, put, happened, told, apply } = startSnapshots();
+    const { clock, state, snapshots, put, happened: calls, told: events, apply } = startSnapshots();
     apply(Uint8Array.of(1));
-    put(at(7), [4, 5]);
-    snapshots.restore(at(7));
+    put(baseAt(7), [4, 5]);
+    snapshots.restore(baseAt(7));
     expect([snapshots.isRestoring, snapshots.isBusy, state]).toEqual([true, true, [1]]);
-    expect([happened, told]).toEqual([['covered 7'], []]);
+    expect([calls, events]).toEqual([['covered 7'], []]);
     clock.settle();
     expect([snapshots.isRestoring, state]).toEqual([false, [4, 5]]);
-    expect(happened).toEqual(['covered 7', 'restored 7']);
-    expect(told).toEqual([
+    expect(calls).toEqual(['covered 7', 'restored 7']);
+    expect(events).toEqual([
       { type: 'snapshotInstalled', index: 7, bytes: expect.any(Number) as number },
     ]);
-    expect((told[0] as { bytes: number }).bytes).toBeGreaterThan(2);
+    expect((events[0] as { bytes: number }).bytes).toBeGreaterThan(2);
   });
 
   it('restores a newer snapshot that arrives during the restore', () => {
     for (let turns = 0; turns < 3; turns++) {
-      const { clock, state, snapshots, put, happened, told } = startSnapshots();
-      put(at(7), [4, 5]);
-      put(at(9), [4, 5, 6]);
-      snapshots.restore(at(7));
+      const { clock, state, snapshots, put, happened: calls, told: events } = startSnapshots();
+      put(baseAt(7), [4, 5]);
+      put(baseAt(9), [4, 5, 6]);
+      snapshots.restore(baseAt(7));
       for (let turn = 0; turn < turns; turn++) clock.turn();
-      snapshots.restore(at(9));
+      snapshots.restore(baseAt(9));
       clock.settle();
       expect(state).toEqual([4, 5, 6]);
-      expect(happened).toContain('covered 9');
-      expect(happened.at(-1)).toBe('restored 9');
-      expect(told.at(-1)).toMatchObject({ type: 'snapshotInstalled', index: 9 });
+      expect(calls).toContain('covered 9');
+      expect(calls.at(-1)).toBe('restored 9');
+      expect(events.at(-1)).toMatchObject({ type: 'snapshotInstalled', index: 9 });
     }
   });
 
   it('restores the newer snapshot even if the older one can no longer be opened', () => {
-    const { clock, state, snapshots, store, put, happened, told } = startSnapshots();
-    put(at(7), [4, 5]);
-    put(at(9), [4, 5, 6]);
+    const { clock, state, snapshots, store, put, happened: calls, told: events } = startSnapshots();
+    put(baseAt(7), [4, 5]);
+    put(baseAt(9), [4, 5, 6]);
     store.failing.add('openSnapshot');
-    snapshots.restore(at(7));
+    snapshots.restore(baseAt(7));
     clock.defer(() => store.failing.clear());
-    snapshots.restore(at(9));
+    snapshots.restore(baseAt(9));
     clock.settle();
     expect([state, snapshots.isRestoring]).toEqual([[4, 5, 6], false]);
-    expect(happened).toEqual(['covered 7', 'covered 9', 'restored 9']);
-    expect(told).toMatchObject([{ type: 'snapshotInstalled', index: 9 }]);
+    expect(calls).toEqual(['covered 7', 'covered 9', 'restored 9']);
+    expect(events).toMatchObject([{ type: 'snapshotInstalled', index: 9 }]);
   });
 
   it('takes no snapshot during the restore', () => {
@@ -230,8 +242,8 @@ describe('a follower that has received a snapshot', () => {
       snapshotAfterEntries: 2,
     });
     apply(command(1));
-    put(at(7), [4, 5]);
-    snapshots.restore(at(7));
+    put(baseAt(7), [4, 5]);
+    snapshots.restore(baseAt(7));
     snapshots.takeWhenDue();
     apply(command(1));
     clock.settle();
@@ -239,24 +251,24 @@ describe('a follower that has received a snapshot', () => {
   });
 
   it('fails if the stored snapshot is damaged', () => {
-    const { clock, store, snapshots, happened } = startSnapshots();
-    store.putSnapshot(at(7), [Uint8Array.of(1, 2, 3)], () => clock.settle());
-    snapshots.restore(at(7));
+    const { clock, store, snapshots, happened: calls } = startSnapshots();
+    store.putSnapshot(baseAt(7), [Uint8Array.of(1, 2, 3)], () => clock.settle());
+    snapshots.restore(baseAt(7));
     clock.settle();
-    expect(happened).toEqual(['covered 7', expect.stringMatching(/^failed: .*entry 7/u)]);
+    expect(calls).toEqual(['covered 7', expect.stringMatching(/^failed: .*entry 7/u)]);
   });
 
   it('can be stopped at any tick, without open files or a restored state', () => {
     for (let turns = 0; turns < 4; turns++) {
-      const { clock, store, snapshots, put, happened } = startSnapshots();
-      put(at(7), [4, 5]);
-      snapshots.restore(at(7));
+      const { clock, store, snapshots, put, happened: calls } = startSnapshots();
+      put(baseAt(7), [4, 5]);
+      snapshots.restore(baseAt(7));
       for (let turn = 0; turn < turns; turn++) clock.turn();
-      const before = happened.length;
+      const before = calls.length;
       snapshots.stop();
       clock.settle();
       const cancelled = 'failed: restoring was cancelled'; // a stopped server ignores this
-      const after = happened.slice(before).filter((what) => what !== cancelled);
+      const after = calls.slice(before).filter((call) => call !== cancelled);
       expect([after, store.openSnapshots]).toEqual([[], 0]);
     }
   });

@@ -46,10 +46,10 @@ import { folderRemedy } from '../store/remedy.js';
 import type { Clock } from '../time/clock.js';
 import type { TurnLimits } from '../turnLimits.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
-import { SnapshotReceiving } from './snapshotReceiving.js';
-import { type RestoreDone, restoreSnapshot } from './snapshotRestoring.js';
-import { SnapshotSending } from './snapshotSending.js';
-import { SnapshotTaking } from './snapshotTaking.js';
+import { SnapshotReceiver } from './snapshotReceiving.js';
+import { type RestoreCallback, restoreSnapshot } from './snapshotRestoring.js';
+import { SnapshotSender } from './snapshotSending.js';
+import { SnapshotTaker } from './snapshotTaking.js';
 
 export interface SnapshotsOptions {
   readonly store: LogStore;
@@ -74,50 +74,50 @@ const retryMs = 1_000;
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  readonly #taking: SnapshotTaking;
-  readonly #sending: SnapshotSending;
-  readonly #receiving: SnapshotReceiving;
+  readonly #taker: SnapshotTaker;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
   /** Size of the newest snapshot. */
-  #bytes = 0;
+  #snapshotBytes = 0;
   /** The applier's counters at the start of the snapshot in progress. */
-  #begun: AppliedSize = { entries: 0, bytes: 0 };
+  #appliedAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
-  #notBeforeMs = Number.NEGATIVE_INFINITY;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
   /** Base of the newest snapshot to restore. No entries are applied while this is set. */
-  #restoring: LogBase | undefined;
+  #restoreTarget: LogBase | undefined;
   #isStopped = false;
 
   constructor(options: SnapshotsOptions) {
-    const { store, clock, settings, send, tell } = options;
+    const { store, clock, settings, send, tell: emit } = options;
     this.#options = options;
-    const failed = (during: 'taking' | 'sending') => (error: Error) =>
-      tell({ type: 'snapshotFailed', during, error });
-    this.#taking = new SnapshotTaking({
+    const reportFailure = (during: 'taking' | 'sending') => (error: Error) =>
+      emit({ type: 'snapshotFailed', during, error });
+    this.#taker = new SnapshotTaker({
       store,
       clock,
-      taken: (snapshot, bytes) => this.#taken(snapshot, bytes),
+      taken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
       failed: (error) => {
-        this.#notBeforeMs = clock.monotonicMs() + retryMs;
-        failed('taking')(error);
+        this.#retryAtMs = clock.monotonicMs() + retryMs;
+        reportFailure('taking')(error);
       },
     });
     const { chunkBytesMax } = settings;
-    this.#sending = new SnapshotSending({
+    this.#sender = new SnapshotSender({
       store,
       chunkBytesMax,
       send,
-      failed: failed('sending'),
+      failed: reportFailure('sending'),
     });
-    this.#receiving = this.#receivingOf(options);
+    this.#receiver = this.#createReceiver(options);
   }
 
   get isRestoring(): boolean {
-    return this.#restoring !== undefined;
+    return this.#restoreTarget !== undefined;
   }
 
   /** Whether a snapshot is being taken or restored. */
   get isBusy(): boolean {
-    return this.#taking.isUnderWay || this.isRestoring;
+    return this.#taker.isInProgress || this.isRestoring;
   }
 
   // ---- taking
@@ -125,8 +125,8 @@ export class Snapshots {
   /** Freezes the state and starts writing it. Must not be called while `isBusy`. */
   take(): void {
     const { applier } = this.#options;
-    this.#begun = applier.since;
-    this.#taking.take(applier.freeze());
+    this.#appliedAtStart = applier.since;
+    this.#taker.take(applier.freeze());
   }
 
   /** Takes a snapshot if enough entries or bytes have been applied since the last one. */
@@ -135,23 +135,23 @@ export class Snapshots {
     const { entries, bytes } = applier.since;
     const isDue =
       entries >= settings.snapshotAfterEntries ||
-      bytes >= Math.max(settings.snapshotAfterBytes, this.#bytes);
-    if (isDue && !this.isBusy && clock.monotonicMs() >= this.#notBeforeMs) this.take();
+      bytes >= Math.max(settings.snapshotAfterBytes, this.#snapshotBytes);
+    if (isDue && !this.isBusy && clock.monotonicMs() >= this.#retryAtMs) this.take();
   }
 
-  #taken(snapshot: Snapshot, bytes: number): void {
-    const { clock, post, tell, applier } = this.#options;
-    this.#bytes = bytes;
-    applier.covered(this.#begun);
+  #onTaken(snapshot: Snapshot, bytes: number): void {
+    const { clock, post, tell: emit, applier } = this.#options;
+    this.#snapshotBytes = bytes;
+    applier.covered(this.#appliedAtStart);
     post({ type: 'snapshotTaken', snapshot, atMs: clock.monotonicMs() });
-    tell({ type: 'snapshotTaken', index: snapshot.base.index, bytes });
+    emit({ type: 'snapshotTaken', index: snapshot.base.index, bytes });
   }
 
   // ---- sending
 
   /** Sends a snapshot chunk to a follower. */
   send(effect: SendChunk): void {
-    this.#sending.send(effect);
+    this.#sender.send(effect);
   }
 
   /** Ends the transfer to a follower if its response has moved it past that snapshot. */
@@ -160,35 +160,35 @@ export class Snapshots {
     const { leadership } = after.context;
     if (installing === undefined || leadership === undefined) return;
     if (leadership.progress[from]?.installing?.base.index === installing.base.index) return;
-    this.#sending.end(from);
+    this.#sender.end(from);
     this.#options.tell({ type: 'snapshotSent', to: from, index: installing.base.index });
   }
 
   /** Ends all outgoing transfers when this server loses leadership. */
   leaveOffice(): void {
-    this.#sending.stop();
+    this.#sender.stop();
   }
 
   /** Abandons the incoming transfer when this server becomes leader. */
   takeOffice(): void {
-    this.#receiving.stop();
+    this.#receiver.stop();
   }
 
   // ---- receiving
 
   /** Writes a snapshot chunk received from the leader. */
   receive(effect: StoreChunk): void {
-    this.#receiving.store(effect);
+    this.#receiver.store(effect);
   }
 
-  #receivingOf({ store, clock, post, tell }: SnapshotsOptions): SnapshotReceiving {
+  #createReceiver({ store, clock, post, tell: emit }: SnapshotsOptions): SnapshotReceiver {
     const now = () => clock.monotonicMs();
-    return new SnapshotReceiving({
+    return new SnapshotReceiver({
       store,
       chunkStored: (base, offset) => post({ type: 'chunkStored', base, offset, atMs: now() }),
       snapshotStored: (snapshot) => post({ type: 'snapshotStored', snapshot, atMs: now() }),
       failed: (base, error) => {
-        tell({ type: 'snapshotFailed', during: 'receiving', error });
+        emit({ type: 'snapshotFailed', during: 'receiving', error });
         post({ type: 'snapshotFailed', base, atMs: now() });
       },
     });
@@ -198,10 +198,10 @@ export class Snapshots {
 
   /** Restores the initial state at startup. */
   restoreFirst(base: LogBase, done: (error: Error | undefined, snapshot?: Snapshot) => void): void {
-    this.#read(base, (error, restored) => {
+    this.#load(base, (error, restored) => {
       if (error !== undefined) return done(error);
       const { head, bytes } = restored!;
-      this.#bytes = bytes;
+      this.#snapshotBytes = bytes;
       this.#options.applier.become(head);
       done(undefined, { base: head.base, configuration: head.configuration });
     });
@@ -210,32 +210,32 @@ export class Snapshots {
   /** Restores a received snapshot. If a restore is in progress, this one follows it. */
   restore(base: LogBase): void {
     this.#options.covered(base.index);
-    const isUnderWay = this.isRestoring;
-    this.#restoring = base;
-    if (!isUnderWay) this.#restoreNewest(base);
+    const wasRestoring = this.isRestoring;
+    this.#restoreTarget = base;
+    if (!wasRestoring) this.#restoreNewest(base);
   }
 
   #restoreNewest(base: LogBase): void {
-    const { failed, applier, tell } = this.#options;
-    this.#read(base, (error, restored) => {
+    const { failed, applier, tell: emit } = this.#options;
+    this.#load(base, (error, restored) => {
       if (this.#isStopped) return;
-      const newest = this.#restoring!;
-      const isOutdone = newest.index > base.index;
+      const newest = this.#restoreTarget!;
+      const isSuperseded = newest.index > base.index;
       // Ignore the error for a superseded snapshot, which the store may already have deleted.
-      if (error !== undefined && !isOutdone) return failed(error);
+      if (error !== undefined && !isSuperseded) return failed(error);
       if (restored !== undefined) {
-        this.#bytes = restored.bytes;
-        this.#begun = { entries: 0, bytes: 0 };
+        this.#snapshotBytes = restored.bytes;
+        this.#appliedAtStart = { entries: 0, bytes: 0 };
         applier.become(restored.head);
       }
-      if (isOutdone) return this.#restoreNewest(newest);
-      this.#restoring = undefined;
-      tell({ type: 'snapshotInstalled', index: base.index, bytes: this.#bytes });
+      if (isSuperseded) return this.#restoreNewest(newest);
+      this.#restoreTarget = undefined;
+      emit({ type: 'snapshotInstalled', index: base.index, bytes: this.#snapshotBytes });
       this.#options.restored();
     });
   }
 
-  #read(base: LogBase, done: RestoreDone): void {
+  #load(base: LogBase, done: RestoreCallback): void {
     const { store, stateMachine, clock, turnLimits } = this.#options;
     const options = {
       store,
@@ -247,21 +247,21 @@ export class Snapshots {
     };
     restoreSnapshot(options, (error, restored) => {
       const isDamaged = error instanceof SnapshotDamaged;
-      done(isDamaged ? damagedInPlace(base, error) : error, restored);
+      done(isDamaged ? storedSnapshotError(base, error) : error, restored);
     });
   }
 
   /** Stops permanently, and abandons all work in progress. */
   stop(): void {
     this.#isStopped = true;
-    this.#taking.stop();
-    this.#sending.stop();
-    this.#receiving.stop();
+    this.#taker.stop();
+    this.#sender.stop();
+    this.#receiver.stop();
   }
 }
 
-function damagedInPlace(base: LogBase, { message }: SnapshotDamaged): RaftError {
-  const flaw = `the snapshot of entry ${base.index} in the store cannot be read: ${message}`;
-  const text = `${flaw}. ${folderRemedy}`;
+function storedSnapshotError(base: LogBase, { message }: SnapshotDamaged): RaftError {
+  const problem = `the snapshot of entry ${base.index} in the store cannot be read: ${message}`;
+  const text = `${problem}. ${folderRemedy}`;
   return new RaftError('RAFT_STORE_DAMAGED', 'notDone', text);
 }

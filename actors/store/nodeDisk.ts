@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { computeLongBy } from '../wire/crc32.js';
+import { useNativeCrc32 } from '../wire/crc32.js';
 import type { Disk, DiskFile, Done, GrowingFile, HasTime, ReadableFile, Release } from './disk.js';
 import { openDirectWrites } from './nodeDirectWrites.js';
 import { type NodeDiskError, nodeDiskError } from './nodeDiskError.js';
@@ -30,7 +30,7 @@ export type Warn = (warning: string) => void;
 /** Creates a {@link Disk} for the folder at `path`. `prepare` creates the folder if necessary. */
 export function nodeDisk(path: string, warn?: Warn): Disk {
   // Use the native CRC-32: in JavaScript, a checksum of 8 MiB would delay heartbeats by 10 ms.
-  computeLongBy(crc32);
+  useNativeCrc32(crc32);
   return new NodeDisk(path, warn);
 }
 

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { deferOf, systemClock } from './clock.js';
 
 const clock = systemClock();
-const after = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
+const sleep = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
 
 describe('the system clock', () => {
   it('advances by at least the scheduled delay', async () => {
     const before = clock.monotonicMs();
-    await after(5);
+    await sleep(5);
     expect(clock.monotonicMs() - before).toBeGreaterThanOrEqual(4);
   });
 
@@ -25,7 +25,7 @@ describe('the system clock', () => {
     clock.schedule(1, () => called.push('second'));
     cancel();
     cancel();
-    await after(2);
+    await sleep(2);
     expect(called).toEqual(['second']);
   });
 
@@ -34,7 +34,7 @@ describe('the system clock', () => {
     clock.defer(() => called.push(1));
     clock.defer(() => called.push(2));
     expect(called).toEqual([]);
-    await after(1);
+    await sleep(1);
     expect(called).toEqual([1, 2]);
   });
 

@@ -2,7 +2,7 @@
  * The clock port. `monotonicMs` drives timers and leases; `wallMs` only timestamps entries. Time is
  * read nowhere else, so a simulated clock fully controls a run.
  */
-import { machineCrowd } from './cpuLoad.js';
+import { createCpuLoadSampler } from './cpuLoad.js';
 
 /** Cancels a scheduled callback. */
 export type Cancel = () => void;
@@ -50,7 +50,7 @@ export function systemClock(): Clock {
       return () => platform.clearTimeout(timer);
     },
     defer,
-    crowd: machineCrowd(() => platform.performance.now()),
+    crowd: createCpuLoadSampler(() => platform.performance.now()),
   };
 }
 
@@ -58,11 +58,11 @@ export function systemClock(): Clock {
 export function deferOf(platform: Deferring): Clock['defer'] {
   if (platform.setImmediate !== undefined) return (run) => void platform.setImmediate!(run);
   const { port1, port2 } = new platform.MessageChannel();
-  const waiting: (() => void)[] = [];
-  port1.addEventListener('message', () => waiting.shift()?.());
+  const queue: (() => void)[] = [];
+  port1.addEventListener('message', () => queue.shift()?.());
   port1.start();
   return (run) => {
-    waiting.push(run);
+    queue.push(run);
     port2.postMessage(undefined);
   };
 }

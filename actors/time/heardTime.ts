@@ -14,62 +14,64 @@ import { jumpMinMs, type SteadyClock } from './steadyClock.js';
 /**
  * Maximum assumed delivery delay of an entry, in ms. A smaller lead does not set the clock back.
  */
-const entryMsMax = 60_000;
+const entryDelayMsMax = 60_000;
 /** Maximum assumed delay of the time in a handshake, in ms. */
-const helloMsMax = 5_000;
+const handshakeDelayMsMax = 5_000;
 
 export class HeardTime {
   readonly #clock: SteadyClock;
   readonly #lastStampMs: () => number;
-  readonly #tell: (aheadMs: number) => void;
+  readonly #onSkew: (aheadMs: number) => void;
   /** Each peer's wall clock minus the local monotonic clock, in ms. */
-  readonly #offsets = new Map<ServerId, number>();
-  #isOfLog = false;
-  #isApart = false;
+  readonly #peerOffsetsMs = new Map<ServerId, number>();
+  #followsLogTime = false;
+  #isSkewed = false;
 
   /**
    * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called with the lead of
    * the machine's clock over cluster time when that skew becomes large.
    */
-  constructor(clock: SteadyClock, lastStampMs: () => number, tell: (aheadMs: number) => void) {
+  constructor(clock: SteadyClock, lastStampMs: () => number, onSkew: (aheadMs: number) => void) {
     this.#clock = clock;
     this.#lastStampMs = lastStampMs;
-    this.#tell = tell;
+    this.#onSkew = onSkew;
   }
 
   /** Adopts the timestamp of a freshly stamped entry from the leader. */
   heardLeader(message: AppendEntriesRequest): void {
     const entry = message.entries.at(-1);
-    if (entry === undefined || !isJustStamped(entry, message)) return;
-    this.#isOfLog = true;
+    if (entry === undefined || !isFreshlyStamped(entry, message)) return;
+    this.#followsLogTime = true;
     const aheadMs = this.#clock.wallMs() - entry.stampMs;
-    if (aheadMs < 0 || aheadMs > entryMsMax) this.#goOnFrom(entry.stampMs);
+    if (aheadMs < 0 || aheadMs > entryDelayMsMax) this.#adoptTime(entry.stampMs);
   }
 
   /** Called when this server becomes leader. From then on, peers' clocks are ignored. */
   leads(): void {
-    this.#isOfLog = true;
+    this.#followsLogTime = true;
   }
 
   /** Records the wall time that a peer sent in its handshake. */
   heardServer(id: ServerId, wallMs: number): void {
     const clock = this.#clock;
     const nowMs = clock.monotonicMs();
-    this.#offsets.set(id, wallMs - nowMs);
-    if (this.#isOfLog) return;
-    const own = clock.wallMs() + clock.aheadMs - nowMs;
-    const times = [own, ...this.#offsets.values()].map((offsetMs) => nowMs + offsetMs);
-    const possible = times.filter((ms) => ms >= this.#lastStampMs()).sort((a, b) => a - b);
-    const middle = possible[(possible.length - 1) >> 1] ?? own + nowMs;
-    if (Math.abs(middle - clock.wallMs()) > helloMsMax) this.#goOnFrom(middle);
+    this.#peerOffsetsMs.set(id, wallMs - nowMs);
+    if (this.#followsLogTime) return;
+    const ownOffsetMs = clock.wallMs() + clock.aheadMs - nowMs;
+    const times = [ownOffsetMs, ...this.#peerOffsetsMs.values()].map(
+      (offsetMs) => nowMs + offsetMs,
+    );
+    const plausibleTimes = times.filter((ms) => ms >= this.#lastStampMs()).sort((a, b) => a - b);
+    const medianMs = plausibleTimes[(plausibleTimes.length - 1) >> 1] ?? ownOffsetMs + nowMs;
+    if (Math.abs(medianMs - clock.wallMs()) > handshakeDelayMsMax) this.#adoptTime(medianMs);
   }
 
-  #goOnFrom(wallMs: number): void {
-    this.#clock.goOnFrom(wallMs);
+  #adoptTime(wallMs: number): void {
+    this.#clock.setWallTime(wallMs);
     const { aheadMs } = this.#clock;
-    const wasApart = this.#isApart;
-    this.#isApart = Math.abs(aheadMs) > jumpMinMs;
-    if (this.#isApart && !wasApart) this.#tell(Math.round(aheadMs));
+    const wasSkewed = this.#isSkewed;
+    this.#isSkewed = Math.abs(aheadMs) > jumpMinMs;
+    if (this.#isSkewed && !wasSkewed) this.#onSkew(Math.round(aheadMs));
   }
 }
 
@@ -77,7 +79,7 @@ export class HeardTime {
  * Whether the entry's timestamp is recent: it is from the leader's term and still uncommitted.
  * No-op and configuration entries do not count, since they repeat the previous timestamp.
  */
-function isJustStamped(entry: Entry, { term, leaderCommit }: AppendEntriesRequest): boolean {
+function isFreshlyStamped(entry: Entry, { term, leaderCommit }: AppendEntriesRequest): boolean {
   if (entry.term !== term || entry.index <= leaderCommit) return false;
   return entry.kind !== 'noOp' && entry.kind !== 'configuration';
 }

@@ -7,39 +7,39 @@
  * of CPU, and would start an election.
  */
 
-export interface MeasuredPace {
+export interface MeasuredDelays {
   readonly syncMs: number;
   readonly pauseMs: number;
   readonly crowdMs: number;
 }
 
 /** Delays below this count as zero, in ms; any disk and any process has them occasionally. */
-const quickMs = 10;
+const negligibleMs = 10;
 /** A peak takes effect at once, and decays by this fraction with each later sample. */
-const forgotten = 1 / 8;
+const decayRate = 1 / 8;
 /** Cap on a single pause, in ms. One long pause says little about the next. */
 const pauseMsMax = 400;
 /** Runnable tasks per processor that are normal when servers and clients share a machine. */
-const crowdMin = 3;
+const normalCpuLoad = 3;
 /** Estimated scheduling delay for each runnable task above the normal load, in ms. */
-const crowdedMs = 150;
+const delayPerTaskMs = 150;
 /** Number of consecutive samples that must show contention, to ignore brief spikes. */
-const looks = 3;
+const loadSampleCount = 3;
 /** A value is reported again once it differs from the last report by this factor. */
-const changeMin = 1.25;
+const changeFactorMin = 1.25;
 
 export class PaceMeter {
-  readonly #tell: (pace: MeasuredPace) => void;
-  readonly #crowd: () => number;
-  readonly #crowds: number[] = [];
+  readonly #onChange: (delays: MeasuredDelays) => void;
+  readonly #sampleCpuLoad: () => number;
+  readonly #loadSamples: number[] = [];
   #syncMs = 0;
   #pauseMs = 0;
-  #told: MeasuredPace = { syncMs: 0, pauseMs: 0, crowdMs: 0 };
+  #lastReported: MeasuredDelays = { syncMs: 0, pauseMs: 0, crowdMs: 0 };
 
   /** `sampleCpuLoad` returns the number of runnable tasks per processor. */
-  constructor(tell: (pace: MeasuredPace) => void, crowd = () => 0) {
-    this.#tell = tell;
-    this.#crowd = crowd;
+  constructor(onChange: (delays: MeasuredDelays) => void, sampleCpuLoad = () => 0) {
+    this.#onChange = onChange;
+    this.#sampleCpuLoad = sampleCpuLoad;
   }
 
   /** Decaying maximum of recent write latencies, in ms. */
@@ -49,42 +49,43 @@ export class PaceMeter {
 
   /** Records that a write took `ms` to become durable. */
   synced(ms: number): void {
-    this.#syncMs = Math.max(ms, this.#syncMs * (1 - forgotten));
-    if (this.#syncMs >= quickMs || this.#told.syncMs > 0) this.#compare();
+    this.#syncMs = Math.max(ms, this.#syncMs * (1 - decayRate));
+    if (this.#syncMs >= negligibleMs || this.#lastReported.syncMs > 0) this.#reportIfChanged();
   }
 
   /** Records that a timer fired `lateMs` late, and samples the CPU load. */
   woke(lateMs: number): void {
-    const left = this.#pauseMs * (1 - forgotten);
-    this.#pauseMs = Math.max(Math.min(pauseMsMax, lateMs), left);
-    if (this.#crowds.push(this.#crowd()) > looks) this.#crowds.shift();
-    const { pauseMs, crowdMs } = this.#told;
-    if (Math.max(this.#pauseMs, this.#crowdMs) >= quickMs || pauseMs + crowdMs > 0) this.#compare();
+    const decayedMs = this.#pauseMs * (1 - decayRate);
+    this.#pauseMs = Math.max(Math.min(pauseMsMax, lateMs), decayedMs);
+    if (this.#loadSamples.push(this.#sampleCpuLoad()) > loadSampleCount) this.#loadSamples.shift();
+    const { pauseMs, crowdMs } = this.#lastReported;
+    if (Math.max(this.#pauseMs, this.#contentionMs) >= negligibleMs || pauseMs + crowdMs > 0)
+      this.#reportIfChanged();
   }
 
-  get #crowdMs(): number {
-    if (this.#crowds.length < looks) return 0;
-    return Math.max(0, Math.min(...this.#crowds) - crowdMin) * crowdedMs;
+  get #contentionMs(): number {
+    if (this.#loadSamples.length < loadSampleCount) return 0;
+    return Math.max(0, Math.min(...this.#loadSamples) - normalCpuLoad) * delayPerTaskMs;
   }
 
-  #compare(): void {
-    const pace = {
-      syncMs: notable(this.#syncMs),
-      pauseMs: notable(this.#pauseMs),
-      crowdMs: notable(this.#crowdMs),
+  #reportIfChanged(): void {
+    const delays = {
+      syncMs: roundDelay(this.#syncMs),
+      pauseMs: roundDelay(this.#pauseMs),
+      crowdMs: roundDelay(this.#contentionMs),
     };
-    const told = this.#told;
+    const lastReported = this.#lastReported;
     const names = ['syncMs', 'pauseMs', 'crowdMs'] as const;
-    if (!names.some((name) => hasChanged(pace[name], told[name]))) return;
-    this.#told = pace;
-    this.#tell(pace);
+    if (!names.some((name) => hasChanged(delays[name], lastReported[name]))) return;
+    this.#lastReported = delays;
+    this.#onChange(delays);
   }
 }
 
-function notable(ms: number): number {
-  return ms < quickMs ? 0 : Math.round(ms);
+function roundDelay(ms: number): number {
+  return ms < negligibleMs ? 0 : Math.round(ms);
 }
 
-function hasChanged(ms: number, toldMs: number): boolean {
-  return ms > toldMs * changeMin || ms * changeMin < toldMs;
+function hasChanged(ms: number, reportedMs: number): boolean {
+  return ms > reportedMs * changeFactorMin || ms * changeFactorMin < reportedMs;
 }

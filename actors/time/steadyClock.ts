@@ -6,13 +6,13 @@
 import type { Clock } from './clock.js';
 
 /** Differences up to this size, such as NTP corrections, are followed at once; in ms. */
-const followedMs = 20;
+const stepMsMax = 20;
 /** A difference above this size is reported as a jump; in ms. */
 export const jumpMinMs = 1_000;
 /** Rate at which larger differences are corrected: half an hour takes ten hours. */
 const slewRate = 0.05;
 /** Cap on the interval between two readings that counts towards slewing, in ms. */
-const lookMaxMs = 1_000;
+const slewIntervalMsMax = 1_000;
 
 export interface SteadyClock extends Clock {
   /** Lead of the underlying wall clock over this clock, in ms. */
@@ -21,7 +21,7 @@ export interface SteadyClock extends Clock {
    * Sets this clock to `wallMs`, a more trustworthy time from the cluster. Does nothing if the
    * difference is at most `jumpMinMs`.
    */
-  goOnFrom(wallMs: number): void;
+  setWallTime(wallMs: number): void;
 }
 
 /**
@@ -31,11 +31,11 @@ export interface SteadyClock extends Clock {
 export function steadyClock(
   clock: Clock,
   jumpMaxMs: number,
-  jumped: (ms: number) => void,
+  onJump: (ms: number) => void,
 ): SteadyClock {
-  let lookedMs = clock.monotonicMs();
-  let offsetMs = clock.wallMs() - lookedMs;
-  let isApart = false;
+  let lastReadMs = clock.monotonicMs();
+  let offsetMs = clock.wallMs() - lastReadMs;
+  let isSkewed = false;
   return {
     monotonicMs: () => clock.monotonicMs(),
     schedule: (ms, run) => clock.schedule(ms, run),
@@ -44,29 +44,32 @@ export function steadyClock(
     get aheadMs() {
       return clock.wallMs() - clock.monotonicMs() - offsetMs;
     },
-    goOnFrom(wallMs) {
-      const apartMs = wallMs - clock.monotonicMs() - offsetMs;
-      if (Math.abs(apartMs) <= jumpMinMs) return;
-      offsetMs += apartMs;
-      isApart = true;
+    setWallTime(wallMs) {
+      const skewMs = wallMs - clock.monotonicMs() - offsetMs;
+      if (Math.abs(skewMs) <= jumpMinMs) return;
+      offsetMs += skewMs;
+      isSkewed = true;
     },
     wallMs() {
       const wallMs = clock.wallMs();
       const nowMs = clock.monotonicMs();
-      const apartMs = wallMs - nowMs - offsetMs;
-      const sizeMs = Math.abs(apartMs);
-      const slewMs = Math.min(sizeMs, Math.min(nowMs - lookedMs, lookMaxMs) * slewRate);
-      lookedMs = nowMs;
-      if (sizeMs <= followedMs) {
-        offsetMs += apartMs;
-        isApart = false;
+      const skewMs = wallMs - nowMs - offsetMs;
+      const absoluteSkewMs = Math.abs(skewMs);
+      const slewMs = Math.min(
+        absoluteSkewMs,
+        Math.min(nowMs - lastReadMs, slewIntervalMsMax) * slewRate,
+      );
+      lastReadMs = nowMs;
+      if (absoluteSkewMs <= stepMsMax) {
+        offsetMs += skewMs;
+        isSkewed = false;
         return wallMs;
       }
-      if (sizeMs > jumpMinMs && !isApart) {
-        isApart = true;
-        jumped(Math.round(apartMs));
+      if (absoluteSkewMs > jumpMinMs && !isSkewed) {
+        isSkewed = true;
+        onJump(Math.round(skewMs));
       }
-      if (sizeMs <= jumpMaxMs) offsetMs += Math.sign(apartMs) * slewMs;
+      if (absoluteSkewMs <= jumpMaxMs) offsetMs += Math.sign(skewMs) * slewMs;
       return Math.floor(nowMs + offsetMs);
     },
   };

@@ -3,16 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { Timers } from './timers.js';
 
-type Name = 'election' | 'heartbeat';
+type TimerName = 'election' | 'heartbeat';
 
 /** Creates timers on a manual clock, with a random source that always returns `drawn`. */
 function startTimers(drawn = 0) {
   const clock = new ManualClock();
   const fired: string[] = [];
-  const asked: string[] = [];
+  const draws: string[] = [];
   const random = {
     integer(below: number, purpose: string) {
-      asked.push(`${purpose} below ${below}`);
+      draws.push(`${purpose} below ${below}`);
       return drawn;
     },
   };
@@ -25,9 +25,9 @@ function startTimers(drawn = 0) {
     late: (ms) => late.push(ms),
     overdue: () => overdue.push(clock.monotonicMs()),
   });
-  const set = (timer: Name, minMs: number, maxMs = minMs) =>
+  const set = (timer: TimerName, minMs: number, maxMs = minMs) =>
     timers.set({ type: 'setTimer', timer, minMs, maxMs });
-  return { clock, timers, set, fired, asked, late, woke, overdue };
+  return { clock, timers, set, fired, draws, late, woke, overdue };
 }
 
 describe('a timer', () => {
@@ -42,17 +42,17 @@ describe('a timer', () => {
   });
 
   it('draws its duration from the inclusive range', () => {
-    const { clock, set, fired, asked } = startTimers(200);
+    const { clock, set, fired, draws } = startTimers(200);
     set('election', 200, 400);
-    expect(asked).toEqual(['timer.election below 201']);
+    expect(draws).toEqual(['timer.election below 201']);
     clock.advance(1_000);
     expect(fired).toEqual(['election at 400']);
   });
 
   it('draws no random number if the bounds are equal', () => {
-    const { set, asked } = startTimers();
+    const { set, draws } = startTimers();
     set('heartbeat', 50, 50);
-    expect(asked).toEqual([]);
+    expect(draws).toEqual([]);
   });
 
   it('counts from its last reset, without rescheduling on each reset', () => {

@@ -40,9 +40,12 @@ export class Timers {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #listener: TimersListener;
-  readonly #timers: Record<TimerName, Timer> = { election: unset(), heartbeat: unset() };
+  readonly #timers: Record<TimerName, Timer> = {
+    election: inactiveTimer(),
+    heartbeat: inactiveTimer(),
+  };
   /** Time of the last `overdue` notification. */
-  #overdueMs = Number.NEGATIVE_INFINITY;
+  #lastOverdueMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
 
   constructor(clock: Clock, random: Random, listener: TimersListener) {
@@ -55,8 +58,8 @@ export class Timers {
     if (this.#isStopped) return;
     const timer = this.#timers[name];
     const spreadMs = maxMs - minMs;
-    const chanceMs = spreadMs === 0 ? 0 : this.#random.integer(spreadMs + 1, `timer.${name}`);
-    timer.periodMs = minMs + chanceMs;
+    const jitterMs = spreadMs === 0 ? 0 : this.#random.integer(spreadMs + 1, `timer.${name}`);
+    timer.periodMs = minMs + jitterMs;
     timer.deadlineMs = this.#clock.monotonicMs() + timer.periodMs;
     if (timer.wakeMs > timer.deadlineMs) this.#sleep(name, timer, timer.periodMs);
   }
@@ -71,8 +74,8 @@ export class Timers {
    */
   look(nowMs: number): boolean {
     const { deadlineMs, periodMs } = this.#timers.heartbeat;
-    if (nowMs <= Math.max(deadlineMs + periodMs / 2, this.#overdueMs + periodMs)) return false;
-    this.#overdueMs = nowMs;
+    if (nowMs <= Math.max(deadlineMs + periodMs / 2, this.#lastOverdueMs + periodMs)) return false;
+    this.#lastOverdueMs = nowMs;
     this.#listener.overdue();
     return true;
   }
@@ -97,19 +100,18 @@ export class Timers {
     this.#listener.woke(nowMs - timer.wakeMs);
     timer.wakeMs = Number.POSITIVE_INFINITY;
     const lateMs = nowMs - timer.deadlineMs;
-    const isMuchTooLate = lateMs > timer.periodMs / 2;
-    if (lateMs <= 0 || (name === 'heartbeat' && !isMuchTooLate))
-      return this.#fireIfDue(name, timer);
-    if (isMuchTooLate && lateMs >= stallMsMin) this.#listener.late(lateMs);
+    const isVeryLate = lateMs > timer.periodMs / 2;
+    if (lateMs <= 0 || (name === 'heartbeat' && !isVeryLate)) return this.#fireIfDue(name, timer);
+    if (isVeryLate && lateMs >= stallMsMin) this.#listener.late(lateMs);
     this.look(nowMs);
     this.#clock.defer(() => this.#fireIfDue(name, timer));
   }
 
   #fireIfDue(name: TimerName, timer: Timer): void {
     if (timer.deadlineMs === Number.POSITIVE_INFINITY) return;
-    const leftMs = timer.deadlineMs - this.#clock.monotonicMs();
-    if (leftMs > 0) {
-      if (timer.wakeMs > timer.deadlineMs) this.#sleep(name, timer, leftMs);
+    const remainingMs = timer.deadlineMs - this.#clock.monotonicMs();
+    if (remainingMs > 0) {
+      if (timer.wakeMs > timer.deadlineMs) this.#sleep(name, timer, remainingMs);
       return;
     }
     timer.deadlineMs = Number.POSITIVE_INFINITY;
@@ -117,7 +119,7 @@ export class Timers {
   }
 }
 
-function unset(): Timer {
+function inactiveTimer(): Timer {
   return {
     deadlineMs: Number.POSITIVE_INFINITY,
     periodMs: 0,

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../wire/bytes.js';
-import { expectedBytes } from '../wire/expectedBytes.js';
+import { predictMessageBytes } from '../wire/expectedBytes.js';
 import { WireError } from '../wire/wireError.js';
 import {
   decodeAnswer,
@@ -70,10 +70,10 @@ describe('forwarded requests and answers on the wire', () => {
         encodeRequest(writer, 1, 2, request, false);
         writer.bytes(request.bytes);
       });
-    expect(expectedBytes(sent(asked).subarray(0, 200))).toBe(sent(asked).length);
+    expect(predictMessageBytes(sent(asked).subarray(0, 200))).toBe(sent(asked).length);
     expect(decodeRequest(sent(asked))).toEqual({ id: 1, term: 2, ...asked });
     const ofSession = { ...asked, sessionId: 9, firstUnacknowledged: 5 };
-    expect(expectedBytes(sent(ofSession))).toBe(0);
+    expect(predictMessageBytes(sent(ofSession))).toBe(0);
     expect(decodeRequest(sent(ofSession))).toEqual({ id: 1, term: 2, ...ofSession });
   });
 

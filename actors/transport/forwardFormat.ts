@@ -6,7 +6,7 @@
 
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
 import { wireVersion } from '../wire/wire.js';
-import { readingWire } from '../wire/wireError.js';
+import { withWireErrors } from '../wire/wireError.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
 /** A request as it is on the wire; its bytes are a view. */
@@ -76,7 +76,7 @@ export function mayStay(body: Uint8Array): boolean {
 
 /** The request in `body`. Throws a WireError for anything else. */
 export function decodeRequest(body: Uint8Array): ForwardedRequest {
-  return readingWire(() => {
+  return withWireErrors(() => {
     const reader = new ByteReader(body);
     readVersion(reader);
     const code = reader.u8();
@@ -110,7 +110,7 @@ export function encodeAnswer(writer: ByteWriter, id: number, answer: ForwardAnsw
 
 /** The answer in `body`, and the id of its request. Throws a WireError for anything else. */
 export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAnswer } {
-  return readingWire(() => {
+  return withWireErrors(() => {
     const reader = new ByteReader(body);
     readVersion(reader);
     const code = reader.u8();

@@ -6,7 +6,7 @@
  */
 import type { ServerId } from '../../machines/entry.js';
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
-import { readingWire } from '../wire/wireError.js';
+import { withWireErrors } from '../wire/wireError.js';
 
 /** What a connection is for. The position in this list, and one, is its code on the wire. */
 export const connectionKinds = [
@@ -108,7 +108,7 @@ export function encodeHello(writer: ByteWriter, hello: Hello): void {
 
 /** The hello in `body`. Throws a WireError for anything else. */
 export function decodeHello(body: Uint8Array): Hello {
-  return readingWire(() => {
+  return withWireErrors(() => {
     const reader = new ByteReader(body);
     readMagic(reader);
     const lowestVersion = reader.u8();
@@ -155,7 +155,7 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
 
 /** The reply in `body`. Throws a WireError for anything else. */
 export function decodeReply(body: Uint8Array): Reply {
-  return readingWire(() => {
+  return withWireErrors(() => {
     const reader = new ByteReader(body);
     readMagic(reader);
     const code = reader.u8();

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { ByteFeed, type WantingBytes } from './byteFeed.js';
 
 /** A parser that reads the given lengths, in order. */
-function* taking(lengths: readonly number[]): WantingBytes<number[][]> {
-  const taken: number[][] = [];
-  for (const length of lengths) taken.push([...(yield length)]);
-  return taken;
+function* parseLengths(lengths: readonly number[]): WantingBytes<number[][]> {
+  const reads: number[][] = [];
+  for (const length of lengths) reads.push([...(yield length)]);
+  return reads;
 }
 
 const lengths = fc.array(fc.nat(9), { maxLength: 8 });
@@ -14,18 +14,18 @@ const lengths = fc.array(fc.nat(9), { maxLength: 8 });
 describe('ByteFeed', () => {
   it('gives the parser exactly the requested lengths, however the input is chunked', () => {
     fc.assert(
-      fc.property(lengths, lengths, (wanted, cuts) => {
-        const total = wanted.reduce((sum, length) => sum + length, 0);
-        const bytes = Uint8Array.from({ length: total }, (_, at) => at);
-        const feed = new ByteFeed(taking(wanted));
+      fc.property(lengths, lengths, (readLengths, chunkLengths) => {
+        const total = readLengths.reduce((sum, length) => sum + length, 0);
+        const bytes = Uint8Array.from({ length: total }, (_, index) => index);
+        const feed = new ByteFeed(parseLengths(readLengths));
         let from = 0;
-        for (const cut of cuts) {
-          feed.push(bytes.subarray(from, from + cut));
-          from = Math.min(total, from + cut);
+        for (const chunkLength of chunkLengths) {
+          feed.push(bytes.subarray(from, from + chunkLength));
+          from = Math.min(total, from + chunkLength);
           expect(feed.offset).toBeLessThanOrEqual(from);
         }
         feed.push(bytes.subarray(from));
-        expect(feed.result?.map(({ length }) => length)).toEqual(wanted);
+        expect(feed.result?.map(({ length }) => length)).toEqual(readLengths);
         expect(feed.result?.flat()).toEqual([...bytes]);
         expect(feed.offset).toBe(total);
       }),
@@ -34,31 +34,31 @@ describe('ByteFeed', () => {
   });
 
   it('has no result until the parser has finished', () => {
-    const feed = new ByteFeed(taking([2]));
+    const feed = new ByteFeed(parseLengths([2]));
     feed.push(Uint8Array.of(1));
     expect(feed.result).toBeUndefined();
   });
 
   it('copies partial reads, since the caller may reuse its chunk', () => {
-    const feed = new ByteFeed(taking([3]));
-    const piece = Uint8Array.of(1, 2);
-    feed.push(piece);
-    piece.fill(9);
+    const feed = new ByteFeed(parseLengths([3]));
+    const chunk = Uint8Array.of(1, 2);
+    feed.push(chunk);
+    chunk.fill(9);
     feed.push(Uint8Array.of(3));
     expect(feed.result).toEqual([[1, 2, 3]]);
   });
 
   it('rejects bytes after the end', () => {
-    const feed = new ByteFeed(taking([1]));
+    const feed = new ByteFeed(parseLengths([1]));
     expect(() => feed.push(Uint8Array.of(1, 2, 3))).toThrow(/^2 bytes after the end$/);
     expect(() => feed.push(Uint8Array.of(4))).toThrow(RangeError);
   });
 
   it('propagates errors of the parser from push', () => {
-    function* refusing(): WantingBytes<void> {
+    function* failingParser(): WantingBytes<void> {
       yield 1;
       throw new Error('not this');
     }
-    expect(() => new ByteFeed(refusing()).push(Uint8Array.of(1))).toThrow('not this');
+    expect(() => new ByteFeed(failingParser()).push(Uint8Array.of(1))).toThrow('not this');
   });
 });

@@ -10,16 +10,16 @@ export type WantingBytes<T> = Generator<number, T, Uint8Array>;
  * Drives one parser. Errors of the parser propagate from `push`, which must not be called again.
  */
 export class ByteFeed<T> {
-  readonly #reader: WantingBytes<T>;
-  #next: IteratorResult<number, T>;
+  readonly #parser: WantingBytes<T>;
+  #parserStep: IteratorResult<number, T>;
   /** Accumulates the requested bytes when they span several chunks. */
-  #held: Uint8Array | undefined;
-  #heldLength = 0;
+  #partial: Uint8Array | undefined;
+  #partialLength = 0;
   #offset = 0;
 
-  constructor(reader: WantingBytes<T>) {
-    this.#reader = reader;
-    this.#next = reader.next();
+  constructor(parser: WantingBytes<T>) {
+    this.#parser = parser;
+    this.#parserStep = parser.next();
   }
 
   /** Number of bytes passed to the parser so far. */
@@ -29,7 +29,7 @@ export class ByteFeed<T> {
 
   /** The parser's return value; undefined until it has finished. */
   get result(): T | undefined {
-    return this.#next.done === true ? this.#next.value : undefined;
+    return this.#parserStep.done === true ? this.#parserStep.value : undefined;
   }
 
   /**
@@ -37,35 +37,36 @@ export class ByteFeed<T> {
    * Throws a RangeError for bytes that arrive after the parser has finished.
    */
   push(bytes: Uint8Array): void {
-    let at = 0;
-    while (this.#next.done !== true) {
-      const wanted = this.#next.value;
-      const end = at + wanted - this.#heldLength;
-      if (end > bytes.length) return this.#hold(wanted, bytes.subarray(at));
-      this.#give(this.#whole(wanted, bytes.subarray(at, end)));
-      at = end;
+    let position = 0;
+    while (this.#parserStep.done !== true) {
+      const requestedBytes = this.#parserStep.value;
+      const end = position + requestedBytes - this.#partialLength;
+      if (end > bytes.length) return this.#accumulate(requestedBytes, bytes.subarray(position));
+      this.#resumeParser(this.#completeRead(requestedBytes, bytes.subarray(position, end)));
+      position = end;
     }
-    if (at < bytes.length) throw new RangeError(`${bytes.length - at} bytes after the end`);
+    if (position < bytes.length)
+      throw new RangeError(`${bytes.length - position} bytes after the end`);
   }
 
-  #whole(wanted: number, last: Uint8Array): Uint8Array {
-    if (this.#held === undefined) return last;
-    const whole = this.#held;
-    this.#hold(wanted, last);
-    this.#held = undefined;
-    this.#heldLength = 0;
-    return whole;
+  #completeRead(requestedBytes: number, lastPart: Uint8Array): Uint8Array {
+    if (this.#partial === undefined) return lastPart;
+    const completed = this.#partial;
+    this.#accumulate(requestedBytes, lastPart);
+    this.#partial = undefined;
+    this.#partialLength = 0;
+    return completed;
   }
 
-  #hold(wanted: number, bytes: Uint8Array): void {
+  #accumulate(requestedBytes: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    this.#held ??= new Uint8Array(wanted);
-    this.#held.set(bytes, this.#heldLength);
-    this.#heldLength += bytes.length;
+    this.#partial ??= new Uint8Array(requestedBytes);
+    this.#partial.set(bytes, this.#partialLength);
+    this.#partialLength += bytes.length;
   }
 
-  #give(bytes: Uint8Array): void {
+  #resumeParser(bytes: Uint8Array): void {
     this.#offset += bytes.length;
-    this.#next = this.#reader.next(bytes);
+    this.#parserStep = this.#parser.next(bytes);
   }
 }

@@ -95,15 +95,15 @@ describe('bytes', () => {
 
   it('are never read past their end', () => {
     const bytes = new Uint8Array(20).fill(1);
-    const inside = () => new ByteReader(bytes, 10, 13);
-    expect(() => inside().u32()).toThrow(RangeError);
-    expect(() => inside().u53()).toThrow(RangeError);
-    expect(() => inside().bytes(4)).toThrow(RangeError);
-    expect(() => inside().text()).toThrow(RangeError);
+    const createReader = () => new ByteReader(bytes, 10, 13);
+    expect(() => createReader().u32()).toThrow(RangeError);
+    expect(() => createReader().u53()).toThrow(RangeError);
+    expect(() => createReader().bytes(4)).toThrow(RangeError);
+    expect(() => createReader().text()).toThrow(RangeError);
     expect(() => new ByteReader(bytes, 0, 0).u8()).toThrow(RangeError);
     expect(() => new ByteReader(bytes, 0, 21)).toThrow(RangeError);
     expect(() => new ByteReader(bytes, 5, 4)).toThrow(RangeError);
-    const reader = inside();
+    const reader = createReader();
     expect(() => reader.bytes(0xffffffff)).toThrow(RangeError);
     expect([reader.offset, reader.remaining]).toEqual([10, 3]);
   });

@@ -6,7 +6,7 @@
 const twoTo32 = 2 ** 32;
 const twoTo21 = 2 ** 21;
 /** Length from which `set` is faster than a copy loop. */
-const setFromBytes = 16;
+const bulkCopyBytesMin = 16;
 /**
  * A buffer above this size shrinks after `smallUsesMax` consecutive small uses. One large write
  * then does not pin memory forever, and repeated large writes avoid slow fresh allocations.
@@ -16,8 +16,8 @@ const smallUsesMax = 64;
 
 const encoder = new TextEncoder();
 /** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the default options drop. */
-const decoding = { fatal: true, ignoreBOM: true };
-const decoder = new TextDecoder('utf-8', decoding);
+const decoderOptions = { fatal: true, ignoreBOM: true };
+const decoder = new TextDecoder('utf-8', decoderOptions);
 
 /** A growable, reusable output buffer. */
 export class ByteWriter {
@@ -44,11 +44,11 @@ export class ByteWriter {
     this.#smallUses = this.#length > keepBytesMax ? 0 : this.#smallUses + 1;
     this.#length = 0;
     if (this.#bytes.length <= keepBytesMax || this.#smallUses < smallUsesMax) return;
-    this.#use(new Uint8Array(keepBytesMax));
+    this.#setBuffer(new Uint8Array(keepBytesMax));
   }
 
   /** Truncates the written data to `length` bytes. */
-  cut(length: number): void {
+  truncate(length: number): void {
     this.#length = length;
   }
 
@@ -58,13 +58,13 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    const at = this.#take(1);
-    this.#bytes[at] = value;
+    const start = this.#advance(1);
+    this.#bytes[start] = value;
   }
 
   u32(value: number): void {
-    const at = this.#take(4);
-    this.#view.setUint32(at, value, true);
+    const start = this.#advance(4);
+    this.#view.setUint32(start, value, true);
   }
 
   /** Overwrites four already written bytes, for example to fill in a length prefix. */
@@ -80,24 +80,24 @@ export class ByteWriter {
   u53(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0)
       throw new RangeError(`${value} is not an integer from 0 to 2^53 - 1`);
-    const at = this.#take(8);
-    this.#view.setUint32(at, value, true);
-    this.#view.setUint32(at + 4, value / twoTo32, true);
+    const start = this.#advance(8);
+    this.#view.setUint32(start, value, true);
+    this.#view.setUint32(start + 4, value / twoTo32, true);
   }
 
   /** Writes `value` without a length prefix. */
   bytes(value: Uint8Array): void {
     const { length } = value;
-    const at = this.#take(length);
+    const start = this.#advance(length);
     const target = this.#bytes;
-    if (length >= setFromBytes) target.set(value, at);
-    else for (let i = 0; i < length; i++) target[at + i] = value[i]!;
+    if (length >= bulkCopyBytesMin) target.set(value, start);
+    else for (let i = 0; i < length; i++) target[start + i] = value[i]!;
   }
 
   /** Inserts `value` at `offset`, shifting the later bytes. */
   insert(offset: number, value: Uint8Array): void {
     const end = this.#length;
-    this.#take(value.length);
+    this.#advance(value.length);
     this.#bytes.copyWithin(offset + value.length, offset, end);
     this.#bytes.set(value, offset);
   }
@@ -107,7 +107,7 @@ export class ByteWriter {
     // Fast path: TextEncoder allocates on every call, and every log batch contains two strings.
     if (isShortAscii(value)) {
       this.u32(value.length);
-      for (let at = 0; at < value.length; at++) this.u8(value.charCodeAt(at));
+      for (let index = 0; index < value.length; index++) this.u8(value.charCodeAt(index));
       return;
     }
     const bytes = encoder.encode(value);
@@ -116,23 +116,23 @@ export class ByteWriter {
   }
 
   /** Reserves `length` bytes and returns their offset. */
-  #take(length: number): number {
-    const at = this.#length;
-    const end = at + length;
+  #advance(length: number): number {
+    const start = this.#length;
+    const end = start + length;
     if (end > this.#bytes.length) this.#grow(end);
     this.#length = end;
-    return at;
+    return start;
   }
 
   /** Adds headroom, so that a small write after a large one does not double the buffer. */
   #grow(lengthMin: number): void {
-    const roomy = lengthMin + (lengthMin >>> 3);
-    const larger = new Uint8Array(Math.max(roomy, this.#bytes.length * 2));
+    const withHeadroom = lengthMin + (lengthMin >>> 3);
+    const larger = new Uint8Array(Math.max(withHeadroom, this.#bytes.length * 2));
     larger.set(this.#bytes.subarray(0, this.#length));
-    this.#use(larger);
+    this.#setBuffer(larger);
   }
 
-  #use(bytes: Uint8Array): void {
+  #setBuffer(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer);
   }
@@ -168,26 +168,26 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#bytes[this.#take(1)]!;
+    return this.#bytes[this.#advance(1)]!;
   }
 
   u32(): number {
-    return loadU32(this.#bytes, this.#take(4));
+    return loadU32(this.#bytes, this.#advance(4));
   }
 
   u53(): number {
-    const at = this.#take(8);
-    const high = loadU32(this.#bytes, at + 4);
-    if (high >= twoTo21) throw new RangeError(`byte ${at}: a number above 2^53 - 1`);
-    const low = loadU32(this.#bytes, at);
+    const start = this.#advance(8);
+    const high = loadU32(this.#bytes, start + 4);
+    if (high >= twoTo21) throw new RangeError(`byte ${start}: a number above 2^53 - 1`);
+    const low = loadU32(this.#bytes, start);
     // Float arithmetic would make V8 box even small values as heap numbers.
     return high === 0 ? low : high * twoTo32 + low;
   }
 
   /** Returns the next `length` bytes as a view, without copying. */
   bytes(length: number): Uint8Array {
-    const at = this.#take(length);
-    return this.#bytes.subarray(at, at + length);
+    const start = this.#advance(length);
+    return this.#bytes.subarray(start, start + length);
   }
 
   text(): string {
@@ -199,32 +199,37 @@ export class ByteReader {
     }
   }
 
-  #take(length: number): number {
-    const at = this.#offset;
-    if (length > this.#end - at)
-      throw new RangeError(`byte ${at}: unexpected end in a field of ${length} bytes`);
-    this.#offset = at + length;
-    return at;
+  #advance(length: number): number {
+    const start = this.#offset;
+    if (length > this.#end - start)
+      throw new RangeError(`byte ${start}: unexpected end in a field of ${length} bytes`);
+    this.#offset = start + length;
+    return start;
   }
 }
 
 function isShortAscii(text: string): boolean {
   if (text.length > 64) return false;
-  for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) >= 0x80) return false;
+  for (let index = 0; index < text.length; index++)
+    if (text.charCodeAt(index) >= 0x80) return false;
   return true;
 }
 
 /** Writes the low 32 bits of `value` at `offset`. */
-export function storeU32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
+export function storeU32(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value;
+  bytes[offset + 1] = value >>> 8;
+  bytes[offset + 2] = value >>> 16;
+  bytes[offset + 3] = value >>> 24;
 }
 
 /** Reads a u32 at `offset`, without a bounds check. */
-export function loadU32(bytes: Uint8Array, at: number): number {
+export function loadU32(bytes: Uint8Array, offset: number): number {
   return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
+    (bytes[offset]! |
+      (bytes[offset + 1]! << 8) |
+      (bytes[offset + 2]! << 16) |
+      (bytes[offset + 3]! << 24)) >>>
+    0
   );
 }

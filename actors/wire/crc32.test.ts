@@ -1,6 +1,6 @@
-import { crc32 as ofNode } from 'node:zlib';
+import { crc32 as zlibCrc32 } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { computeLongBy, crc32 } from './crc32.js';
+import { crc32, useNativeCrc32 } from './crc32.js';
 
 const text = (value: string) => new TextEncoder().encode(value);
 const bytes = new Uint8Array(1_000).map((_, i) => (i * i * 31 + i) % 256);
@@ -30,27 +30,27 @@ describe('crc32', () => {
       [7, 1_031],
       [4_000, 4_999],
     ] as const;
-    const sums = () => ranges.map(([start, end]) => crc32(long, start, end, 0x9abcdef0));
-    const ours = sums();
-    const asked: number[] = [];
-    computeLongBy((some, seed) => {
-      asked.push(some.length);
-      return ofNode(some, seed);
+    const checksums = () => ranges.map(([start, end]) => crc32(long, start, end, 0x9abcdef0));
+    const portableChecksums = checksums();
+    const nativeLengths: number[] = [];
+    useNativeCrc32((input, seed) => {
+      nativeLengths.push(input.length);
+      return zlibCrc32(input, seed);
     });
-    expect(sums()).toEqual(ours);
-    expect(asked).toEqual([5_000, 1_024]);
+    expect(checksums()).toEqual(portableChecksums);
+    expect(nativeLengths).toEqual([5_000, 1_024]);
   });
 
   it('changes when a single bit is flipped', () => {
-    const sum = crc32(bytes);
-    for (let at = 0; at < bytes.length; at++)
-      expect(crc32(bytes.with(at, bytes[at]! ^ 16))).not.toBe(sum);
+    const checksum = crc32(bytes);
+    for (let index = 0; index < bytes.length; index++)
+      expect(crc32(bytes.with(index, bytes[index]! ^ 16))).not.toBe(checksum);
   });
 });
 
-function bitwise(all: Uint8Array): number {
+function bitwise(input: Uint8Array): number {
   let crc = 0xffffffff;
-  for (const byte of all) {
+  for (const byte of input) {
     crc ^= byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1;
   }

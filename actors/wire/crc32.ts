@@ -10,14 +10,14 @@ const tableCount = 8;
 
 /** Table k holds the CRC contribution of a byte that is followed by k more bytes. */
 function makeTables(): Int32Array[] {
-  const first = new Int32Array(256).map((_, byte) => {
+  const baseTable = new Int32Array(256).map((_, byte) => {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1;
     return crc;
   });
-  const tables = [first];
+  const tables = [baseTable];
   while (tables.length < tableCount)
-    tables.push(tables.at(-1)!.map((crc) => (crc >>> 8) ^ first[crc & 0xff]!));
+    tables.push(tables.at(-1)!.map((crc) => (crc >>> 8) ^ baseTable[crc & 0xff]!));
   return tables;
 }
 
@@ -33,15 +33,15 @@ const [t0, t1, t2, t3, t4, t5, t6, t7] = makeTables() as [
 ];
 
 /** A native CRC-32 of `bytes` that continues from the checksum `seed`. */
-export type LongCrc32 = (bytes: Uint8Array, seed: number) => number;
+export type NativeCrc32 = (bytes: Uint8Array, seed: number) => number;
 
 /** Minimum input length for the native implementation. */
-const longBytesMin = 1_024;
-let longCrc32: LongCrc32 | undefined;
+const nativeBytesMin = 1_024;
+let nativeCrc32: NativeCrc32 | undefined;
 
 /** Registers a native implementation for long inputs. */
-export function computeLongBy(platforms: LongCrc32): void {
-  longCrc32 = platforms;
+export function useNativeCrc32(implementation: NativeCrc32): void {
+  nativeCrc32 = implementation;
 }
 
 /**
@@ -49,8 +49,8 @@ export function computeLongBy(platforms: LongCrc32): void {
  * `seed` to get the checksum of the concatenation.
  */
 export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
-  if (longCrc32 !== undefined && end - start >= longBytesMin)
-    return longCrc32(bytes.subarray(start, end), seed);
+  if (nativeCrc32 !== undefined && end - start >= nativeBytesMin)
+    return nativeCrc32(bytes.subarray(start, end), seed);
   let crc = ~seed;
   let i = start;
   for (const stop = end - 7; i < stop; i += 8) {

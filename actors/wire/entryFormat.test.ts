@@ -33,9 +33,11 @@ describe('an encoded entry', () => {
 
   it('is decoded or rejected with a RangeError, for any input', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 120 }), (hostile) => {
+      fc.property(fc.uint8Array({ maxLength: 120 }), (randomBytes) => {
         try {
-          expect(readEntry(new ByteReader(hostile)).bytes.length).toBeLessThan(hostile.length);
+          expect(readEntry(new ByteReader(randomBytes)).bytes.length).toBeLessThan(
+            randomBytes.length,
+          );
         } catch (error) {
           expect(error).toBeInstanceOf(RangeError);
         }
@@ -49,9 +51,9 @@ describe('an encoded entry', () => {
     const bytes = new Uint8Array(10);
     const numbers = { sessionId: 4, sequence: 5, firstUnacknowledged: 6 };
     writeEntry(writer, { index: 1, term: 2, kind: 'noOp', stampMs: 3, ...numbers, bytes });
-    const whole = writer.finish();
-    for (let length = 0; length < whole.length; length++)
-      expect(() => readEntry(new ByteReader(whole, 0, length))).toThrow(RangeError);
+    const encoded = writer.finish();
+    for (let length = 0; length < encoded.length; length++)
+      expect(() => readEntry(new ByteReader(encoded, 0, length))).toThrow(RangeError);
   });
 
   it('is rejected if its kind is unknown', () => {

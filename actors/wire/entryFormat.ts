@@ -23,12 +23,12 @@ const kindCodes = Object.fromEntries(entryKinds.map((kind, code) => [kind, code]
 
 /** Appends one entry. */
 export function writeEntry(writer: ByteWriter, entry: Entry): void {
-  writeEntryHead(writer, entry);
+  writeEntryHeader(writer, entry);
   writer.bytes(entry.bytes);
 }
 
 /** Appends the header of an entry. The caller must append the payload. */
-export function writeEntryHead(writer: ByteWriter, entry: Entry): void {
+export function writeEntryHeader(writer: ByteWriter, entry: Entry): void {
   writer.u53(entry.index);
   writer.u53(entry.term);
   writer.u8(kindCodes[entry.kind]);

@@ -21,21 +21,22 @@ function framesOf(reader: FrameReader, chunks: Iterable<Uint8Array>): Uint8Array
 }
 
 function* chunksOf(stream: Uint8Array, bytes: number): Generator<Uint8Array> {
-  for (let at = 0; at < stream.length; at += bytes) yield stream.subarray(at, at + bytes);
+  for (let offset = 0; offset < stream.length; offset += bytes)
+    yield stream.subarray(offset, offset + bytes);
 }
 
 describe('FrameReader', () => {
   it('returns the frames of a stream, however it is chunked', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 });
-    const cuts = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 10 });
+    const chunkLengths = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 10 });
     fc.assert(
-      fc.property(bodies, cuts, (sent, lengths) => {
+      fc.property(bodies, chunkLengths, (sent, lengths) => {
         const stream = streamOf(sent);
         const chunks: Uint8Array[] = [];
-        for (let at = 0, i = 0; at < stream.length; i++) {
-          const end = at + lengths[i % lengths.length]!;
-          chunks.push(stream.slice(at, end));
-          at = end;
+        for (let offset = 0, i = 0; offset < stream.length; i++) {
+          const end = offset + lengths[i % lengths.length]!;
+          chunks.push(stream.slice(offset, end));
+          offset = end;
         }
         expect(framesOf(new FrameReader(), chunks)).toEqual(sent);
       }),
@@ -70,8 +71,8 @@ describe('FrameReader', () => {
     expect(() => framesOf(new FrameReader(3), chunksOf(tooLong, 1))).toThrow(
       /4 bytes, above the 3/,
     );
-    const highest = Uint8Array.of(255, 255, 255, 0);
-    expect(() => framesOf(new FrameReader(), [highest])).toThrow(/16777215 bytes/);
+    const longestHeader = Uint8Array.of(255, 255, 255, 0);
+    expect(() => framesOf(new FrameReader(), [longestHeader])).toThrow(/16777215 bytes/);
   });
 
   it('applies a new limit from the next frame on, even within one chunk', () => {
@@ -90,18 +91,18 @@ describe('FrameReader', () => {
     const bytes = [0, 1, 2].flatMap((code) => [1, 0, 0, code, 7]);
     new FrameReader().push(Uint8Array.from(bytes), (_, part) => parts.push(part));
     expect(parts).toEqual(['whole', 'fragment', 'lastFragment']);
-    const unknown = Uint8Array.of(1, 0, 0, 3, 7);
-    expect(() => framesOf(new FrameReader(), [unknown])).toThrow(/unknown frame kind 3/);
-    expect(() => framesOf(new FrameReader(), chunksOf(unknown, 1))).toThrow(WireError);
+    const unknownKind = Uint8Array.of(1, 0, 0, 3, 7);
+    expect(() => framesOf(new FrameReader(), [unknownKind])).toThrow(/unknown frame kind 3/);
+    expect(() => framesOf(new FrameReader(), chunksOf(unknownKind, 1))).toThrow(WireError);
   });
 
   it('delivers a partial fragment as soon as it arrives', () => {
     const reader = new FrameReader();
-    const seen: [number[], string][] = [];
+    const received: [number[], string][] = [];
     const stream = Uint8Array.of(3, 0, 0, 1, 1, 2, 3, 3, 0, 0, 2, 4, 5, 6, 1, 0, 0, 0, 7);
     for (const chunk of chunksOf(stream, 6))
-      reader.push(chunk, (body, part) => seen.push([[...body], part]));
-    expect(seen).toEqual([
+      reader.push(chunk, (body, part) => received.push([[...body], part]));
+    expect(received).toEqual([
       [[1, 2], 'fragment'],
       [[3], 'fragment'],
       [[4], 'fragment'],

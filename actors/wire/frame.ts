@@ -28,7 +28,7 @@ export const frameParts = [
 export type FramePart = (typeof frameParts)[number];
 
 /** Receives a frame body. A partially received fragment is delivered as a smaller fragment. */
-export type TakeFrame = (body: Uint8Array, part: FramePart) => void;
+export type FrameHandler = (body: Uint8Array, part: FramePart) => void;
 
 /** The header word holds the length in its low 24 bits and the frame kind above them. */
 const lengthBits = 24;
@@ -51,7 +51,7 @@ export function endFrame(writer: ByteWriter, start: number): number {
 }
 
 /** Returns a frame header as a 32-bit word. */
-export function frameWord(bodyBytes: number, part: FramePart): number {
+export function encodeFrameHeader(bodyBytes: number, part: FramePart): number {
   return bodyBytes + frameParts.indexOf(part) * 2 ** lengthBits;
 }
 
@@ -65,7 +65,7 @@ export class FrameReader {
   #body: Uint8Array | undefined;
   #bodyFilled = 0;
   /** Bytes of the current fragment that have not arrived yet. */
-  #fragmentLeft = 0;
+  #fragmentBytesLeft = 0;
 
   constructor(bodyBytesMax = frameBytesMax) {
     this.bodyBytesMax = bodyBytesMax;
@@ -76,21 +76,21 @@ export class FrameReader {
    * length above `bodyBytesMax` or an unknown frame kind, and propagates errors from `onFrame`. The
    * reader is unusable after an error.
    */
-  push(chunk: Uint8Array, onFrame: TakeFrame): void {
-    let at = 0;
-    while (at < chunk.length) {
-      if (this.#fragmentLeft > 0) at = this.#continueFragment(chunk, at, onFrame);
-      else if (this.#body !== undefined) at = this.#continueBody(chunk, at, onFrame);
-      else if (this.#headerFilled > 0 || chunk.length - at < frameHeaderBytes)
-        at = this.#continueHeader(chunk, at, onFrame);
-      else at = this.#frameAt(chunk, at, onFrame);
+  push(chunk: Uint8Array, onFrame: FrameHandler): void {
+    let offset = 0;
+    while (offset < chunk.length) {
+      if (this.#fragmentBytesLeft > 0) offset = this.#continueFragment(chunk, offset, onFrame);
+      else if (this.#body !== undefined) offset = this.#continueBody(chunk, offset, onFrame);
+      else if (this.#headerFilled > 0 || chunk.length - offset < frameHeaderBytes)
+        offset = this.#continueHeader(chunk, offset, onFrame);
+      else offset = this.#readFrame(chunk, offset, onFrame);
     }
   }
 
   /** Reads a frame whose header lies within the chunk. Avoids a copy if the body does too. */
-  #frameAt(chunk: Uint8Array, at: number, onFrame: TakeFrame): number {
-    const bodyBytes = this.#accept(loadU32(chunk, at));
-    const start = at + frameHeaderBytes;
+  #readFrame(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
+    const bodyBytes = this.#parseHeader(loadU32(chunk, offset));
+    const start = offset + frameHeaderBytes;
     const end = start + bodyBytes;
     if (end > chunk.length) {
       this.#beginBody(bodyBytes);
@@ -100,37 +100,37 @@ export class FrameReader {
     return end;
   }
 
-  #continueHeader(chunk: Uint8Array, at: number, onFrame: TakeFrame): number {
-    this.#header[this.#headerFilled++] = chunk[at]!;
-    if (this.#headerFilled < frameHeaderBytes) return at + 1;
+  #continueHeader(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
+    this.#header[this.#headerFilled++] = chunk[offset]!;
+    if (this.#headerFilled < frameHeaderBytes) return offset + 1;
     this.#headerFilled = 0;
-    const bodyBytes = this.#accept(loadU32(this.#header, 0));
+    const bodyBytes = this.#parseHeader(loadU32(this.#header, 0));
     if (bodyBytes === 0) onFrame(new Uint8Array(0), this.#part);
     else this.#beginBody(bodyBytes);
-    return at + 1;
+    return offset + 1;
   }
 
   #beginBody(bodyBytes: number): void {
     if (this.#part !== 'whole') {
-      this.#fragmentLeft = bodyBytes;
+      this.#fragmentBytesLeft = bodyBytes;
       return;
     }
     this.#body = new Uint8Array(bodyBytes);
     this.#bodyFilled = 0;
   }
 
-  #continueFragment(chunk: Uint8Array, at: number, onFrame: TakeFrame): number {
-    const end = Math.min(chunk.length, at + this.#fragmentLeft);
-    this.#fragmentLeft -= end - at;
-    onFrame(chunk.subarray(at, end), this.#fragmentLeft > 0 ? 'fragment' : this.#part);
+  #continueFragment(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
+    const end = Math.min(chunk.length, offset + this.#fragmentBytesLeft);
+    this.#fragmentBytesLeft -= end - offset;
+    onFrame(chunk.subarray(offset, end), this.#fragmentBytesLeft > 0 ? 'fragment' : this.#part);
     return end;
   }
 
-  #continueBody(chunk: Uint8Array, at: number, onFrame: TakeFrame): number {
+  #continueBody(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
     const body = this.#body!;
-    const end = Math.min(chunk.length, at + body.length - this.#bodyFilled);
-    body.set(chunk.subarray(at, end), this.#bodyFilled);
-    this.#bodyFilled += end - at;
+    const end = Math.min(chunk.length, offset + body.length - this.#bodyFilled);
+    body.set(chunk.subarray(offset, end), this.#bodyFilled);
+    this.#bodyFilled += end - offset;
     if (this.#bodyFilled === body.length) {
       this.#body = undefined;
       onFrame(body, this.#part);
@@ -139,7 +139,7 @@ export class FrameReader {
   }
 
   /** Validates a header word, stores its frame kind and returns the body length. */
-  #accept(word: number): number {
+  #parseHeader(word: number): number {
     const code = word >>> lengthBits;
     const part = frameParts[code];
     if (part === undefined) throw new WireError(`unknown frame kind ${code}`);

@@ -1,54 +1,57 @@
 import { describe, expect, it } from 'vitest';
 import { heartbeat } from '../../testing/contracts/transportPair.js';
 import { ByteWriter } from './bytes.js';
-import { Allowance, FrameFragments } from './frameFragments.js';
+import { FragmentAssembler, MemoryBudget } from './frameFragments.js';
 import { encodeMessage } from './wire.js';
 import { WireError } from './wireError.js';
 
 describe('FragmentAssembler', () => {
   it('reassembles consecutive messages', () => {
-    const fragments = new FrameFragments(10);
+    const assembler = new FragmentAssembler(10);
     for (const first of [1, 5]) {
-      fragments.add(Uint8Array.of(first, 2));
-      fragments.add(Uint8Array.of(3));
-      expect(fragments.end(Uint8Array.of(4))).toEqual(Uint8Array.of(first, 2, 3, 4));
+      assembler.add(Uint8Array.of(first, 2));
+      assembler.add(Uint8Array.of(3));
+      expect(assembler.end(Uint8Array.of(4))).toEqual(Uint8Array.of(first, 2, 3, 4));
     }
   });
 
   it('does not modify a message that it has returned', () => {
-    const fragments = new FrameFragments(10);
-    const message = fragments.end(Uint8Array.of(1));
-    fragments.add(Uint8Array.of(2));
+    const assembler = new FragmentAssembler(10);
+    const message = assembler.end(Uint8Array.of(1));
+    assembler.add(Uint8Array.of(2));
     expect(message).toEqual(Uint8Array.of(1));
   });
 
   it('accepts a message of the maximum size and rejects a larger one', () => {
-    const fragments = new FrameFragments(3);
-    fragments.add(Uint8Array.of(1, 2));
-    expect(fragments.end(Uint8Array.of(3))).toHaveLength(3);
-    fragments.add(Uint8Array.of(1, 2));
-    expect(() => fragments.add(Uint8Array.of(3, 4))).toThrow(/more than the 3 bytes allowed/);
-    expect(() => fragments.end(Uint8Array.of(3, 4))).toThrow(WireError);
+    const assembler = new FragmentAssembler(3);
+    assembler.add(Uint8Array.of(1, 2));
+    expect(assembler.end(Uint8Array.of(3))).toHaveLength(3);
+    assembler.add(Uint8Array.of(1, 2));
+    expect(() => assembler.add(Uint8Array.of(3, 4))).toThrow(/more than the 3 bytes allowed/);
+    expect(() => assembler.end(Uint8Array.of(3, 4))).toThrow(WireError);
   });
 
   it('rejects empty fragments', () => {
-    const fragments = new FrameFragments(3);
-    expect(() => fragments.add(new Uint8Array(0))).toThrow(WireError);
-    expect(() => fragments.end(new Uint8Array(0))).toThrow(WireError);
+    const assembler = new FragmentAssembler(3);
+    expect(() => assembler.add(new Uint8Array(0))).toThrow(WireError);
+    expect(() => assembler.end(new Uint8Array(0))).toThrow(WireError);
   });
 
   it('reserves memory from the shared budget, and releases it', () => {
-    const allowance = new Allowance(100);
-    const [one, other] = [new FrameFragments(90, allowance), new FrameFragments(90, allowance)];
-    one.add(new Uint8Array(60));
-    expect(() => other.add(new Uint8Array(41))).toThrow(/more than the 100 bytes/);
-    one.end(new Uint8Array(1));
-    other.add(new Uint8Array(80));
-    expect(() => one.add(new Uint8Array(21))).toThrow(WireError);
-    other.drop();
-    one.add(new Uint8Array(80));
-    one.drop();
-    expect(allowance.take(100)).toBe(true);
+    const budget = new MemoryBudget(100);
+    const [firstAssembler, secondAssembler] = [
+      new FragmentAssembler(90, budget),
+      new FragmentAssembler(90, budget),
+    ];
+    firstAssembler.add(new Uint8Array(60));
+    expect(() => secondAssembler.add(new Uint8Array(41))).toThrow(/more than the 100 bytes/);
+    firstAssembler.end(new Uint8Array(1));
+    secondAssembler.add(new Uint8Array(80));
+    expect(() => firstAssembler.add(new Uint8Array(21))).toThrow(WireError);
+    secondAssembler.drop();
+    firstAssembler.add(new Uint8Array(80));
+    firstAssembler.drop();
+    expect(budget.tryReserve(100)).toBe(true);
   });
 
   it('predicts the message length, however its first bytes are fragmented', () => {
@@ -59,13 +62,13 @@ describe('FragmentAssembler', () => {
     encodeMessage(writer, { ...heartbeat('a', 1), prevLogIndex: 1, entries: [entry] }, true);
     const sent = writer.finish();
     for (const cuts of [[1, 50], [4], [100], []]) {
-      const fragments = new FrameFragments(16_000_000);
-      let at = 0;
+      const assembler = new FragmentAssembler(16_000_000);
+      let offset = 0;
       for (const end of [...cuts, 200_000, 300_000, 1_000_000]) {
-        fragments.add(sent.slice(at, end));
-        at = end;
+        assembler.add(sent.slice(offset, end));
+        offset = end;
       }
-      const message = fragments.end(sent.slice(at));
+      const message = assembler.end(sent.slice(offset));
       expect(Buffer.compare(message, sent)).toBe(0);
       // The buffer was allocated at its final size before the last fragment arrived.
       expect(message.buffer.byteLength).toBe(sent.length);
@@ -74,10 +77,10 @@ describe('FragmentAssembler', () => {
 
   it('copies each byte a bounded number of times, however small the fragments are', () => {
     // Recopying everything for each fragment would move 10^11 bytes here.
-    const fragments = new FrameFragments(1_000_000);
+    const assembler = new FragmentAssembler(1_000_000);
     const fragment = Uint8Array.of(7, 8);
-    for (let i = 0; i < 400_000; i++) fragments.add(fragment);
-    const message = fragments.end(fragment);
+    for (let i = 0; i < 400_000; i++) assembler.add(fragment);
+    const message = assembler.end(fragment);
     expect(message).toHaveLength(800_002);
     expect([message[0], message.at(-1)]).toEqual([7, 8]);
   });

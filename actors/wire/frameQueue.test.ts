@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FrameReader, frameBytesMax } from './frame.js';
-import { FrameFragments } from './frameFragments.js';
+import { FragmentAssembler } from './frameFragments.js';
 import { FrameQueue } from './frameQueue.js';
 
 const messageBytesMax = 4 * frameBytesMax;
 
-function put(queue: FrameQueue, body: Uint8Array, standsOn = 0): void {
-  queue.beginFrame(standsOn).bytes(body);
+function enqueue(queue: FrameQueue, body: Uint8Array, tag = 0): void {
+  queue.beginFrame(tag).bytes(body);
   queue.endFrame(messageBytesMax);
 }
 
@@ -19,10 +19,10 @@ function bodyOf(length: number, i: number): Uint8Array {
 }
 
 /** Drains the queue and decodes the messages as a receiver would. */
-function drained(queue: FrameQueue): Uint8Array[] {
+function drain(queue: FrameQueue): Uint8Array[] {
   const messages: Uint8Array[] = [];
   const reader = new FrameReader();
-  const fragments = new FrameFragments(messageBytesMax);
+  const fragments = new FragmentAssembler(messageBytesMax);
   while (!queue.isEmpty)
     for (const bytes of queue.shift())
       reader.push(bytes.slice(), (body, part) => {
@@ -43,20 +43,22 @@ const lengths = fc.oneof(
 describe('FrameQueue', () => {
   it('preserves the order of messages and counts their bytes', () => {
     fc.assert(
-      fc.property(fc.array(lengths, { maxLength: 8 }), fc.nat(8), (sizes, taken) => {
+      fc.property(fc.array(lengths, { maxLength: 8 }), fc.nat(8), (sizes, firstCount) => {
         const queue = new FrameQueue();
         const bodies = sizes.map((length, i) => bodyOf(length, i + 1));
-        for (const body of bodies.slice(0, taken)) put(queue, body);
-        const first = drained(queue);
-        for (const body of bodies.slice(taken)) put(queue, body);
-        const bytes = bodies.slice(taken).reduce((sum, { length }) => sum + length, 0);
+        for (const body of bodies.slice(0, firstCount)) enqueue(queue, body);
+        const firstMessages = drain(queue);
+        for (const body of bodies.slice(firstCount)) enqueue(queue, body);
+        const bytes = bodies.slice(firstCount).reduce((sum, { length }) => sum + length, 0);
         expect(queue.bytes).toBeGreaterThanOrEqual(bytes);
         expect(queue.bytes).toBeLessThanOrEqual(bytes + 4 * bodies.length);
-        const all = [...first, ...drained(queue)];
+        const messages = [...firstMessages, ...drain(queue)];
         expect(queue.bytes).toBe(0);
-        expect(all.map(({ length }) => length)).toEqual(sizes);
-        expect(all.every((body, i) => body.length === 0 || body[0] === (i + 1) % 256)).toBe(true);
-        expect(all.every((body, i) => body.length === 0 || body.at(-1) === i + 1)).toBe(true);
+        expect(messages.map(({ length }) => length)).toEqual(sizes);
+        expect(messages.every((body, i) => body.length === 0 || body[0] === (i + 1) % 256)).toBe(
+          true,
+        );
+        expect(messages.every((body, i) => body.length === 0 || body.at(-1) === i + 1)).toBe(true);
       }),
       { seed: 1, numRuns: 60 },
     );
@@ -64,10 +66,10 @@ describe('FrameQueue', () => {
 
   it('splits a long message into fragments of the maximum frame size', () => {
     const queue = new FrameQueue();
-    put(queue, bodyOf(frameBytesMax * 2 + 1, 9));
-    const pieces: number[][] = [];
-    while (!queue.isEmpty) pieces.push(queue.shift().map(({ length }) => length));
-    expect(pieces).toEqual([
+    enqueue(queue, bodyOf(frameBytesMax * 2 + 1, 9));
+    const bufferLengths: number[][] = [];
+    while (!queue.isEmpty) bufferLengths.push(queue.shift().map(({ length }) => length));
+    expect(bufferLengths).toEqual([
       [4, frameBytesMax],
       [4, frameBytesMax],
       [4, 1],
@@ -76,28 +78,28 @@ describe('FrameQueue', () => {
 
   it('coalesces small frames into one buffer', () => {
     const queue = new FrameQueue();
-    for (let i = 0; i < 100; i++) put(queue, bodyOf(100, i));
+    for (let i = 0; i < 100; i++) enqueue(queue, bodyOf(100, i));
     expect(queue.shift().map(({ length }) => length)).toEqual([100 * 104]);
   });
 
   it('drops a message that is too long, and keeps the others', () => {
     const queue = new FrameQueue();
-    put(queue, bodyOf(3, 1));
+    enqueue(queue, bodyOf(3, 1));
     queue.beginFrame(0).bytes(new Uint8Array(messageBytesMax + 1));
     expect(queue.endFrame(messageBytesMax)).toBe(messageBytesMax + 1);
-    put(queue, bodyOf(5, 2));
-    expect(drained(queue).map(({ length }) => length)).toEqual([3, 5]);
+    enqueue(queue, bodyOf(5, 2));
+    expect(drain(queue).map(({ length }) => length)).toEqual([3, 5]);
   });
 
   it('reports the tag of the oldest frame until its last byte is dequeued', () => {
     const queue = new FrameQueue();
-    expect(queue.standsOn).toBe(Number.POSITIVE_INFINITY);
-    put(queue, bodyOf(10, 1), 40);
-    put(queue, bodyOf(frameBytesMax + 1, 2), 41);
-    put(queue, bodyOf(10, 3), 42);
-    const seen: number[] = [];
-    for (; !queue.isEmpty; queue.shift()) seen.push(queue.standsOn);
-    expect(seen).toEqual([40, 41, 41, 42]);
-    expect(queue.standsOn).toBe(Number.POSITIVE_INFINITY);
+    expect(queue.oldestTag).toBe(Number.POSITIVE_INFINITY);
+    enqueue(queue, bodyOf(10, 1), 40);
+    enqueue(queue, bodyOf(frameBytesMax + 1, 2), 41);
+    enqueue(queue, bodyOf(10, 3), 42);
+    const tags: number[] = [];
+    for (; !queue.isEmpty; queue.shift()) tags.push(queue.oldestTag);
+    expect(tags).toEqual([40, 41, 41, 42]);
+    expect(queue.oldestTag).toBe(Number.POSITIVE_INFINITY);
   });
 });

@@ -8,19 +8,19 @@
 import { ByteWriter } from './bytes.js';
 
 /** Smaller chunks are copied at once, since each retained chunk has a memory overhead. */
-const keptBytesMin = 4096;
+const retainedChunkBytesMin = 4096;
 /** Below this total size, joining at the end is fast enough. */
-const longBytesMin = 1024 * 1024;
+const preallocateBytesMin = 1024 * 1024;
 /** The final buffer is allocated only if it is at most this many times the bytes received. */
-const trustMax = 8;
+const preallocateRatioMax = 8;
 
 export class GatheredBytes {
-  #pieces: Uint8Array[] = [];
+  #chunks: Uint8Array[] = [];
   /** Small chunks that follow `#chunks`, copied together. */
-  #short: ByteWriter | undefined;
+  #smallChunks: ByteWriter | undefined;
   #length = 0;
   /** The final buffer, once it has been allocated. */
-  #place: Uint8Array | undefined;
+  #target: Uint8Array | undefined;
 
   get length(): number {
     return this.#length;
@@ -30,54 +30,56 @@ export class GatheredBytes {
    * Adds a chunk, which must not be modified afterwards. `expectedBytes` is a hint for the total
    * length, and may be wrong in either direction.
    */
-  add(piece: Uint8Array, expected = 0): void {
-    const at = this.#length;
-    this.#length += piece.length;
-    if (this.#place !== undefined) {
-      if (this.#length <= this.#place.length) return this.#place.set(piece, at);
-      this.#pieces = [this.#place.subarray(0, at)];
-      this.#place = undefined;
+  add(chunk: Uint8Array, expectedBytes = 0): void {
+    const offset = this.#length;
+    this.#length += chunk.length;
+    if (this.#target !== undefined) {
+      if (this.#length <= this.#target.length) return this.#target.set(chunk, offset);
+      this.#chunks = [this.#target.subarray(0, offset)];
+      this.#target = undefined;
     }
     // Retaining a small view would keep its whole underlying buffer alive.
-    const isSmallPart = piece.buffer.byteLength > 2 * piece.length;
-    if (piece.length < keptBytesMin || isSmallPart) {
-      this.#short ??= new ByteWriter();
-      this.#short.bytes(piece);
+    const isSmallView = chunk.buffer.byteLength > 2 * chunk.length;
+    if (chunk.length < retainedChunkBytesMin || isSmallView) {
+      this.#smallChunks ??= new ByteWriter();
+      this.#smallChunks.bytes(chunk);
     } else {
-      this.#seal();
-      this.#pieces.push(piece);
+      this.#flushSmallChunks();
+      this.#chunks.push(chunk);
     }
-    const isToCome = expected >= longBytesMin && expected >= this.#length;
-    if (isToCome && expected <= this.#length * trustMax) this.#place = this.#together(expected);
+    const isWorthPreallocating =
+      expectedBytes >= preallocateBytesMin && expectedBytes >= this.#length;
+    if (isWorthPreallocating && expectedBytes <= this.#length * preallocateRatioMax)
+      this.#target = this.#joinChunks(expectedBytes);
   }
 
   /** Returns all bytes in a buffer that the caller owns, and resets the accumulator. */
   take(): Uint8Array {
-    const whole = this.#place?.subarray(0, this.#length) ?? this.#together(this.#length);
+    const joined = this.#target?.subarray(0, this.#length) ?? this.#joinChunks(this.#length);
     this.clear();
-    return whole;
+    return joined;
   }
 
   clear(): void {
-    this.#pieces = [];
-    this.#short = this.#place = undefined;
+    this.#chunks = [];
+    this.#smallChunks = this.#target = undefined;
     this.#length = 0;
   }
 
-  #together(length: number): Uint8Array {
-    this.#seal();
-    const whole = new Uint8Array(length);
-    let at = 0;
-    for (const piece of this.#pieces) {
-      whole.set(piece, at);
-      at += piece.length;
+  #joinChunks(length: number): Uint8Array {
+    this.#flushSmallChunks();
+    const joined = new Uint8Array(length);
+    let offset = 0;
+    for (const chunk of this.#chunks) {
+      joined.set(chunk, offset);
+      offset += chunk.length;
     }
-    this.#pieces = [];
-    return whole;
+    this.#chunks = [];
+    return joined;
   }
 
-  #seal(): void {
-    if (this.#short !== undefined) this.#pieces.push(this.#short.finish());
-    this.#short = undefined;
+  #flushSmallChunks(): void {
+    if (this.#smallChunks !== undefined) this.#chunks.push(this.#smallChunks.finish());
+    this.#smallChunks = undefined;
   }
 }

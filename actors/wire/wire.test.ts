@@ -35,10 +35,13 @@ const appendEntriesRequest = fc
     round: number,
     sentMs: number,
   })
-  .map((message) => ({ ...message, entries: numbered(message.entries, message.prevLogIndex + 1) }));
+  .map((message) => ({
+    ...message,
+    entries: withIndexes(message.entries, message.prevLogIndex + 1),
+  }));
 
 /** Gives the entries consecutive indexes, starting at `first`. */
-function numbered(entries: readonly Entry[], first: number): Entry[] {
+function withIndexes(entries: readonly Entry[], first: number): Entry[] {
   return entries.map((entry, i) => ({ ...entry, index: first + i }));
 }
 
@@ -110,7 +113,7 @@ function decoded(bytes: Uint8Array): Message {
 }
 
 /** Returns the decoded message, or undefined if decoding threw a WireError. */
-function decodedOrRefused(bytes: Uint8Array): Message | undefined {
+function tryDecode(bytes: Uint8Array): Message | undefined {
   try {
     return decoded(bytes);
   } catch (error) {
@@ -151,13 +154,13 @@ describe('messages on the wire', () => {
       }),
       { seed: 1, numRuns: 500 },
     );
-    const elsewhere = { ...heartbeat, from: 'someone else', atMs: 99 };
-    expect(decoded(encoded(elsewhere))).toEqual(heartbeat);
+    const withOtherEnvelope = { ...heartbeat, from: 'someone else', atMs: 99 };
+    expect(decoded(encoded(withOtherEnvelope))).toEqual(heartbeat);
   });
 
   it('have the documented layout', () => {
     const bytes = encoded(heartbeat);
-    const eight = (low: number, high = 0) => [
+    const u53Bytes = (low: number, high = 0) => [
       low & 255,
       low >> 8,
       0,
@@ -167,23 +170,23 @@ describe('messages on the wire', () => {
       0,
       0,
     ];
-    const four = [0, 0, 0, 0];
+    const zeroU32 = [0, 0, 0, 0];
     expect([...bytes]).toEqual([
       1, //                    version
       5, //                    type
-      ...four, //              group
-      ...eight(3), //          term
-      ...eight(0, 256), //     prevLogIndex
-      ...eight(2), //          prevLogTerm
-      ...eight(258), //        leaderCommit
-      ...eight(1), //          round
-      ...eight(1_027), //      sentMs
-      ...four, //              number of entries
+      ...zeroU32, //              group
+      ...u53Bytes(3), //          term
+      ...u53Bytes(0, 256), //     prevLogIndex
+      ...u53Bytes(2), //          prevLogTerm
+      ...u53Bytes(258), //        leaderCommit
+      ...u53Bytes(1), //          round
+      ...u53Bytes(1_027), //      sentMs
+      ...zeroU32, //              number of entries
     ]);
   });
 
   it('decode a snapshot chunk as a view of the received bytes', () => {
-    const piece: Message = {
+    const chunkMessage: Message = {
       type: 'InstallSnapshotRequest',
       from: 's1',
       atMs: 0,
@@ -194,9 +197,9 @@ describe('messages on the wire', () => {
       isLast: true,
       sentMs: 11,
     };
-    const bytes = encoded(piece);
+    const bytes = encoded(chunkMessage);
     const message = decoded(bytes);
-    expect(message).toEqual(piece);
+    expect(message).toEqual(chunkMessage);
     expect('bytes' in message && message.bytes.buffer).toBe(bytes.buffer);
     const tooLong = bytes.with(bytes.length - 4, 255); // 4 GiB announced, 3 bytes there
     expect(() => decoded(tooLong)).toThrow(WireError);
@@ -231,11 +234,15 @@ describe('messages on the wire', () => {
 describe('malformed bytes on the wire', () => {
   it('are rejected wherever a message is truncated', () => {
     fc.assert(
-      fc.property(messages, fc.double({ min: 0, max: 1, maxExcluded: true }), (message, part) => {
-        const bytes = encoded(message);
-        const cut = bytes.subarray(0, Math.floor(bytes.length * part));
-        expect(decodedOrRefused(cut)).toBeUndefined();
-      }),
+      fc.property(
+        messages,
+        fc.double({ min: 0, max: 1, maxExcluded: true }),
+        (message, fraction) => {
+          const bytes = encoded(message);
+          const cut = bytes.subarray(0, Math.floor(bytes.length * fraction));
+          expect(tryDecode(cut)).toBeUndefined();
+        },
+      ),
       { seed: 1, numRuns: 500 },
     );
   });
@@ -248,10 +255,10 @@ describe('malformed bytes on the wire', () => {
         fc.array(change, { minLength: 1, maxLength: 4 }),
         (message, changes) => {
           const bytes = encoded(message);
-          for (const [at, by] of changes) bytes[at % bytes.length]! ^= by;
-          const other = decodedOrRefused(bytes);
+          for (const [offset, mask] of changes) bytes[offset % bytes.length]! ^= mask;
+          const accepted = tryDecode(bytes);
           // An accepted message must re-encode to the same bytes, so nothing was ignored.
-          if (other !== undefined) expect(encoded(other)).toEqual(bytes);
+          if (accepted !== undefined) expect(encoded(accepted)).toEqual(bytes);
         },
       ),
       { seed: 1, numRuns: 1_000 },
@@ -260,12 +267,12 @@ describe('malformed bytes on the wire', () => {
 
   it('cause no error other than WireError when they are random', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void decodedOrRefused(bytes)),
+      fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void tryDecode(bytes)),
       { seed: 1, numRuns: 500 },
     );
   });
 
-  const refused: readonly [string, (bytes: Uint8Array) => Uint8Array, RegExp][] = [
+  const invalidCases: readonly [string, (bytes: Uint8Array) => Uint8Array, RegExp][] = [
     ['another version', (bytes) => bytes.with(0, 2), /version 2/],
     ['an unknown type', (bytes) => bytes.with(1, 10), /type 10/],
     ['a nonzero group', (bytes) => bytes.with(2, 9), /group 9/],
@@ -274,9 +281,9 @@ describe('malformed bytes on the wire', () => {
     ['trailing bytes', (bytes) => Uint8Array.of(...bytes, 0), /1 bytes after/],
     ['an entry with the wrong index', (bytes) => bytes.with(58, 9), /index 1099511627785/],
   ];
-  it.each(refused)('are rejected when a message has %s', (_, change, what) => {
+  it.each(invalidCases)('are rejected when a message has %s', (_, change, pattern) => {
     const bytes = change(encoded({ ...heartbeat, entries: [entry] }));
     expect(() => decoded(bytes)).toThrow(WireError);
-    expect(() => decoded(bytes)).toThrow(what);
+    expect(() => decoded(bytes)).toThrow(pattern);
   });
 });

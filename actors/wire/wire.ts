@@ -15,7 +15,7 @@ import type {
   MessageType,
 } from '../../machines/messages.js';
 import type { ByteReader, ByteWriter } from './bytes.js';
-import { entryHeaderBytes, readEntry, writeEntry, writeEntryHead } from './entryFormat.js';
+import { entryHeaderBytes, readEntry, writeEntry, writeEntryHeader } from './entryFormat.js';
 import { asWireError } from './wireError.js';
 
 /** Version of the message layout, negotiated in the handshake. */
@@ -37,38 +37,38 @@ export const typeCodes: Readonly<Record<MessageType, number>> = {
  * Size of an AppendEntriesRequest with one empty entry. Of the other messages, only snapshot chunks
  * can be as long.
  */
-export const bytesWithEntryMin = 1 + 1 + 4 + 6 * 8 + 4 + entryHeaderBytes;
+export const entryMessageBytesMin = 1 + 1 + 4 + 6 * 8 + 4 + entryHeaderBytes;
 
 /** Whether `body` is long enough to contain an entry. */
 export function mayCarryEntries(body: Uint8Array): boolean {
-  return body.length >= bytesWithEntryMin;
+  return body.length >= entryMessageBytesMin;
 }
 
 /**
  * Payloads of this size or more are sent by reference. Copying them would need a new buffer
  * whenever the socket does not accept the whole write.
  */
-export const longBytesMin = 64 * 1024;
+export const largePayloadBytesMin = 64 * 1024;
 
 /** Returns the payload of a single-entry message if it is large enough to send by reference. */
-export function longBytesOf(message: Message): Uint8Array | undefined {
+export function largePayloadOf(message: Message): Uint8Array | undefined {
   if (message.type !== 'AppendEntriesRequest' || message.entries.length !== 1) return undefined;
   const { bytes } = message.entries[0]!;
-  return bytes.length >= longBytesMin ? bytes : undefined;
+  return bytes.length >= largePayloadBytesMin ? bytes : undefined;
 }
 
 /**
  * Appends `message` to `writer` as a frame body. If `includesPayload` is false, the caller must
  * append the result of {@link largePayloadOf}.
  */
-export function encodeMessage(writer: ByteWriter, message: Message, isWhole = true): void {
+export function encodeMessage(writer: ByteWriter, message: Message, includesPayload = true): void {
   writer.u8(wireVersion);
   writer.u8(typeCodes[message.type]);
   writer.u32(0); // The reserved group field.
   writer.u53(message.term);
   switch (message.type) {
     case 'AppendEntriesRequest':
-      return writeAppendEntriesRequest(writer, message, isWhole);
+      return writeAppendEntriesRequest(writer, message, includesPayload);
     case 'AppendEntriesResponse':
       return writeAppendEntriesResponse(writer, message);
     case 'InstallSnapshotRequest':
@@ -110,7 +110,7 @@ export function decodeMessage(reader: ByteReader, from: ServerId): Message {
 function writeAppendEntriesRequest(
   writer: ByteWriter,
   message: AppendEntriesRequest,
-  isWhole: boolean,
+  includesPayload: boolean,
 ): void {
   const { entries } = message;
   writer.u53(message.prevLogIndex);
@@ -119,7 +119,7 @@ function writeAppendEntriesRequest(
   writer.u53(message.round);
   writer.u53(message.sentMs);
   writer.u32(entries.length);
-  if (!isWhole) return writeEntryHead(writer, entries[0]!);
+  if (!includesPayload) return writeEntryHeader(writer, entries[0]!);
   for (let i = 0; i < entries.length; i++) writeEntry(writer, entries[i]!);
 }
 

@@ -3,14 +3,14 @@
 /** Bytes that violate the wire protocol. The message describes the violation. */
 export class WireError extends Error {
   readonly code = 'RAFT_WIRE';
-  constructor(what: string) {
-    super(what);
+  constructor(message: string) {
+    super(message);
     this.name = 'WireError';
   }
 }
 
 /** Runs `read`, and turns the RangeError of a `ByteReader` into a {@link WireError}. */
-export function readingWire<T>(read: () => T): T {
+export function withWireErrors<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {

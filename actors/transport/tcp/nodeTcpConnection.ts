@@ -16,7 +16,7 @@ import {
   frameBytesMax,
   frameHeaderBytes,
 } from '../../wire/frame.js';
-import { type Allowance, FrameFragments } from '../../wire/frameFragments.js';
+import { FragmentAssembler, type MemoryBudget } from '../../wire/frameFragments.js';
 import { FrameQueue } from '../../wire/frameQueue.js';
 import { WireError } from '../../wire/wireError.js';
 import { handshakeBytesMax } from '../handshakeFormat.js';
@@ -56,7 +56,7 @@ export class Connection {
   readonly #reader = new FrameReader(handshakeBytesMax);
   readonly #queue = new FrameQueue();
   /** Of the long message that is arriving; undefined while only a handshake may come. */
-  #fragments: FrameFragments | undefined;
+  #fragments: FragmentAssembler | undefined;
   #writer = new ByteWriter();
   #frameStart = 0;
   #standsOn = 0;
@@ -104,7 +104,7 @@ export class Connection {
 
   /** The `standsOn` of the oldest frame that can be overtaken; infinite if there is none. */
   get waitingStandsOn(): number {
-    return this.#queue.standsOn;
+    return this.#queue.oldestTag;
   }
 
   /** Where to write the body of the next frame, which overtakes those that wait. */
@@ -171,9 +171,9 @@ export class Connection {
    * The handshake is done: long frames may come, and what was held goes out. Messages that arrive
    * in part are kept within the `allowance`, if there is one.
    */
-  admit(allowance?: Allowance): void {
+  admit(allowance?: MemoryBudget): void {
     this.#reader.bodyBytesMax = Math.min(frameBytesMax, this.#messageBytesMax);
-    this.#fragments = new FrameFragments(this.#messageBytesMax, allowance);
+    this.#fragments = new FragmentAssembler(this.#messageBytesMax, allowance);
     this.#isHeld = false;
     this.#flush();
   }
@@ -208,7 +208,7 @@ export class Connection {
   /** The frame that was begun goes behind what is to be sent now. */
   #moveToQueue(): void {
     const body = this.#writer.finish().slice(this.#frameStart + frameHeaderBytes);
-    this.#writer.cut(this.#frameStart);
+    this.#writer.truncate(this.#frameStart);
     this.#queue.beginFrame(this.#standsOn).bytes(body);
   }
 

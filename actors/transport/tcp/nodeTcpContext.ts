@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import type { ServerId } from '../../../machines/entry.js';
-import { Allowance } from '../../wire/frameFragments.js';
+import { MemoryBudget } from '../../wire/frameFragments.js';
 import type { Address } from '../address.js';
 import type { Handshake } from '../handshake.js';
 import type { Refusals } from '../refusals.js';
@@ -29,7 +29,7 @@ export class TcpStation implements TcpStationParts {
   readonly refusals: Refusals;
   readonly credentials: TlsCredentials | undefined;
   /** For requests of clients that have arrived in part. */
-  readonly unfinished: Allowance;
+  readonly unfinished: MemoryBudget;
   readonly #sockets = new Map<Socket, Connection | undefined>();
   #whenEmpty: (() => void) | undefined;
 
@@ -38,7 +38,7 @@ export class TcpStation implements TcpStationParts {
     this.handshake = parts.handshake;
     this.refusals = parts.refusals;
     this.credentials = parts.credentials;
-    this.unfinished = new Allowance(parts.limits.client.unfinishedBytesMax);
+    this.unfinished = new MemoryBudget(parts.limits.client.unfinishedBytesMax);
   }
 
   /** Dials `peer` there, or somebody who is no peer yet. */

@@ -3,7 +3,7 @@
  * heartbeat: the dialer's end, for servers that forward and for clients.
  */
 
-import { longBytesMin } from '../../wire/wire.js';
+import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
 import { decodeAnswer, encodeRequest } from '../forwardFormat.js';
 import type { Introduction } from '../handshake.js';
@@ -107,7 +107,7 @@ export class TcpForwardStream implements ForwardStream {
     const id = this.#pending.add(this.#counted(request.kind, isAside, answer));
     const { bytes } = request;
     const { length } = bytes;
-    const isLong = length >= longBytesMin;
+    const isLong = length >= largePayloadBytesMin;
     encodeRequest(connection.beginFrame(), id, this.#term, request, !isLong);
     if (isLong ? connection.endLongFrame(bytes) : connection.endFrame()) return;
     const { messageBytesMax } = this.#limits;

@@ -9,7 +9,7 @@ import {
   openPair,
 } from '../../../testing/contracts/transportPair.js';
 import { ByteReader } from '../../wire/bytes.js';
-import { FrameFragments } from '../../wire/frameFragments.js';
+import { FragmentAssembler } from '../../wire/frameFragments.js';
 import { decodeMessage } from '../../wire/wire.js';
 import type { Transport } from '../transport.js';
 import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
@@ -77,7 +77,7 @@ describe('a long message under way', () => {
     const pair = await pairOf({ queueBytesMax: 30 * mebibyte, silenceMs: 60_000 });
     const notices = noticesOf(pair.a);
     const seen: string[] = [];
-    const fragments = new FrameFragments(16 * mebibyte);
+    const fragments = new FragmentAssembler(16 * mebibyte);
     const mute: MuteServer = await muteServer(pair, (body, part) => {
       if (part === 'fragment') return fragments.add(body);
       const bytes = part === 'whole' ? body : fragments.end(body);

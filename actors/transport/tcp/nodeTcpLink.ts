@@ -7,7 +7,7 @@
  */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
-import { encodeMessage, longBytesOf } from '../../wire/wire.js';
+import { encodeMessage, largePayloadOf } from '../../wire/wire.js';
 import type { Address } from '../address.js';
 import { refusesUs } from '../refusals.js';
 import type { Connection } from './nodeTcpConnection.js';
@@ -63,7 +63,7 @@ export class TcpLink {
     const writer = isOvertaking
       ? connection.beginUrgentFrame()
       : connection.beginFrame(standsOn(message));
-    const long = longBytesOf(message);
+    const long = largePayloadOf(message);
     encodeMessage(writer, message, long === undefined);
     const isSent = long === undefined ? connection.endFrame() : connection.endLongFrame(long);
     if (!isSent)

@@ -7,7 +7,7 @@ import { connect as connectTls, createServer as createTlsServer } from 'node:tls
 import { onTestFinished } from 'vitest';
 import { converse, eventually, openPair } from '../../../testing/contracts/transportPair.js';
 import { ByteWriter } from '../../wire/bytes.js';
-import { beginFrame, endFrame, FrameReader, type TakeFrame } from '../../wire/frame.js';
+import { beginFrame, endFrame, type FrameHandler, FrameReader } from '../../wire/frame.js';
 import { encodeHello, encodeReply, type Hello } from '../handshakeFormat.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
 import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.fixture.js';
@@ -71,7 +71,7 @@ export interface MuteServer {
 /** Listens as server b, lets everybody in, and says nothing more. */
 export async function muteServer(
   pair: TcpPair,
-  onFrame: TakeFrame = () => {},
+  onFrame: FrameHandler = () => {},
 ): Promise<MuteServer> {
   const sockets: Socket[] = [];
   const names = { serverId: 'b', storeId: 'store of b' };
